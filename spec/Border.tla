@@ -57,13 +57,13 @@ Linked == Certified(Border, IF Mistake = "crosses-before-it-is-certified" THEN F
 HasVoted(r, n) == \E v \in votes : v.by = r /\ v.era = era[r] /\ v.seq = n
 
 (* A replica votes within the window of a stable checkpoint, and not beyond an era boundary that it knows from its *)
-(* state or from that checkpoint. [ReplicaState.inWindow, .border] *)
+(* state or from that checkpoint. [ReplicaState.inWindow, .eraBoundary] *)
 MayVoteBefore(r, n) == \E c \in Checkpoints :
     /\ Certified(c, Quorum) /\ n <= c + Window
     /\ LET named == executed[r] >= Adopted \/ (c >= Adopted /\ Mistake /= "border-in-the-state-alone")
        IN  named => n <= Border
 
-(* Voting in the new era requires that era's initial state. [ReplicaState.lacksBase] *)
+(* Voting in the new era requires that era's initial state. [ReplicaState.lacksInitialState] *)
 MayVoteAfter(r, n) == n = Border + 1 /\ (executed[r] >= Border \/ Mistake = "votes-without-the-state")
 
 Vote(r, n, d) ==
@@ -185,7 +185,7 @@ AnsweredStays ==
 
 (* An unordered read needs a quorum of matching replies. Once the new era has made a decision, the old era cannot *)
 (* form such a quorum, because a replica does not answer at the boundary or before it has executed its own votes. *)
-(* [Execution.answerRead, ReplicaState.isAtBorder] *)
+(* [Execution.answerRead, ReplicaState.isAtEraBoundary] *)
 Answers(r) ==
     /\ r \notin lost /\ era[r] = 0
     /\ executed[r] < Border \/ Mistake = "reads-at-the-border"

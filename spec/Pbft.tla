@@ -150,8 +150,8 @@ Spent(r, n, known) ==
 ---------------------------------------------------------------------------
 (* The normal case *)
 
-(* Sends a PRE-PREPARE for a new batch. Concurrent proposals may be sent out of order. [Agreement.propose, *)
-(* Promise.Propose] *)
+(* Sends a PRE-PREPARE for a new batch. Concurrent proposals may be sent out of order. *)
+(* [Agreement.sendPrePrepare, Promise.Propose] *)
 Propose(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) = r
     /\ n > begun[r].stable + Len(begun[r].batches)
@@ -162,7 +162,7 @@ Propose(r, n, d) ==
     /\ step' = <<r, "PRE-PREPARE", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, prepares, commits, checkpoints, changes, newViews, restarts>>
 
-(* Sends a PREPARE for at most one PRE-PREPARE per view and sequence number. [Agreement.accept, Promise.AgreeTo] *)
+(* Sends a PREPARE for at most one PRE-PREPARE per view and sequence number. [Agreement.sendPrepare, Promise.AgreeTo] *)
 Prepare(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) /= r
     /\ InWindow(r, n)

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * already outdated needs neither votes nor batches, because they precede the state from which it will continue.
  *
  * <p>The core would ignore all of these votes. Within the window, a vote for a <em>different</em> digest is never
- * filtered, because it may be evidence against its signer (see {@code Agreement}). Equivocation goes undetected if the
- * vote for the correct batch arrives after it is needed. This is acceptable, because evidence collection is best
- * effort.
+ * filtered, because it may be evidence against its signer (see {@code EquivocationDetector}). Equivocation goes
+ * undetected if the vote for the correct batch arrives after it is needed. This is acceptable, because evidence
+ * collection is best effort.
  *
  * <p>Thread-safe. The driver's thread writes and the verifier threads read. A stale read only costs a verification.
  */

@@ -115,6 +115,13 @@ final class Tidy {
                     "core-alone",
                     "the core must not depend on the transport or its driver",
                     "\\bio\\.pbft\\.transport\\b[\\w.]*|\\bio\\.pbft\\.(replica|client)\\.[A-Z]\\w*"),
+            scoped(
+                    Source::isCore,
+                    "core-field",
+                    "other classes change the core's state only through methods that check their preconditions",
+                    "\\bpublic\\s+(?!(static\\s+)?final\\b)[^(){};=]+[;=]"
+                            + "|\\bpublic\\s+(static\\s+)?final\\s+[^(){};=]*"
+                            + "(\\[\\]|(Map|Set|List|Deque|Queue|Collection)<)[^(){};=]*[;=]"),
             new Rule("unfinished", "unfinished work must not be committed", Tidy::unfinished),
             everywhere(
                     "stack-trace",

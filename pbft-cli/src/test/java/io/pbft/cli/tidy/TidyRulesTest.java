@@ -79,6 +79,14 @@ class TidyRulesTest {
                 caught("core-order", GUEST + "cpu/Planted.java", "new HashMap<>()"),
                 caught("core-io", GUEST + "linux/Planted.java", "import java.nio.file.Files;"),
                 caught("core-clock", GUEST + "machine/Planted.java", "System.nanoTime()"),
+                caught("core-field", CORE, "public long view;"),
+                caught("core-field", CORE, "public static @Nullable Signed<NewView> last = null;"),
+                caught("core-field", CORE, "public final boolean[] absent;"),
+                caught("core-field", CORE, "public final TreeMap<Long, Slot> slots = new TreeMap<>();"),
+                fine(CORE, "public final RequestQueue queue = new RequestQueue();"),
+                fine(CORE, "public static final long NEVER = -1;"),
+                fine(CORE, "public final class Log { public List<Slot> slots() { return slots; } }"),
+                fine(REPLICA, "public long view;"),
                 caught("core-alone", CORE, "import io.pbft.transport.Connection;"),
                 caught("core-alone", CORE, "import io.pbft.replica.Driver;"));
     }

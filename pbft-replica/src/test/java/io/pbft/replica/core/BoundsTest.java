@@ -23,6 +23,8 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.state.AnswerQuota;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.Slot;
 import io.pbft.replica.core.state.VoteTable;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -117,15 +119,17 @@ class BoundsTest {
     @Test
     @DisplayName("One vote is stored per sender and view, and only for the sender's highest views")
     void votesForManyViewsEvictOnlyTheSameSendersVotes() {
-        VoteTable<Prepare> votes = new VoteTable<>();
-        assertThat(votes.add(world.prepare(1, 0, 1, batch))).isNull();
+        Slot slot = new ReplicaState(world.config(0), Recovered.nothing()).log.slot(1);
+        VoteTable<Prepare> votes = slot.prepares;
+        assertThat(slot.addPrepare(world.prepare(1, 0, 1, batch))).isNull();
         for (int view = 0; view < 1_000; view++) {
-            assertThat(votes.add(world.prepare(3, view * 4L + 1, 1, batch))).isNull();
+            assertThat(slot.addPrepare(world.prepare(3, view * 4L + 1, 1, batch)))
+                    .isNull();
         }
         assertThat(votes.size()).isEqualTo(1 + VoteTable.VIEWS_PER_SENDER_MAX);
         assertThat(votes.count(0, batch.digest())).isEqualTo(1);
         Signed<Prepare> contradiction = world.prepare(1, 0, 1, world.batch("b"));
-        assertThat(votes.add(contradiction)).isEqualTo(world.prepare(1, 0, 1, batch));
+        assertThat(slot.addPrepare(contradiction)).isEqualTo(world.prepare(1, 0, 1, batch));
         assertThat(votes.count(0, batch.digest())).isEqualTo(1);
         assertThat(votes.count(0, contradiction.statement().digest())).isZero();
     }

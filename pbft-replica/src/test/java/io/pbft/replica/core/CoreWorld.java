@@ -164,7 +164,7 @@ public final class CoreWorld {
 
         Node(int id) {
             this.id = id;
-            this.core = new Replica(config(this), Recovered.nothing());
+            this.core = Replica.withInvariantChecks(config(this), Recovered.nothing());
         }
 
         /** Creates a replica with an empty disk in the same era as {@code other}. */
@@ -317,7 +317,7 @@ public final class CoreWorld {
 
     private Core core(Node node, boolean rejoining) {
         return node.era.members().has(node.id)
-                ? new Replica(config(node), recovered(node, rejoining))
+                ? Replica.withInvariantChecks(config(node), recovered(node, rejoining))
                 : new Learner(config(node), recovered(node, rejoining));
     }
 

@@ -39,8 +39,8 @@ class FollowQuotaTest {
     }
 
     private void execute(List<Input.Event> events) {
-        state.lastExecuted++;
-        state.events.add(state.lastExecuted, 1, 0, events);
+        state.markExecuted(state.lastExecuted() + 1);
+        state.events.add(state.lastExecuted(), 1, 0, events);
     }
 
     private List<Effect.Send> follow(int client, long id, Place after) {
@@ -51,7 +51,7 @@ class FollowQuotaTest {
     }
 
     private List<Effect.Send> tick() {
-        state.tick++;
+        state.advanceTick();
         followers.tick();
         return answers();
     }
@@ -95,7 +95,7 @@ class FollowQuotaTest {
         do {
             List<Effect.Send> answers = follow(1, 0, after);
             while (answers.isEmpty()) {
-                assertThat(state.tick).isLessThan(100);
+                assertThat(state.tick()).isLessThan(100);
                 answers = tick();
             }
             last = (Events) answers.get(0).message();

@@ -72,7 +72,10 @@ final class SimProcess {
         this.ownVotes = new OwnVotes(node.index(), recovered);
         boolean isMember = config.era().members().has(node.index());
         Core core = new WatchedCore(
-                isMember ? new Replica(config, recovered) : new Learner(config, recovered), world, node, watch);
+                isMember ? Replica.withInvariantChecks(config, recovered) : new Learner(config, recovered),
+                world,
+                node,
+                watch);
         Outbox gate = new Gate();
         if (node.correct() && isMember) {
             Tap tap = new Tap(config, recovered, watch::did, node.entered());

@@ -244,7 +244,7 @@ final class TranscriptCluster {
             SimJournal opened = new SimJournal(disk, health, this::halted, world.events(), world.keyed(), index, 0, 0);
             var store = stores.open(health, this::halted);
             Recovered recovered = Recovery.recover(config, opened, store, world.verifier(), "r" + index, rejoining);
-            core = new Replica(config, recovered);
+            core = Replica.withInvariantChecks(config, recovered);
             journal = opened;
             driver = new ReplicaDriver(
                     config,

@@ -13,12 +13,10 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.state.CheckpointVotes;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
-import io.pbft.replica.core.state.Slot;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -66,11 +64,11 @@ public final class Checkpoints {
             settle(begun, taken.root(), out);
             return;
         }
-        if (taken.seq() <= state.stable.seq() || transfer.isReplacingState()) {
+        if (taken.seq() <= state.lowWaterMark() || transfer.isReplacingState()) {
             state.ignore("checkpoint taken behind the stable one");
             return;
         }
-        execution.roots.put(taken.seq(), taken.root());
+        state.localCheckpoints.add(taken.seq(), taken.root());
         vouch(taken.seq(), taken.root(), out);
         CheckpointCertificate certificate = votes.certificate(taken.seq(), state.quorum.quorum());
         if (certificate == null) {
@@ -85,7 +83,7 @@ public final class Checkpoints {
     private void settle(CheckpointCertificate certificate, Digest root, Effects out) {
         settling = null;
         if (root.equals(certificate.state())) {
-            execution.roots.put(certificate.seq(), root);
+            state.localCheckpoints.add(certificate.seq(), root);
             onStableAndDurable(certificate, out);
         } else {
             diverged(certificate, root, out);
@@ -96,8 +94,8 @@ public final class Checkpoints {
      * Promises at most one CHECKPOINT per sequence number, even if the state later proved incorrect and was replaced.
      */
     private void vouch(long seq, Digest root, Effects out) {
-        boolean early = seq == state.border() && !DivergenceRecovery.leadsToBorder(state, state.stable.seq());
-        if (state.status() != ReplicaReport.Status.REJOINING
+        boolean early = seq == state.eraBoundary() && !DivergenceRecovery.leadsToBorder(state, state.lowWaterMark());
+        if (!state.isRejoining()
                 && !early
                 && DivergenceRecovery.mayHaveCheckpoint(state, seq)
                 && vouched.putIfAbsent(seq, root) == null) {
@@ -117,19 +115,19 @@ public final class Checkpoints {
      * it.
      */
     public void vouchForOpen(Effects out) {
-        execution.roots.tailMap(state.stable.seq(), false).forEach((seq, root) -> vouch(seq, root, out));
+        state.localCheckpoints.forEachAbove(state.lowWaterMark(), (seq, root) -> vouch(seq, root, out));
     }
 
     public void onCheckpoint(Signed<Checkpoint> vote, Effects out) {
         Checkpoint checkpoint = vote.statement();
-        if (checkpoint.seq() <= state.stable.seq()) {
+        if (checkpoint.seq() <= state.lowWaterMark()) {
             state.ignore("CHECKPOINT behind the stable one");
         } else if (!DivergenceRecovery.mayHaveCheckpoint(state, checkpoint.seq())) {
             state.ignore("CHECKPOINT at a number that has none");
         } else {
             Signed<Checkpoint> earlier = votes.add(vote);
             if (earlier != null) {
-                state.accuse(earlier, vote, out);
+                state.reportEquivocation(earlier, vote, out);
                 return;
             }
             CheckpointCertificate certificate = votes.certificate(checkpoint.seq(), state.quorum.quorum());
@@ -141,11 +139,11 @@ public final class Checkpoints {
 
     /** Handles the proof that a checkpoint is stable. */
     public void onCertificate(CheckpointCertificate certificate, Effects out) {
-        if (certificate.seq() <= state.stable.seq()) {
+        if (certificate.seq() <= state.lowWaterMark()) {
             state.ignore("stable checkpoint is known");
             return;
         }
-        state.provenSeq = Math.max(state.provenSeq, certificate.seq());
+        state.learnStableCheckpoint(certificate);
         Digest own = own(certificate.seq());
         if (own == null) {
             transfer.onCertificateAhead(certificate);
@@ -160,13 +158,13 @@ public final class Checkpoints {
      * Returns the root of the local checkpoint at {@code seq}, or null if there is none or the state is being replaced.
      */
     private @Nullable Digest own(long seq) {
-        return transfer.isReplacingState() ? null : execution.roots.get(seq);
+        return transfer.isReplacingState() ? null : state.localCheckpoints.root(seq);
     }
 
     private void diverged(CheckpointCertificate certificate, Digest own, Effects out) {
         state.note(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "own state is " + own);
         transfer.request(certificate);
-        if (certificate.seq() > state.stable.seq()) {
+        if (certificate.seq() > state.lowWaterMark()) {
             moveWindowAhead(certificate, out);
         }
         beginInstall(out);
@@ -178,7 +176,7 @@ public final class Checkpoints {
      * without a state transfer.
      */
     public void adopt(CheckpointCertificate certificate, Effects out) {
-        if (certificate.seq() <= state.stable.seq()) {
+        if (certificate.seq() <= state.lowWaterMark()) {
             return;
         }
         Digest own = own(certificate.seq());
@@ -211,9 +209,9 @@ public final class Checkpoints {
 
     /** Signs the checkpoint at the era boundary as soon as the local state is known to be correct. */
     private void vouchForBorder(Effects out) {
-        Digest own = own(state.border());
-        if (own != null && state.border() > state.stable.seq()) {
-            vouch(state.border(), own, out);
+        Digest own = own(state.eraBoundary());
+        if (own != null && state.eraBoundary() > state.lowWaterMark()) {
+            vouch(state.eraBoundary(), own, out);
         }
     }
 
@@ -232,16 +230,9 @@ public final class Checkpoints {
     }
 
     private void moveWindow(CheckpointCertificate certificate) {
-        InvariantViolation.check(certificate.seq() > state.stable.seq(), "the low watermark only rises");
-        state.stable = certificate;
-        state.provenSeq = Math.max(state.provenSeq, certificate.seq());
-        for (Slot slot : state.slots.headMap(certificate.seq(), true).values()) {
-            slot.archive();
-            slot.leavesLog();
-        }
-        state.slots.headMap(certificate.seq(), true).clear();
-        state.archive.dropUpTo(certificate.seq() - transfer.decisionsKept(), certificate.seq());
-        execution.roots.headMap(certificate.seq(), false).clear();
+        state.advanceLowWaterMark(certificate);
+        state.log.archive().dropUpTo(certificate.seq() - transfer.decisionsKept(), certificate.seq());
+        state.localCheckpoints.discardBelow(certificate.seq());
         votes.dropUpTo(certificate.seq());
         vouched.headMap(certificate.seq(), true).clear();
         if (settling != null && settling.seq() < certificate.seq()) {
@@ -264,7 +255,7 @@ public final class Checkpoints {
     }
 
     public void onStateInstalled(Input.StateInstalled installed, Effects out) {
-        CheckpointCertificate target = state.installing;
+        CheckpointCertificate target = state.transferTarget();
         // The genesis checkpoint has no proof and therefore no root to compare.
         if (target == null
                 || target.seq() != installed.seq()
@@ -272,9 +263,9 @@ public final class Checkpoints {
             state.ignore("a state that is not wanted any more");
             return;
         }
-        state.installing = null;
+        state.finishStateTransfer(installed.seq());
         execution.restart(installed.seq(), installed.root(), installed.system());
-        if (state.stable.seq() == target.seq() && target.seq() > 0) {
+        if (state.lowWaterMark() == target.seq() && target.seq() > 0) {
             out.add(new Effect.Truncate(target));
             boundary.crossIfReached(out);
         }
@@ -283,7 +274,7 @@ public final class Checkpoints {
                 CoreEvent.STATE_TRANSFER_FINISHED,
                 installed.seq(),
                 installed.root().toString());
-        if (installed.seq() > state.stable.seq()) {
+        if (installed.seq() > state.lowWaterMark()) {
             split.allowRollback();
             vouchForOpen(out);
             CheckpointCertificate proven = votes.certificate(installed.seq(), state.quorum.quorum());
@@ -301,16 +292,15 @@ public final class Checkpoints {
      */
     public void interval(boolean idle, boolean behind, Effects out) {
         transfer.onInterval(idle);
-        // Votes in flight can briefly look like a divergence. Wait for an idle interval, by which they have arrived.
         boolean apart = votes.split(state.quorum.quorum(), Long.MAX_VALUE) != null;
-        state.statesDiffer = apart && (idle || state.statesDiffer);
+        state.updateDivergence(apart, idle);
         if (!transfer.isReplacingState() && split.shouldRollBack(idle, peersLackOwnCheckpoint(), out)) {
             state.note(
                     out,
                     CoreEvent.WENT_BACK,
-                    state.stable.seq(),
+                    state.lowWaterMark(),
                     "its state may be of another version than the others'");
-            fetchWithoutMovingWindow(state.stable, out);
+            fetchWithoutMovingWindow(state.stableCheckpoint(), out);
         } else if (behind) {
             CheckpointCertificate unproven = transfer.unprovenTarget(apart);
             if (unproven != null) {
@@ -331,11 +321,11 @@ public final class Checkpoints {
      * no checkpoint.
      */
     private boolean peersLackOwnCheckpoint() {
-        if (state.status() == ReplicaReport.Status.REJOINING || execution.takesSnapshots()) {
+        if (state.isRejoining() || execution.takesSnapshots()) {
             return false;
         }
-        long signed = vouched.isEmpty() ? state.stable.seq() : vouched.lastKey();
-        return hasAnotherState() || votes.othersVouched(state.self, signed, state.lastExecuted);
+        long signed = vouched.isEmpty() ? state.lowWaterMark() : vouched.lastKey();
+        return hasAnotherState() || votes.othersVouched(state.self, signed, state.lastExecuted());
     }
 
     /**
@@ -344,7 +334,7 @@ public final class Checkpoints {
      */
     private boolean hasAnotherState() {
         for (Map.Entry<Long, Digest> signed : vouched.descendingMap().entrySet()) {
-            Digest own = execution.roots.get(signed.getKey());
+            Digest own = state.localCheckpoints.root(signed.getKey());
             if (own != null) {
                 return !own.equals(signed.getValue());
             }
@@ -355,7 +345,7 @@ public final class Checkpoints {
     /** Returns the replicas that signed a different state than this replica, as long as no state has a quorum. */
     public List<Concern> concerns() {
         CheckpointVotes.@Nullable Split found =
-                state.statesDiffer ? votes.split(state.quorum.quorum(), Long.MAX_VALUE) : null;
+                state.statesDiffer() ? votes.split(state.quorum.quorum(), Long.MAX_VALUE) : null;
         if (found == null) {
             return List.of();
         }
@@ -372,7 +362,7 @@ public final class Checkpoints {
      * ignored until that checkpoint is stable.
      */
     public void await(long seq) {
-        if (awaitedOutside <= state.stable.seq()) {
+        if (awaitedOutside <= state.lowWaterMark()) {
             awaitedOutside = seq;
         }
     }
@@ -381,7 +371,7 @@ public final class Checkpoints {
      * Returns the stable checkpoint that divergence recovery or an external task is waiting for, or 0 if there is none.
      */
     public long awaited() {
-        return Math.max(split.awaited(), awaitedOutside > state.stable.seq() ? awaitedOutside : 0);
+        return Math.max(split.awaited(), awaitedOutside > state.lowWaterMark() ? awaitedOutside : 0);
     }
 
     /** Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing. */
@@ -407,28 +397,27 @@ public final class Checkpoints {
      * counts as stable.
      */
     public void recover(Recovered recovered, Effects out) {
-        CheckpointCertificate begun = Recovered.lastStable(state.stable, recovered.newView());
-        if (begun.seq() > state.stable.seq()) {
-            state.stable = begun;
-            state.provenSeq = begun.seq();
+        CheckpointCertificate begun = Recovered.lastStable(state.stableCheckpoint(), recovered.newView());
+        if (begun.seq() > state.lowWaterMark()) {
+            state.advanceLowWaterMark(begun);
             // The next NEW-VIEW replaces this one in the journal and may start from an earlier checkpoint.
             out.add(new Effect.KeepProof(begun));
         }
         for (Signed<Checkpoint> vote : recovered.checkpoints()) {
-            if (vote.statement().seq() > state.stable.seq()) {
+            if (vote.statement().seq() > state.lowWaterMark()) {
                 Signed<Checkpoint> earlier = votes.add(vote);
                 InvariantViolation.check(earlier == null, "the journal holds one CHECKPOINT for each number");
                 vouched.put(vote.statement().seq(), vote.statement().state());
             }
         }
-        if (recovered.holdsStable() && recovered.stateSeq() > state.stable.seq()) {
+        if (recovered.holdsStable() && recovered.stateSeq() > state.lowWaterMark()) {
             split.allowRollback();
         }
-        boolean wrong = state.stable.seq() > 0
-                && recovered.stateSeq() == state.stable.seq()
-                && !recovered.stateRoot().equals(state.stable.state());
-        if (state.stable.seq() > recovered.stateSeq() || wrong) {
-            transfer.request(state.stable);
+        boolean wrong = state.lowWaterMark() > 0
+                && recovered.stateSeq() == state.lowWaterMark()
+                && !recovered.stateRoot().equals(state.stableCheckpoint().state());
+        if (state.lowWaterMark() > recovered.stateSeq() || wrong) {
+            transfer.request(state.stableCheckpoint());
         }
         vouchForOpen(out);
         boundary.crossIfReached(out);

@@ -27,12 +27,12 @@ final class EraBoundary {
     void crossIfReached(Effects out) {
         Plan.Approved next = state.registry.plans().following();
         if (next == null
-                || !state.stable.isBorder()
-                || state.lastExecuted != state.stable.seq()
+                || !state.stableCheckpoint().isBorder()
+                || state.lastExecuted() != state.lowWaterMark()
                 || transfer.isReplacingState()) {
             return;
         }
-        cross(new Link(next, state.stable), out);
+        cross(new Link(next, state.stableCheckpoint()), out);
     }
 
     /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */

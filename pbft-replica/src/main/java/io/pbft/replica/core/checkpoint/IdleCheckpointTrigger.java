@@ -64,20 +64,20 @@ public final class IdleCheckpointTrigger {
     }
 
     public void tick() {
-        if (state.tick % intervalTicks == 0) {
+        if (state.tick() % intervalTicks == 0) {
             for (int replica = 0; replica < credit.length; replica++) {
                 credit[replica] = Math.min(creditMax, credit[replica] + 1);
-                waitedIntervals[replica] = awaited[replica] > state.stable.seq() ? waitedIntervals[replica] + 1 : 0;
+                waitedIntervals[replica] = awaited[replica] > state.lowWaterMark() ? waitedIntervals[replica] + 1 : 0;
             }
         }
     }
 
     /** Returns whether to order a null request at {@code seq}. If so, the waiting replica is charged one credit. */
     public boolean isDue(long seq) {
-        boolean quiet = state.tick - state.progressTick >= (long) QUIET_INTERVALS * intervalTicks;
+        boolean quiet = state.tick() - state.progress.lastTick() >= (long) QUIET_INTERVALS * intervalTicks;
         for (int replica = 0; replica < credit.length; replica++) {
             // While states differ no checkpoint becomes stable, so the rest of the window is reserved for clients.
-            boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer;
+            boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer();
             if (!quiet && !overdue) {
                 continue;
             }
@@ -109,14 +109,14 @@ public final class IdleCheckpointTrigger {
      * long series of view changes therefore cannot spend more than that share.
      */
     public boolean isGranted(long seq) {
-        if (grantedAt != state.stable.seq()) {
-            grantedAt = state.stable.seq();
+        if (grantedAt != state.lowWaterMark()) {
+            grantedAt = state.lowWaterMark();
             granted.clear();
         }
         if (granted.containsKey(seq)) {
             return true;
         }
-        if (seq >= state.border()) {
+        if (seq >= state.eraBoundary()) {
             return false;
         }
         int share = Math.max(1, state.parameters.checkpointInterval() / state.quorum.replicas());

@@ -45,7 +45,7 @@ final class StateTransferTrigger {
     void onCertificateAhead(CheckpointCertificate certificate) {
         if (ahead == null || ahead.seq() < certificate.seq()) {
             ahead = certificate;
-            aheadTick = state.tick;
+            aheadTick = state.tick();
         }
     }
 
@@ -78,17 +78,17 @@ final class StateTransferTrigger {
             return null;
         }
         long patience = (long) PATIENCE_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
-        if (state.installing != null) {
+        if (state.isTransferringState()) {
             // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
             // difference.
-            return state.tick - installTick >= patience ? target : null;
+            return state.tick() - installTick >= patience ? target : null;
         }
-        boolean stuck = state.tick - Math.max(aheadTick, state.progressTick) >= patience;
-        if (state.lastExecuted >= target.seq()) {
+        boolean stuck = state.tick() - Math.max(aheadTick, state.progress.lastTick()) >= patience;
+        if (state.lastExecuted() >= target.seq()) {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
         }
-        boolean outOfReach = state.lastExecuted < target.seq() - decisionsKept();
+        boolean outOfReach = state.lastExecuted() < target.seq() - decisionsKept();
         return outOfReach || stuck ? target : null;
     }
 
@@ -107,9 +107,10 @@ final class StateTransferTrigger {
         if (idleIntervals < patience || wanted != null) {
             return null;
         }
-        long above = state.installing == null ? state.lastExecuted : state.installing.seq();
-        CheckpointCertificate known =
-                votes.unproven(state.self, state.quorum.weak(), above, state.stable.seq() + state.parameters.window());
+        CheckpointCertificate running = state.transferTarget();
+        long above = running == null ? state.lastExecuted() : running.seq();
+        CheckpointCertificate known = votes.unproven(
+                state.self, state.quorum.weak(), above, state.lowWaterMark() + state.parameters.window());
         return known != null && (ahead == null || ahead.seq() < known.seq()) ? known : null;
     }
 
@@ -129,14 +130,14 @@ final class StateTransferTrigger {
             return false;
         }
         wanted = null;
-        CheckpointCertificate underWay = state.installing;
-        state.installing = target;
+        CheckpointCertificate underWay = state.transferTarget();
+        state.startStateTransfer(target);
         if (underWay != null && isSame(underWay, target)) {
             // The running transfer has the same target, which has been certified since. A second installation would
             // undo the batches that are executed after the first one completes.
             return true;
         }
-        installTick = state.tick;
+        installTick = state.tick();
         state.note(
                 out,
                 CoreEvent.STATE_TRANSFER_STARTED,
@@ -155,7 +156,7 @@ final class StateTransferTrigger {
      * ignored in the meantime. Trusting one of them could move the window above the point at which execution resumes.
      */
     boolean isReplacingState() {
-        return state.installing != null || wanted != null;
+        return state.isTransferringState() || wanted != null;
     }
 
     /**
@@ -164,7 +165,7 @@ final class StateTransferTrigger {
      * divergence ({@link DivergenceRecovery}).
      */
     boolean expectsLocalCheckpoint(long seq) {
-        return state.lastExecuted >= seq && (execution.takesSnapshots() || execution.roots.higherKey(seq) != null);
+        return state.lastExecuted() >= seq && (execution.takesSnapshots() || state.localCheckpoints.hasAbove(seq));
     }
 
     /**

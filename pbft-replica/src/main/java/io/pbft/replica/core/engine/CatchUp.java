@@ -24,7 +24,6 @@ import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import io.pbft.replica.core.monitor.Complaints;
-import io.pbft.replica.core.ordering.Agreement;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.BatchQuestions;
@@ -83,7 +82,7 @@ final class CatchUp {
     private final ReplicaState state;
     private final Peers peerStatuses;
     private final Clocks clocks;
-    private final Agreement agreement;
+    private final VoteRetransmitter retransmitter;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
     private final RequestForwarder forwarder;
@@ -111,7 +110,6 @@ final class CatchUp {
             ReplicaState state,
             Peers peerStatuses,
             Clocks clocks,
-            Agreement agreement,
             Checkpoints checkpoints,
             ViewChanger viewChanger,
             RequestForwarder forwarder,
@@ -120,7 +118,7 @@ final class CatchUp {
         this.state = state;
         this.peerStatuses = peerStatuses;
         this.clocks = clocks;
-        this.agreement = agreement;
+        this.retransmitter = new VoteRetransmitter(state);
         this.checkpoints = checkpoints;
         this.viewChanger = viewChanger;
         this.forwarder = forwarder;
@@ -137,7 +135,7 @@ final class CatchUp {
     void tick(Effects out) {
         idleCheckpoints.tick();
         // Stagger the replicas' STATUS messages across ticks.
-        if ((state.tick + state.self) % intervalTicks != 0) {
+        if ((state.tick() + state.self) % intervalTicks != 0) {
             return;
         }
         if (complaints.hasOwn()) {
@@ -147,10 +145,10 @@ final class CatchUp {
             complaints.add(state.self, state.view());
         }
         out.add(new Effect.Broadcast(own(true)));
-        boolean stuck = state.lastExecuted == executedAtLastInterval;
-        executedAtLastInterval = state.lastExecuted;
+        boolean stuck = state.lastExecuted() == executedAtLastInterval;
+        executedAtLastInterval = state.lastExecuted();
         if (stuck) {
-            agreement.repeatOpen(REPEATED_SLOTS_MAX, out);
+            retransmitter.retransmit(REPEATED_SLOTS_MAX, out);
             checkpoints.repeatOwn(out);
             fetchCommitted(out);
             ask(out);
@@ -159,29 +157,30 @@ final class CatchUp {
         idleCheckpoints.awaits(state.self, awaited());
         viewChanger.repeatOpen(out);
         long overdueTicks = 2L * intervalTicks;
-        forwarder.forwardAgain(state.queue.overdue(state.tick, overdueTicks, REPEATED_REQUESTS_MAX), overdueTicks, out);
+        forwarder.forwardAgain(
+                state.queue.overdue(state.tick(), overdueTicks, REPEATED_REQUESTS_MAX), overdueTicks, out);
     }
 
     private Status own(boolean answer) {
         // A rejoining replica needs a checkpoint proof from its peers, so it claims to have no stable checkpoint.
-        boolean rejoining = state.status() == ReplicaReport.Status.REJOINING;
-        boolean asksForProofs = rejoining && state.rejoinBound < 0;
+        boolean rejoining = state.isRejoining();
+        boolean asksForProofs = rejoining && state.rejoinBound() < 0;
         return new Status(
                 state.view(),
                 state.status() == ReplicaReport.Status.VIEW_CHANGE,
-                state.lastExecuted,
-                asksForProofs ? 0 : state.stable.seq(),
+                state.lastExecuted(),
+                asksForProofs ? 0 : state.lowWaterMark(),
                 answer,
                 clocks.awaitedField(
-                        rejoining ? Math.max(0, state.rejoinBound) : Math.max(state.abstainsUpTo(), awaited())));
+                        rejoining ? Math.max(0, state.rejoinBound()) : Math.max(state.abstainsUpTo(), awaited())));
     }
 
     /**
      * Returns the sequence number that this replica wants an idle primary to reach with null requests, or 0 for none.
      */
     private long awaited() {
-        long toCopy = state.registry.plans().awaitedCheckpoint(state.lastExecuted, state.stable.seq());
-        return Math.max(toCopy, Math.max(checkpoints.awaited(), state.registry.awaited(state.lastExecuted)));
+        long toCopy = state.registry.plans().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
+        return Math.max(toCopy, Math.max(checkpoints.awaited(), state.registry.awaited(state.lastExecuted())));
     }
 
     /** Requests decisions from the next peer that is ahead of this replica. */
@@ -190,7 +189,7 @@ final class CatchUp {
             int candidate = (nextHelper + i) % peers.length;
             Status status = peerStatuses.lastStatus(candidate);
             boolean ahead = status != null
-                    && (status.lastExecuted() > state.lastExecuted || status.stable() > state.stable.seq());
+                    && (status.lastExecuted() > state.lastExecuted() || status.stable() > state.lowWaterMark());
             if (candidate != state.self && ahead) {
                 nextHelper = candidate + 1;
                 decisionsSinceQuestion = 0;
@@ -205,15 +204,12 @@ final class CatchUp {
             return;
         }
         if (up) {
-            state.disconnected[replica] = false;
-            state.absent[replica] = false;
+            state.connections.markOpen(replica);
             if (state.config.era().number() == 0) {
-                state.arrivals.onArrival(replica, state.tick);
+                state.arrivals.onArrival(replica, state.tick());
             }
             out.add(new Effect.Send(ReplicaState.to(replica), own(true)));
-        } else if (!state.disconnected[replica]) {
-            state.disconnected[replica] = true;
-            state.disconnectedTick[replica] = state.tick;
+        } else if (state.connections.markClosed(replica)) {
             state.holders.forget(replica);
         }
     }
@@ -225,10 +221,10 @@ final class CatchUp {
     void onOtherEra(int from, long era, Effects out) {
         state.ignore("of another era");
         Peer peer = peers[from];
-        if (state.tick - peer.linkSentTick < intervalTicks) {
+        if (state.tick() - peer.linkSentTick < intervalTicks) {
             return;
         }
-        peer.linkSentTick = state.tick;
+        peer.linkSentTick = state.tick();
         if (era > state.config.era().number()) {
             out.add(new Effect.Send(ReplicaState.to(from), own(true)));
             return;
@@ -250,18 +246,18 @@ final class CatchUp {
                     Math.max(peer.provenStable, state.config.era().base().seq());
         }
         boolean missesView = status.view() < state.view() || (status.view() == state.view() && status.changingView());
-        if (state.normal()
-                && state.newView != null
+        if (state.isNormal()
+                && state.newView() != null
                 && missesView
-                && state.tick - peer.newViewSentTick >= intervalTicks
+                && state.tick() - peer.newViewSentTick >= intervalTicks
                 && quota.isLeft(from)) {
-            peer.newViewSentTick = state.tick;
-            quota.draw(from, bytes(state.newView.statement()));
-            out.add(new Effect.Send(ReplicaState.to(from), state.newView));
+            peer.newViewSentTick = state.tick();
+            quota.draw(from, bytes(state.newView().statement()));
+            out.add(new Effect.Send(ReplicaState.to(from), state.newView()));
         }
-        if (status.stable() < state.stable.seq() && state.tick - peer.proofSentTick >= intervalTicks) {
-            peer.proofSentTick = state.tick;
-            out.add(new Effect.Send(ReplicaState.to(from), new StableProof(state.stable)));
+        if (status.stable() < state.lowWaterMark() && state.tick() - peer.proofSentTick >= intervalTicks) {
+            peer.proofSentTick = state.tick();
+            out.add(new Effect.Send(ReplicaState.to(from), new StableProof(state.stableCheckpoint())));
         }
         if (!status.answer()) {
             answer(from, status, out);
@@ -275,8 +271,8 @@ final class CatchUp {
      */
     private void answer(int from, Status status, Effects out) {
         Peer peer = peers[from];
-        if (peer.answeredTick != state.tick) {
-            peer.answeredTick = state.tick;
+        if (peer.answeredTick != state.tick()) {
+            peer.answeredTick = state.tick();
             peer.answersThisTick = 0;
         }
         if (peer.answersThisTick++ >= ANSWERS_PER_TICK) {
@@ -284,7 +280,7 @@ final class CatchUp {
             return;
         }
         long seq = status.lastExecuted() + 1;
-        if (seq <= peer.answeredSeq && state.tick - peer.answeredSeqTick < intervalTicks / 2) {
+        if (seq <= peer.answeredSeq && state.tick() - peer.answeredSeqTick < intervalTicks / 2) {
             state.ignore("STATUS asks for the same again");
             return;
         }
@@ -297,7 +293,7 @@ final class CatchUp {
                 return;
             }
             peer.answeredSeq = seq;
-            peer.answeredSeqTick = state.tick;
+            peer.answeredSeqTick = state.tick();
         }
     }
 
@@ -308,10 +304,10 @@ final class CatchUp {
      * that one is missing.
      */
     private boolean sendOwnVotes(int to, long seq, Effects out) {
-        Slot slot = state.slots.get(seq);
-        Signed<Commit> commit = slot == null ? null : slot.commits.of(state.self, slot.commitView);
+        Slot slot = state.log.find(seq);
+        Signed<Commit> commit = slot == null ? null : slot.commits.of(state.self, slot.commitView());
         // Never resend a PREPARE from a view that this replica has left, even if it is in the journal.
-        Signed<Prepare> prepare = slot == null || !state.normal() ? null : slot.prepares.of(state.self, state.view());
+        Signed<Prepare> prepare = slot == null || !state.isNormal() ? null : slot.prepares.of(state.self, state.view());
         if (commit == null) {
             return false;
         }
@@ -323,11 +319,11 @@ final class CatchUp {
     }
 
     private @Nullable Decision decision(long seq) {
-        Decision executed = state.archive.decision(seq);
+        Decision executed = state.log.archive().decision(seq);
         if (executed != null) {
             return executed;
         }
-        Slot slot = state.slots.get(seq);
+        Slot slot = state.log.find(seq);
         Batch batch = slot == null ? null : slot.executable();
         CommitCertificate committed = slot == null ? null : slot.committed();
         return batch != null && committed != null ? new Decision(committed, batch) : null;
@@ -335,13 +331,13 @@ final class CatchUp {
 
     void onDecision(int from, Decision decision, Effects out) {
         CommitCertificate certificate = decision.certificate();
-        if (certificate.seq() <= state.lastExecuted || !state.inWindow(certificate.seq())) {
+        if (certificate.seq() <= state.lastExecuted() || !state.inWindow(certificate.seq())) {
             state.ignore("DECISION outside of what is open");
             return;
         }
-        Slot slot = state.slot(certificate.seq());
+        Slot slot = state.log.slot(certificate.seq());
         if (slot.committed() == null) {
-            slot.committed(certificate);
+            slot.markCommitted(certificate);
             state.note(out, CoreEvent.DECISION_LEARNED, certificate.seq(), "from replica " + from);
         }
         slot.offer(certificate.digest(), decision.batch());
@@ -355,7 +351,7 @@ final class CatchUp {
 
     /** Requests more decisions after a full response is executed, without waiting for the next status interval. */
     void afterStep(Effects out) {
-        if (state.lastExecuted >= askAgainAfter) {
+        if (state.lastExecuted() >= askAgainAfter) {
             askAgainAfter = Long.MAX_VALUE;
             ask(out);
         }
@@ -367,16 +363,16 @@ final class CatchUp {
      */
     void onLearner(int from, Status status, Effects out) {
         Long last = learnersShown.get(from);
-        if (last != null && state.tick - last < intervalTicks) {
+        if (last != null && state.tick() - last < intervalTicks) {
             return;
         }
-        learnersShown.put(from, state.tick);
+        learnersShown.put(from, state.tick());
         long era = Era.of(status.view());
         if (era != state.config.era().number()) {
             showLink(from, era, out);
-        } else if (status.stable() < state.stable.seq()
-                && state.stable.seq() > state.config.era().base().seq()) {
-            out.add(new Effect.Send(ReplicaState.to(from), new StableProof(state.stable)));
+        } else if (status.stable() < state.lowWaterMark()
+                && state.lowWaterMark() > state.config.era().base().seq()) {
+            out.add(new Effect.Send(ReplicaState.to(from), new StableProof(state.stableCheckpoint())));
         }
     }
 
@@ -396,7 +392,7 @@ final class CatchUp {
     /** Fetches committed batches that are missing locally from the replicas that signed their commit certificates. */
     private void fetchCommitted(Effects out) {
         BatchQuestions questions = new BatchQuestions(state, fetchRounds);
-        for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
+        for (Slot slot : state.log.unexecuted()) {
             CommitCertificate committed = slot.committed();
             if (committed == null || slot.isExecutable()) {
                 continue;
@@ -420,8 +416,8 @@ final class CatchUp {
 
     void onBatchFetch(int from, BatchFetch fetch, Effects out) {
         Peer peer = peers[from];
-        if (peer.answeredTick != state.tick) {
-            peer.answeredTick = state.tick;
+        if (peer.answeredTick != state.tick()) {
+            peer.answeredTick = state.tick();
             peer.answersThisTick = 0;
         }
         if (peer.answersThisTick++ >= ANSWERS_PER_TICK) {
@@ -430,7 +426,7 @@ final class CatchUp {
         }
         // A replica that did not receive a batch tries another peer first, and returns here after one interval at the
         // earliest. A large batch may be in transit for longer (rule: slow links).
-        peer.batchesSent.values().removeIf(againTick -> state.tick >= againTick);
+        peer.batchesSent.values().removeIf(againTick -> state.tick() >= againTick);
         for (Digest digest : fetch.digests()) {
             if (peer.batchesSent.containsKey(digest)) {
                 state.ignore("BATCH-FETCH asks for the same again");
@@ -440,7 +436,7 @@ final class CatchUp {
             if (batch != null) {
                 int largeTicks =
                         state.isLarge(LogSize.bytes(batch)) ? state.ticks(state.parameters.requestTimeoutMillis()) : 0;
-                peer.batchesSent.put(digest, state.tick + Math.max(intervalTicks / 2, largeTicks));
+                peer.batchesSent.put(digest, state.tick() + Math.max(intervalTicks / 2, largeTicks));
                 quota.draw(from, LogSize.bytes(batch));
                 out.add(new Effect.Send(ReplicaState.to(from), new BatchBody(batch)));
             }
@@ -458,14 +454,14 @@ final class CatchUp {
     }
 
     private @Nullable Batch batch(Digest digest) {
-        Batch batch = state.batch(digest);
+        Batch batch = state.log.batch(digest);
         return batch != null ? batch : viewChanger.fetched(digest);
     }
 
     void onBatchBody(Batch batch, Effects out) {
         Digest digest = Codec.digest(batch);
         boolean wanted = viewChanger.offer(digest, batch, out);
-        for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
+        for (Slot slot : state.log.unexecuted()) {
             CommitCertificate committed = slot.committed();
             if (committed != null && committed.digest().equals(digest) && !slot.isExecutable()) {
                 wanted |= slot.offer(digest, batch);

@@ -11,6 +11,7 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.ordering.Agreement;
+import io.pbft.replica.core.ordering.EquivocationDetector;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
 import java.util.ArrayList;
@@ -26,6 +27,7 @@ import java.util.TreeMap;
 final class Outlines {
     private final ReplicaState state;
     private final Agreement agreement;
+    private final EquivocationDetector equivocation;
 
     /**
      * The view of the last outline for each sequence number. Only the first outline per view is reconstructed, because
@@ -36,15 +38,16 @@ final class Outlines {
     /** The PRE-PREPAREs whose batches are being fetched, by sequence number. */
     private final TreeMap<Long, Signed<PrePrepare>> lacking = new TreeMap<>();
 
-    Outlines(ReplicaState state, Agreement agreement) {
+    Outlines(ReplicaState state, Agreement agreement, EquivocationDetector equivocation) {
         this.state = state;
         this.agreement = agreement;
+        this.equivocation = equivocation;
     }
 
     void onOutline(Outline outline, Effects out) {
         PrePrepare prePrepare = outline.prePrepare().statement();
         if (!isOpen(prePrepare)) {
-            agreement.onShownPrePrepare(outline.prePrepare(), out);
+            equivocation.onPrePrepareWithoutBatch(outline.prePrepare(), out);
             return;
         }
         Long before = taken.put(prePrepare.seq(), prePrepare.view());
@@ -59,8 +62,8 @@ final class Outlines {
     }
 
     private boolean isOpen(PrePrepare prePrepare) {
-        Slot slot = state.slots.get(prePrepare.seq());
-        return state.normal()
+        Slot slot = state.log.find(prePrepare.seq());
+        return state.isNormal()
                 && prePrepare.view() == state.view()
                 && state.inWindow(prePrepare.seq())
                 && (slot == null || slot.acceptedIn(state.view()) == null);
@@ -71,7 +74,7 @@ final class Outlines {
      * per request timeout.
      */
     void tick(Effects out) {
-        taken.headMap(state.stable.seq(), true).clear();
+        taken.headMap(state.lowWaterMark(), true).clear();
         if (!lacking.isEmpty()) {
             lacking.values().removeIf(prePrepare -> !isOpen(prePrepare.statement()));
             ask(lacking.values().stream().limit(CatchUp.REPEATED_SLOTS_MAX).toList(), out);
@@ -81,7 +84,7 @@ final class Outlines {
     private void ask(List<Signed<PrePrepare>> prePrepares, Effects out) {
         List<Digest> digests = new ArrayList<>();
         for (Signed<PrePrepare> prePrepare : prePrepares) {
-            Batch batch = state.batch(prePrepare.statement().digest());
+            Batch batch = state.log.batch(prePrepare.statement().digest());
             if (batch == null) {
                 digests.add(prePrepare.statement().digest());
             } else {
@@ -105,7 +108,7 @@ final class Outlines {
                         CoreEvent.BATCH_FETCHED,
                         prePrepare.statement().seq(),
                         batch.digest().toString());
-                agreement.onProposal(new Proposal(prePrepare, batch), out);
+                agreement.onPrePrepare(new Proposal(prePrepare, batch), out);
             }
         }
         return wanted;

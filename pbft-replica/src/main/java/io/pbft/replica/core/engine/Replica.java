@@ -1,6 +1,5 @@
 package io.pbft.replica.core.engine;
 
-import io.pbft.crypto.Digest;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
@@ -19,7 +18,6 @@ import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
-import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
@@ -37,9 +35,9 @@ import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.WrappedCore;
 import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import io.pbft.replica.core.execution.EventSubscriptions;
@@ -52,17 +50,20 @@ import io.pbft.replica.core.monitor.PrimaryPace;
 import io.pbft.replica.core.monitor.PrimaryWatch;
 import io.pbft.replica.core.monitor.Turnaround;
 import io.pbft.replica.core.ordering.Agreement;
+import io.pbft.replica.core.ordering.DeferredProposals;
+import io.pbft.replica.core.ordering.EquivocationDetector;
+import io.pbft.replica.core.ordering.PendingProposals;
+import io.pbft.replica.core.ordering.Proposer;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.ordering.Spreading;
 import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.Invariants;
 import io.pbft.replica.core.state.Peers;
 import io.pbft.replica.core.state.ReplicaState;
-import io.pbft.replica.core.state.Slot;
 import io.pbft.replica.core.viewchange.ViewChanger;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -75,6 +76,7 @@ import java.util.Optional;
  *
  * <ul>
  *   <li>{@link Agreement}: the normal case (PRE-PREPARE, PREPARE and COMMIT)
+ *   <li>{@link Proposer}: batching and null requests on the primary
  *   <li>{@link Spreading}, {@link Outlines}: requests that clients broadcast to all replicas
  *   <li>{@link Execution}: execution of committed batches and the client table
  *   <li>{@link Replies}, {@link ReadHandler}: replies to ordered operations and to unordered reads
@@ -90,6 +92,9 @@ import java.util.Optional;
 public final class Replica implements Core {
     private final ReplicaState state;
     private final Agreement agreement;
+    private final Proposer proposer;
+    private final DeferredProposals deferred;
+    private final EquivocationDetector equivocation;
     private final Execution execution;
     private final Replies replies;
     private final ReadHandler reads;
@@ -120,18 +125,39 @@ public final class Replica implements Core {
         loneVotes = new LoneVotes(state, peers);
         redundantRequests = new RedundantRequestMeter(state);
         forwarder = new RequestForwarder(state, pace);
-        agreement = new Agreement(state, clocks, pace, idleCheckpoints, forwarder);
+        PendingProposals pendingProposals = new PendingProposals(state);
+        deferred = new DeferredProposals(state, idleCheckpoints);
+        equivocation = new EquivocationDetector(state);
+        agreement = new Agreement(state, clocks, pace, forwarder, pendingProposals, deferred, equivocation);
+        proposer = new Proposer(state, agreement, clocks, idleCheckpoints, pendingProposals);
         spreading = new Spreading(state, this::onRequest);
-        outlines = new Outlines(state, agreement);
+        outlines = new Outlines(state, agreement, equivocation);
         replies = new Replies(state);
         execution = new Execution(state, replies);
         reads = new ReadHandler(state, execution);
         subscriptions = new EventSubscriptions(state);
         checkpoints = new Checkpoints(state, execution);
-        viewChanger = new ViewChanger(state, agreement, checkpoints, watch, loneVotes, forwarder);
-        catchUp = new CatchUp(
-                state, peers, clocks, agreement, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
+        viewChanger = new ViewChanger(state, agreement, proposer, deferred, checkpoints, watch, loneVotes, forwarder);
+        catchUp = new CatchUp(state, peers, clocks, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
         recover(recovered);
+    }
+
+    /** Creates a replica for a test or simulation, which checks the {@link Invariants} after each step. */
+    public static Core withInvariantChecks(Config config, Recovered recovered) {
+        Replica replica = new Replica(config, recovered);
+        Invariants invariants = new Invariants(replica.state);
+        return new WrappedCore() {
+            @Override
+            public void step(Input input, Effects out) {
+                replica.step(input, out);
+                invariants.check(replica.execution.isRunning());
+            }
+
+            @Override
+            public Core core() {
+                return replica;
+            }
+        };
     }
 
     /** Restores the view, the promises and the execution state from the journal and the last checkpoint. */
@@ -139,60 +165,15 @@ public final class Replica implements Core {
         execution.restart(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
         viewChanger.recover(recovered, pending);
         checkpoints.recover(recovered, pending);
-        agreement.numbersTaken(Math.max(state.stable.seq(), state.lastExecuted));
+        state.log.restore(recovered);
+        proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         for (Proposal proposal : recovered.proposals()) {
-            long seq = proposal.prePrepare().statement().seq();
-            if (!state.inWindow(seq)) {
-                continue;
-            }
-            Slot slot = state.slot(seq);
-            Signed<PrePrepare> known = slot.accepted();
-            long view = proposal.prePrepare().statement().view();
-            if (known == null || known.statement().view() < view) {
-                slot.accept(proposal);
-            }
-            if (proposal.prePrepare().statement().replica() == state.self) {
-                slot.agreedView = Math.max(slot.agreedView, view);
-            }
-            if (view == state.view()) {
-                agreement.numbersTaken(seq);
+            PrePrepare prePrepare = proposal.prePrepare().statement();
+            if (prePrepare.view() == state.view() && state.inWindow(prePrepare.seq())) {
+                proposer.markAssignedUpTo(prePrepare.seq());
             }
         }
-        for (PreparedCertificate certificate : recovered.prepared()) {
-            if (state.inWindow(certificate.seq())) {
-                state.slot(certificate.seq()).prepared(certificate);
-            }
-        }
-        for (Proposal proposal : recovered.proposals()) {
-            if (state.inWindow(proposal.prePrepare().statement().seq())) {
-                state.slot(proposal.prePrepare().statement().seq())
-                        .offer(proposal.prePrepare().statement().digest(), proposal.batch());
-            }
-        }
-        for (Signed<Prepare> vote : recovered.prepares()) {
-            if (state.inWindow(vote.statement().seq())) {
-                Slot slot = state.slot(vote.statement().seq());
-                slot.prepares.add(vote);
-                slot.agreedView = Math.max(slot.agreedView, vote.statement().view());
-            }
-        }
-        // An up-to-date read must wait for every promised COMMIT. The journal has dropped the COMMITs below its own
-        // checkpoint, so start from the stable checkpoint. The state may still be older than a NEW-VIEW's checkpoint.
-        state.commitPromised = state.stable.seq();
-        for (Signed<Commit> vote : recovered.commits()) {
-            state.commitPromised =
-                    Math.max(state.commitPromised, vote.statement().seq());
-            if (state.inWindow(vote.statement().seq())) {
-                Slot slot = state.slot(vote.statement().seq());
-                slot.commits.add(vote);
-                slot.commitView = Math.max(slot.commitView, vote.statement().view());
-            }
-        }
-        if (state.normal()) {
-            state.slots.values().forEach(slot -> slot.viewBegan(state.view()));
-        }
-        state.logSize.recovered();
-        viewChanger.resign(agreement.lastTaken(), pending);
+        viewChanger.resign(proposer.lastAssigned(), pending);
     }
 
     @Override
@@ -205,7 +186,7 @@ public final class Replica implements Core {
         } else if (input instanceof Input.Tick tick) {
             onTick(tick, out);
         } else if (input instanceof Input.WallTime clock) {
-            state.wallMillis = clock.wallMillis();
+            state.setWallClock(clock.wallMillis());
         } else if (input instanceof Input.Executed executed) {
             execution.onExecuted(executed, out);
         } else if (input instanceof Input.SnapshotTaken taken) {
@@ -215,7 +196,7 @@ public final class Replica implements Core {
         } else if (input instanceof Input.Connection connection) {
             catchUp.onConnection(connection.replica(), connection.up(), out);
         } else if (input instanceof Input.Absent absent) {
-            state.absent[absent.replica()] = true;
+            state.connections.markAbsent(absent.replica());
             state.arrivals.awaits(absent.replica());
         } else if (input instanceof Input.CheckpointAwaited asked) {
             checkpoints.await(asked.seq());
@@ -234,18 +215,14 @@ public final class Replica implements Core {
         execution.runNext(out);
         catchUp.afterStep(out);
         rejoin(out);
-        agreement.numbersTaken(Math.max(state.stable.seq(), state.lastExecuted));
-        agreement.agreeToEarly(out);
-        agreement.propose(out);
-        InvariantViolation.check(
-                state.slots.isEmpty() || state.slots.firstKey() > state.stable.seq(),
-                "slots lie above the window's low end");
-        InvariantViolation.check(state.slots.size() <= state.parameters.window(), "the log fits the window");
+        proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
+        deferred.release(proposal -> agreement.onPrePrepare(proposal, out));
+        proposer.propose(out);
     }
 
     private void onTick(Input.Tick tick, Effects out) {
-        state.tick++;
-        state.wallMillis = tick.wallMillis();
+        state.advanceTick();
+        state.setWallClock(tick.wallMillis());
         viewChanger.tick(out);
         checkpoints.tick(out);
         catchUp.tick(out);
@@ -268,11 +245,11 @@ public final class Replica implements Core {
             return;
         }
         if (message.from().isReplica() && state.config.era().number() > 0) {
-            state.arrivals.onArrival(from, state.tick);
+            state.arrivals.onArrival(from, state.tick());
         }
         switch (type) {
             case REQUEST -> onRequest(message, out);
-            case PROPOSAL -> agreement.onProposal(message.message(Proposal.class), out);
+            case PROPOSAL -> agreement.onPrePrepare(message.message(Proposal.class), out);
             case SPREAD -> onSpread(message, out);
             case HELD -> spreading.onHeld(from, message.message(Held.class).request(), out);
             case OUTLINE -> outlines.onOutline(message.message(Outline.class), out);
@@ -294,7 +271,7 @@ public final class Replica implements Core {
                 replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
             }
             case FOLLOW -> subscriptions.onFollow(message.from(), message.message(Follow.class));
-            case PRE_PREPARE -> agreement.onShownPrePrepare(message.signed(PrePrepare.class), out);
+            case PRE_PREPARE -> equivocation.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
             case LINK -> checkpoints.onLink(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
                 state.ignore(type + " is not for the core");
@@ -346,7 +323,7 @@ public final class Replica implements Core {
         if (!state.registry.isCurrent(request.statement().client(), message.key())) {
             state.ignore("REQUEST under a key that its client does not have now");
         } else if (request.statement().client() >= Administrators.FIRST_ID
-                && !state.registry.acceptsAdminRequests(state.lastExecuted)) {
+                && !state.registry.acceptsAdminRequests(state.lastExecuted())) {
             state.ignore("REQUEST of an administrator before there are any");
         } else if (state.clients.expired(request.statement())) {
             agreement.refuse(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
@@ -360,18 +337,13 @@ public final class Replica implements Core {
 
     /** Lets a rejoining replica vote again once it has passed every sequence number that it could have voted on. */
     private void rejoin(Effects out) {
-        if (state.status() != ReplicaReport.Status.REJOINING) {
+        if (!state.isRejoining()) {
             return;
         }
-        if (state.rejoinBound < 0) {
-            state.rejoinBound = catchUp.rejoinBound();
+        if (state.rejoinBound() < 0) {
+            state.setRejoinBound(catchUp.rejoinBound());
         }
-        // A replica that entered an era without the era's initial state needs only that state.
-        boolean lacksState = !state.lostDisk && state.installing != null;
-        if (state.rejoinBound >= 0
-                && !lacksState
-                && state.stable.seq() >= state.rejoinBound
-                && state.lastExecuted >= state.rejoinBound) {
+        if (state.hasReachedRejoinBound()) {
             viewChanger.voteAgain(out);
             checkpoints.vouchForOpen(out);
         }
@@ -394,7 +366,6 @@ public final class Replica implements Core {
 
     @Override
     public ReplicaReport report() {
-        Map.Entry<Long, Digest> root = execution.roots.lastEntry();
         List<Concern> concerns = new ArrayList<>(loneVotes.concerns());
         concerns.addAll(clocks.concerns());
         concerns.addAll(complaints.concerns());
@@ -405,15 +376,15 @@ public final class Replica implements Core {
                 state.status(),
                 state.view(),
                 state.isPrimary(),
-                state.lastExecuted,
-                state.stable.seq(),
-                root == null ? Digest.ZERO : root.getValue(),
+                state.lastExecuted(),
+                state.lowWaterMark(),
+                state.localCheckpoints.latestRoot(),
                 execution.executedOperations(),
-                state.slots.size(),
+                state.log.slots().size(),
                 state.queue.size(),
                 state.clients.answers(),
                 state.clients.resultBytes(),
-                state.viewChanges,
+                state.viewsEntered(),
                 state.ignored(),
                 viewChanger.timer(),
                 concerns);

@@ -15,7 +15,6 @@ import io.pbft.protocol.proof.EventChain;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
-import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayDeque;
@@ -122,13 +121,13 @@ public final class EventSubscriptions {
             state.ignore("FOLLOW of an administrator");
             return;
         }
-        if (question.upToDate() && state.status() == ReplicaReport.Status.REJOINING) {
+        if (question.upToDate() && state.isRejoining()) {
             // A rejoining replica does not know which COMMITs it promised.
             state.ignore("FOLLOW while rejoining");
             return;
         }
         if (question.upToDate()
-                && (state.isAtBorder() || !state.registry.plans().mayRead(question.era()))) {
+                && (state.isAtEraBoundary() || !state.registry.plans().mayRead(question.era()))) {
             // As with reads, a quorum of the members that the client knows may have missed this era's decisions.
             state.ignore("FOLLOW across the border of an era");
             return;
@@ -145,13 +144,14 @@ public final class EventSubscriptions {
         waitingCount += isNew ? 1 : 0;
         // A repeated request still refers to the moment at which it first arrived.
         if (isNew || !asked.question.equals(question)) {
-            CheckpointCertificate installing = state.installing;
+            CheckpointCertificate installing = state.transferTarget();
             asked.question = question;
             asked.searched = 0;
-            asked.notBefore =
-                    question.upToDate() ? Math.max(state.commitPromised, installing == null ? 0 : installing.seq()) : 0;
+            asked.notBefore = question.upToDate()
+                    ? Math.max(state.log.highestCommitSent(), installing == null ? 0 : installing.seq())
+                    : 0;
         }
-        asked.askedTick = state.tick;
+        asked.askedTick = state.tick();
         queue(owner, asked);
     }
 
@@ -200,7 +200,7 @@ public final class EventSubscriptions {
         long patience = state.ticks(FORGOTTEN_MILLIS);
         for (Client client : List.copyOf(clients.values())) {
             for (Waiting asked : List.copyOf(client.byId.values())) {
-                if (state.tick - asked.askedTick >= patience) {
+                if (state.tick() - asked.askedTick >= patience) {
                     remove(client, asked);
                 }
             }
@@ -212,12 +212,12 @@ public final class EventSubscriptions {
 
     /** Answers the requests that the quotas allow. Answers none during a state transfer, as the old state may be wrong. */
     public void answer(Effects out) {
-        if (state.installing != null) {
+        if (state.isTransferringState()) {
             queuedAt = -1;
             return;
         }
-        if (queuedAt != state.lastExecuted) {
-            queuedAt = state.lastExecuted;
+        if (queuedAt != state.lastExecuted()) {
+            queuedAt = state.lastExecuted();
             clients.values().forEach(client -> client.byId.values().forEach(asked -> queue(client, asked)));
         }
         while (!turns.isEmpty() && sharedQuota.isLeft(ALL)) {
@@ -249,7 +249,7 @@ public final class EventSubscriptions {
         } else {
             // Only a revocation is final. A client that is unknown here may be registered by a later batch.
             answer = state.registry.isRevoked(client.id)
-                    ? new Events(asked.question, Standing.REFUSED, Place.endOf(state.lastExecuted))
+                    ? new Events(asked.question, Standing.REFUSED, Place.endOf(state.lastExecuted()))
                     : null;
         }
         remove(client, asked);
@@ -265,11 +265,11 @@ public final class EventSubscriptions {
 
     private @Nullable Events answerTo(int client, Waiting asked) {
         Follow question = asked.question;
-        if (state.lastExecuted < asked.notBefore) {
+        if (state.lastExecuted() < asked.notBefore) {
             return null;
         }
-        boolean isDue = state.lastExecuted >= question.until();
-        Place executed = Place.endOf(state.lastExecuted);
+        boolean isDue = state.lastExecuted() >= question.until();
+        Place executed = Place.endOf(state.lastExecuted());
         if (question.after().equals(Place.NOW)) {
             return isDue ? new Events(question, Standing.KEPT, executed) : null;
         }
@@ -300,7 +300,7 @@ public final class EventSubscriptions {
         long first = question.after().equals(Place.endOf(after)) ? after + 1 : after;
         EventChain chain = new EventChain(question.full());
         int room = Limits.EVENTS_BYTES_MAX;
-        Place upTo = Place.endOf(state.lastExecuted);
+        Place upTo = Place.endOf(state.lastExecuted());
         long decodedBefore = state.events.decodedBytes();
         long scanned = 0;
         long matched = 0;

@@ -27,7 +27,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -63,9 +62,6 @@ public final class Execution {
     private long roomInterval;
     private long roomSinceTick;
 
-    /** The roots of the local checkpoints at or above the stable checkpoint. */
-    public final TreeMap<Long, Digest> roots = new TreeMap<>();
-
     private final WriteThrottle throttle;
 
     public Execution(ReplicaState state, Replies replies) {
@@ -99,14 +95,14 @@ public final class Execution {
     /** Starts the next batch if it is committed and available, and no batch or state transfer is running. */
     public void runNext(Effects out) {
         keyChanges.publish(out);
-        if (state.registry.hasBegun(state.lastExecuted)) {
+        if (state.registry.hasBegun(state.lastExecuted())) {
             state.note(
-                    out, CoreEvent.ADMINISTRATORS_BEGAN, state.lastExecuted, "clients change while the cluster runs");
+                    out, CoreEvent.ADMINISTRATORS_BEGAN, state.lastExecuted(), "clients change while the cluster runs");
         }
-        if (running != null || state.installing != null) {
+        if (running != null || state.isTransferringState()) {
             return;
         }
-        Slot slot = state.slots.get(state.lastExecuted + 1);
+        Slot slot = state.log.find(state.lastExecuted() + 1);
         if (slot == null) {
             return;
         }
@@ -119,9 +115,8 @@ public final class Execution {
         if (!batch.requests().isEmpty() && !throttle.admit()) {
             return;
         }
-        // The agreed time never decreases. A null request or an earlier timestamp leaves it unchanged.
-        long timeMillis = Math.max(state.agreedTimeMillis, batch.timeMillis());
-        state.agreedTimeMillis = timeMillis;
+        state.advanceAgreedTime(batch.timeMillis());
+        long timeMillis = state.agreedTimeMillis();
         ExecutionParameters terms = ExecutionParameters.at(state.config.terms(), slot.seq);
         state.clients.under(state.registry.isInForce(slot.seq) ? terms.forClients(state.registry.clients()) : terms);
         state.events.under(terms.eventBytesMax(), slot.seq);
@@ -167,7 +162,7 @@ public final class Execution {
     /** Returns whether the application executes the operation. Otherwise the registry does. */
     private boolean isForService(long seq, ClientTable.Planned planned) {
         return !isAdministrators(planned.request())
-                || state.registry.isForService(seq, planned.operation(), state.agreedTimeMillis);
+                || state.registry.isForService(seq, planned.operation(), state.agreedTimeMillis());
     }
 
     /**
@@ -177,17 +172,17 @@ public final class Execution {
      * Byzantine primary must not gain time by interleaving a client request.
      */
     private boolean makesRoom(long seq, Batch batch) {
-        if (!batch.requests().isEmpty() || !(state.logSize.fillsUp() || state.awaitsNumber())) {
+        if (!batch.requests().isEmpty() || !(state.log.size().fillsUp() || state.needsNullRequests())) {
             return false;
         }
         long interval = state.config.checkpointFrom(seq);
         if (roomView != state.view() || roomInterval != interval) {
             roomView = state.view();
             roomInterval = interval;
-            roomSinceTick = state.tick;
+            roomSinceTick = state.tick();
         }
-        long patience = (long) ROOM_TIMEOUTS * state.patienceTicks(state.parameters.requestTimeoutMillis());
-        return state.tick - roomSinceTick < patience;
+        long patience = (long) ROOM_TIMEOUTS * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+        return state.tick() - roomSinceTick < patience;
     }
 
     public void onExecuted(Input.Executed executed, Effects out) {
@@ -212,11 +207,11 @@ public final class Execution {
             ClientTable.Cached reply = cached(done.seq(), planned, result.outcome(), result.content());
             state.clients.executed(planned, reply);
             state.events.add(
-                    done.seq(), state.agreedTimeMillis, planned.request().client(), result.events());
+                    done.seq(), state.agreedTimeMillis(), planned.request().client(), result.events());
             answers.add(replies.answer(planned, reply));
             if (planned.request().client() != served) {
                 served = planned.request().client();
-                state.queue.served(served, state.tick);
+                state.queue.served(served, state.tick());
             }
         }
         InvariantViolation.check(next == executed.results().size(), "each call has one result");
@@ -230,32 +225,24 @@ public final class Execution {
         boolean progress = next > 0 || !administrators.isEmpty();
         for (Request request : done.requests()) {
             if (state.queue.contradicts(request)) {
-                state.contradicts(request, out);
+                state.reportConflictingRequest(request, out);
             }
-            progress |= state.queue.executed(request, state.tick);
+            progress |= state.queue.executed(request, state.tick());
         }
-        state.lastExecuted = done.seq();
-        Slot slot = state.slots.get(done.seq());
-        if (slot != null) {
-            slot.archive();
-        }
+        state.markExecuted(done.seq());
         if (progress || makesRoom(done.seq(), done.batch())) {
-            state.progressTick = state.tick;
-            if (state.normal()) {
-                state.progressed = true;
-                state.failedViews = 0;
-            }
+            state.progress.recordProgress();
         }
         if (!answers.isEmpty()) {
             out.add(new Effect.Reply(state.view(), answers));
         }
         if (state.config.isCheckpoint(done.seq())) {
-            Map<Bytes, Optional<Bytes>> changes = state.clients.checkpoint(state.agreedTimeMillis);
+            Map<Bytes, Optional<Bytes>> changes = state.clients.checkpoint(state.agreedTimeMillis());
             state.events.trim();
             // If a backup kept requests that the primary has dropped, it could stop reading from their client.
             state.queue.dropSettled(state.clients);
             takeSnapshot(done.seq(), changes, out);
-        } else if (state.statesDiffer && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
+        } else if (state.statesDiffer() && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
             takeSnapshot(done.seq(), state.clients.drainChanges(), out);
         }
     }
@@ -263,7 +250,7 @@ public final class Execution {
     private void takeSnapshot(long seq, Map<Bytes, Optional<Bytes>> changes, Effects out) {
         state.registry.drain(seq, changes);
         state.events.drain(changes);
-        changes.put(TIME_KEY, Optional.of(ClientTable.numbers(state.agreedTimeMillis)));
+        changes.put(TIME_KEY, Optional.of(ClientTable.numbers(state.agreedTimeMillis())));
         throttle.started(seq);
         out.add(new Effect.TakeSnapshot(seq, changes));
     }
@@ -277,7 +264,7 @@ public final class Execution {
         boolean hasRoom = room.meter().take(client, AdminResult.Page.BYTES);
         long pageBytes = hasRoom ? AdminResult.Page.BYTES : room.share() - PAGE_HEAD_BYTES;
         Registry.Executed executed =
-                state.registry.execute(seq, client, planned.operation(), state.agreedTimeMillis, pageBytes);
+                state.registry.execute(seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
         executed.changed().ifPresent(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
         Bytes result = executed.result();
@@ -290,7 +277,7 @@ public final class Execution {
     }
 
     private ClientTable.Cached cached(long seq, ClientTable.Planned planned, Outcome outcome, Bytes result) {
-        return new ClientTable.Cached(seq, state.agreedTimeMillis, Digest.of(planned.operation()), outcome, result);
+        return new ClientTable.Cached(seq, state.agreedTimeMillis(), Digest.of(planned.operation()), outcome, result);
     }
 
     /** Returns the agreed time in the system entries of a state, or 0 if it is absent. */
@@ -307,8 +294,7 @@ public final class Execution {
     public void restart(long seq, Digest root, List<StateView.Entry> system) {
         InvariantViolation.check(running == null, "nothing runs while the state is replaced");
         throttle.clear();
-        state.lastExecuted = seq;
-        state.progressTick = state.tick;
+        state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
         state.clients.load(system);
         state.events.load(system);
         state.events.under(ExecutionParameters.at(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);
@@ -317,9 +303,7 @@ public final class Execution {
             state.registry.load(system);
             keyChanges.onRegistryReplaced(before);
         }
-        state.agreedTimeMillis = agreedTimeMillis(system);
-        roots.tailMap(seq, false).clear();
-        roots.put(seq, root);
+        state.localCheckpoints.resumeFrom(seq, root);
         state.queue.dropSettled(state.clients);
     }
 }

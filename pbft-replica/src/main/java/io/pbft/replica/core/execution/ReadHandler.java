@@ -12,7 +12,6 @@ import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
-import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.Optional;
 
@@ -38,20 +37,20 @@ public final class ReadHandler {
      * quorum of read replies includes a correct replica that has executed the write.
      */
     public void onRead(NodeId client, ReadRequest request, Effects out) {
-        if (state.status() == ReplicaReport.Status.REJOINING) {
+        if (state.isRejoining()) {
             state.ignore("READ-REQUEST while rejoining");
         } else if (client.index() >= Administrators.FIRST_ID) {
             answerEraQuery(client, request, out);
-        } else if (state.isAtBorder() || !state.registry.plans().mayRead(request.era())) {
+        } else if (state.isAtEraBoundary() || !state.registry.plans().mayRead(request.era())) {
             // The client would count replies from two eras and could miss decisions of the later era.
             state.ignore("READ-REQUEST across the border of an era");
         } else if (!execution.isRunning()
-                && state.installing == null
-                && (!request.upToDate() || state.lastExecuted >= state.commitPromised)) {
+                && !state.isTransferringState()
+                && (!request.upToDate() || state.lastExecuted() >= state.log.highestCommitSent())) {
             query(client.index(), request, out);
         } else {
-            long promised = request.upToDate() ? state.commitPromised : 0;
-            CheckpointCertificate installing = state.installing;
+            long promised = request.upToDate() ? state.log.highestCommitSent() : 0;
+            CheckpointCertificate installing = state.transferTarget();
             long installed = installing == null ? 0 : installing.seq();
             long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), promised));
             if (!reads.add(new WaitingReads.Waiting(afterSeq, client.index(), request))) {
@@ -76,8 +75,8 @@ public final class ReadHandler {
                 administrator,
                 new ReadReply(
                         request.nonce(),
-                        state.lastExecuted,
-                        state.agreedTimeMillis,
+                        state.lastExecuted(),
+                        state.agreedTimeMillis(),
                         Outcome.EXECUTED,
                         Digest.of(result),
                         request.full() ? Optional.of(result) : Optional.empty())));
@@ -88,10 +87,10 @@ public final class ReadHandler {
      * because the old state may be incorrect and only the store knows which of the two states is current.
      */
     public void answerReads(Effects out) {
-        if (state.installing != null) {
+        if (state.isTransferringState()) {
             return;
         }
-        for (var read = reads.poll(state.lastExecuted); read != null; read = reads.poll(state.lastExecuted)) {
+        for (var read = reads.poll(state.lastExecuted()); read != null; read = reads.poll(state.lastExecuted())) {
             query(read.client(), read.request(), out);
         }
     }
@@ -105,8 +104,8 @@ public final class ReadHandler {
         out.add(new Effect.Query(
                 reader,
                 request.nonce(),
-                state.lastExecuted,
-                state.agreedTimeMillis,
+                state.lastExecuted(),
+                state.agreedTimeMillis(),
                 request.full(),
                 request.operation(),
                 state.registry.rights(reader)));
@@ -114,8 +113,7 @@ public final class ReadHandler {
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #query}. */
     public Optional<Rights> mayRead(int client) {
-        boolean answers =
-                state.status() != ReplicaReport.Status.REJOINING && state.installing == null && !state.isAtBorder();
+        boolean answers = !state.isRejoining() && !state.isTransferringState() && !state.isAtEraBoundary();
         return answers && state.registry.serves(client) ? Optional.of(state.registry.rights(client)) : Optional.empty();
     }
 }

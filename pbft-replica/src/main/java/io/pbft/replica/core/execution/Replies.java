@@ -49,8 +49,8 @@ public final class Replies {
      * each reply costs a signature, whereas replaying an old request costs the sender nothing.
      */
     public void answerAgain(Request request, Effects out) {
-        if (answeredAgainTick != state.tick) {
-            answeredAgainTick = state.tick;
+        if (answeredAgainTick != state.tick()) {
+            answeredAgainTick = state.tick();
             answeredAgain.clear();
         }
         if (answeredAgain.merge(request.client(), 1, Integer::sum) > ANSWERS_AGAIN_PER_TICK
@@ -60,7 +60,7 @@ public final class Replies {
         }
         if (state.clients.contradicts(request)) {
             // The cached reply belongs to a different operation and would be useless to the client.
-            state.contradicts(request, out);
+            state.reportConflictingRequest(request, out);
             return;
         }
         List<Effect.UnsignedReply> answers = new ArrayList<>();

@@ -37,7 +37,7 @@ final class WriteThrottle {
 
     void started(long seq) {
         dropFinished();
-        unfinished.put(seq, state.tick);
+        unfinished.put(seq, state.tick());
         writing.add(seq);
     }
 
@@ -56,7 +56,7 @@ final class WriteThrottle {
 
     private void dropFinished() {
         while (!unfinished.isEmpty()
-                && unfinished.firstKey() <= state.stable.seq()
+                && unfinished.firstKey() <= state.lowWaterMark()
                 && !writing.contains(unfinished.firstKey())) {
             unfinished.pollFirstEntry();
         }
@@ -64,10 +64,10 @@ final class WriteThrottle {
 
     /** Returns whether the next batch may execute now. If so, the caller must execute it. */
     boolean admit() {
-        if (state.tick - admittedTick < delayTicks()) {
+        if (state.tick() - admittedTick < delayTicks()) {
             return false;
         }
-        admittedTick = state.tick;
+        admittedTick = state.tick();
         return true;
     }
 
@@ -75,14 +75,14 @@ final class WriteThrottle {
         int intervals = state.parameters.window() / state.parameters.checkpointInterval();
         dropFinished();
         // After a divergence, waiting does not make a checkpoint stable.
-        if (state.statesDiffer || unfinished.size() < Math.max(1, intervals - INTERVALS_LEFT)) {
+        if (state.statesDiffer() || unfinished.size() < Math.max(1, intervals - INTERVALS_LEFT)) {
             return 0;
         }
-        if (!state.isPrimary() && state.provenSeq >= unfinished.firstKey()) {
+        if (!state.isPrimary() && state.highestKnownStable() >= unfinished.firstKey()) {
             // A quorum keeps up without this backup, which would only fall further behind.
             return 0;
         }
-        long ageTicks = state.tick - unfinished.firstEntry().getValue();
+        long ageTicks = state.tick() - unfinished.firstEntry().getValue();
         long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
         return Math.min((ageTicks + AGE_DIVISOR - 1) / AGE_DIVISOR, timeoutTicks / TIMEOUT_DIVISOR);
     }

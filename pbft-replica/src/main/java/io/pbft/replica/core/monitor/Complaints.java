@@ -52,7 +52,7 @@ public final class Complaints {
 
     /** Returns whether this replica should send a complaint. */
     public boolean hasOwn() {
-        return state.normal() && state.installing == null && turnaround.isTooLong() && mayAccuse(state.primary());
+        return state.isNormal() && !state.isTransferringState() && turnaround.isTooLong() && mayAccuse(state.primary());
     }
 
     /**
@@ -66,7 +66,7 @@ public final class Complaints {
     /** Records a complaint from {@code replica} about the primary of {@code view}. */
     public void add(int replica, long view) {
         if (view == state.view()) {
-            complainedTick.put(replica, state.tick);
+            complainedTick.put(replica, state.tick());
         }
     }
 
@@ -85,7 +85,7 @@ public final class Complaints {
     private boolean complains(int replica) {
         Long tick = complainedTick.get(replica);
         long validTicks = (long) VALID_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
-        return tick != null && state.tick - tick < validTicks;
+        return tick != null && state.tick() - tick < validTicks;
     }
 
     /**
@@ -99,11 +99,11 @@ public final class Complaints {
 
     /** Records that this replica is leaving its view because the primary is slow. */
     void leaves() {
-        left.put(state.primary(), new Left(state.view(), state.tick));
+        left.put(state.primary(), new Left(state.view(), state.tick()));
     }
 
     private boolean isRemembered(Left view) {
-        return state.tick - view.tick()
+        return state.tick() - view.tick()
                 < (long) REMEMBERED_TIMEOUTS * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
     }
 

@@ -49,12 +49,12 @@ public final class LoneVotes {
             if (!isAlone(replica)) {
                 aloneSinceTick[replica] = NEVER;
             } else if (aloneSinceTick[replica] == NEVER) {
-                aloneSinceTick[replica] = state.tick;
-            } else if (state.tick - aloneSinceTick[replica] == patienceTicks()) {
+                aloneSinceTick[replica] = state.tick();
+            } else if (state.tick() - aloneSinceTick[replica] == patienceTicks()) {
                 state.note(
                         out,
                         CoreEvent.LEFT_ALONE,
-                        state.lastExecuted,
+                        state.lastExecuted(),
                         concern(replica).text());
             }
         }
@@ -65,11 +65,11 @@ public final class LoneVotes {
             return state.status() == ReplicaReport.Status.VIEW_CHANGE && peers.stayBelow(state.view());
         }
         Status status = peers.lastStatus(replica);
-        return state.normal() && status != null && status.changingView() && status.view() > state.view();
+        return state.isNormal() && status != null && status.changingView() && status.view() > state.view();
     }
 
     private boolean isAloneForLong(int replica) {
-        return aloneSinceTick[replica] != NEVER && state.tick - aloneSinceTick[replica] >= patienceTicks();
+        return aloneSinceTick[replica] != NEVER && state.tick() - aloneSinceTick[replica] >= patienceTicks();
     }
 
     /** Returns the time within which an ordinary view change is expected to finish. */
@@ -84,9 +84,9 @@ public final class LoneVotes {
     public boolean isFollowed() {
         long againTicks = (long) FOLLOWED_AGAIN_AFTER * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
         for (int replica = 0; replica < aloneSinceTick.length; replica++) {
-            boolean may = followedTick[replica] == NEVER || state.tick - followedTick[replica] >= againTicks;
+            boolean may = followedTick[replica] == NEVER || state.tick() - followedTick[replica] >= againTicks;
             if (state.isPrimary() && may && isAloneForLong(replica) && hasCaughtUp(replica)) {
-                followedTick[replica] = state.tick;
+                followedTick[replica] = state.tick();
                 return true;
             }
         }
@@ -96,7 +96,7 @@ public final class LoneVotes {
     /** A replica that still lags would vote too late and might leave the next view too. */
     private boolean hasCaughtUp(int replica) {
         Status status = peers.lastStatus(replica);
-        return status != null && status.lastExecuted() >= state.lastExecuted - state.parameters.checkpointInterval();
+        return status != null && status.lastExecuted() >= state.lastExecuted() - state.parameters.checkpointInterval();
     }
 
     private Concern concern(int replica) {

@@ -78,7 +78,7 @@ public final class PrimaryPace {
     }
 
     private void begin() {
-        periodTick = state.tick;
+        periodTick = state.tick();
         samples = 0;
         slow = 0;
         operations = 0;
@@ -87,7 +87,7 @@ public final class PrimaryPace {
 
     /** Records that {@code request} was forwarded to the primary. It does not count if the primary is disconnected. */
     public void onForwarded(Request request) {
-        if (state.isConnected(state.primary())) {
+        if (state.connections.isOpen(state.primary())) {
             state.queue.onForwarded(request, emptyTicks);
             turnaround.onForwarded(request);
         }
@@ -119,7 +119,7 @@ public final class PrimaryPace {
     }
 
     private long slowTicks() {
-        return Math.max(1, state.patienceTicks(state.parameters.requestTimeoutMillis()) / 2);
+        return Math.max(1, state.progress.timeoutTicks(state.parameters.requestTimeoutMillis()) / 2);
     }
 
     /** Advances one tick on a backup in the normal case, and returns whether the primary should be replaced. */
@@ -130,7 +130,7 @@ public final class PrimaryPace {
             emptyTicks++;
         }
         turnaround.tick(empty);
-        long elapsed = state.tick - periodTick;
+        long elapsed = state.tick() - periodTick;
         long periodTicks = state.ticks(state.parameters.fairnessTimeoutMillis());
         if (elapsed < periodTicks) {
             return false;
@@ -165,7 +165,7 @@ public final class PrimaryPace {
      * forged requests or none do not count, so the primary cannot hide its idleness behind them.
      */
     private boolean inFlight() {
-        for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
+        for (Slot slot : state.log.unexecuted()) {
             Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
             if (accepted != null && hasWork(slot, slot.proposal(accepted).batch())) {
                 return true;
@@ -180,12 +180,13 @@ public final class PrimaryPace {
      */
     private boolean hasWork(Slot slot, Batch batch) {
         List<Signed<Request>> requests = batch.requests();
-        while (slot.settledRequests < requests.size()) {
-            if (state.registry.admits(slot.seq, batch, slot.settledRequests)
-                    && !state.clients.settled(requests.get(slot.settledRequests).statement())) {
+        while (slot.settledRequests() < requests.size()) {
+            if (state.registry.admits(slot.seq, batch, slot.settledRequests())
+                    && !state.clients.settled(
+                            requests.get(slot.settledRequests()).statement())) {
                 return true;
             }
-            slot.settledRequests++;
+            slot.markNextRequestSettled();
         }
         return false;
     }

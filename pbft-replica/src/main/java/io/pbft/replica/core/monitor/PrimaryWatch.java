@@ -54,7 +54,7 @@ public final class PrimaryWatch {
     }
 
     public void viewBegins() {
-        idleSinceTick = state.tick;
+        idleSinceTick = state.tick();
         pace.viewBegins();
         complaints.viewBegins();
     }
@@ -73,11 +73,11 @@ public final class PrimaryWatch {
         // time.
         state.queue.dropSettledFirsts(state.clients);
         if (!isWaiting()) {
-            idleSinceTick = state.tick;
+            idleSinceTick = state.tick();
             return null;
         }
         if (awaitsCheckpoint()) {
-            idleSinceTick = state.tick;
+            idleSinceTick = state.tick();
         }
         return judge();
     }
@@ -87,28 +87,28 @@ public final class PrimaryWatch {
      * links).
      */
     private boolean awaitsCheckpoint() {
-        return state.logSize.isFull(0)
-                && state.lastExecuted >= state.config.checkpointFrom(state.stable.seq() + 1)
-                && state.tick - state.progressTick
-                        < LATE_PATIENCE * state.patienceTicks(state.parameters.requestTimeoutMillis());
+        return state.log.size().isFull(0)
+                && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1)
+                && state.tick() - state.progress.lastTick()
+                        < LATE_PATIENCE * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
     }
 
     private boolean judgesPrimary() {
-        return !state.isPrimary() && state.installing == null;
+        return !state.isPrimary() && !state.isTransferringState();
     }
 
     private @Nullable String judge() {
         boolean late = peers.areAhead();
-        long waitedTicks = state.tick - sinceTick();
+        long waitedTicks = state.tick() - sinceTick();
         if (judgesPrimary()) {
-            long fairnessTicks = state.patienceTicks(state.parameters.fairnessTimeoutMillis());
+            long fairnessTicks = state.progress.timeoutTicks(state.parameters.fairnessTimeoutMillis());
             if (state.queue.passedOver(
-                    state.tick, late ? LATE_PATIENCE * fairnessTicks : fairnessTicks, state.clients)) {
+                    state.tick(), late ? LATE_PATIENCE * fairnessTicks : fairnessTicks, state.clients)) {
                 return "a request is passed over";
             }
             // If the peers make progress without this replica, the fault lies with its own connection.
             if (!late
-                    && state.longDisconnected(state.primary())
+                    && state.connections.hasTimedOut(state.primary())
                     && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis())) {
                 return "disconnected";
             }
@@ -121,13 +121,13 @@ public final class PrimaryWatch {
         // A primary cannot receive requests before it arrives. A Byzantine primary can exploit this only once per start
         // of this replica.
         long arrivedTick = state.arrivals.sinceTick(state.primary());
-        long sinceTick = Math.max(arrivedTick, Math.max(idleSinceTick, state.progressTick));
+        long sinceTick = Math.max(arrivedTick, Math.max(idleSinceTick, state.progress.lastTick()));
         return isExcused() ? Math.max(sinceTick, peers.progressTick()) : sinceTick;
     }
 
     private long patienceTicks() {
-        long ticks = state.patienceTicks(state.parameters.requestTimeoutMillis());
-        if (state.installing != null) {
+        long ticks = state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+        if (state.isTransferringState()) {
             return Math.max(LATE_PATIENCE * ticks, state.ticks(state.parameters.viewChangeTimeoutMaxMillis()));
         }
         if (isExcused()) {
@@ -149,12 +149,12 @@ public final class PrimaryWatch {
 
     /** Returns whether this replica knows of work that should be executed in this view. */
     private boolean isWaiting() {
-        if (state.awaitsNumber() || !state.queue.isEmpty()) {
+        if (state.needsNullRequests() || !state.queue.isEmpty()) {
             // A pending era boundary or registry activation counts as work. Once the era has ended, the primary is not
             // responsible for the requests that remain queued.
-            return !state.isAtBorder();
+            return !state.isAtEraBoundary();
         }
-        for (Slot slot : state.slots.tailMap(state.lastExecuted, false).values()) {
+        for (Slot slot : state.log.unexecuted()) {
             if (slot.acceptedIn(state.view()) != null) {
                 return true;
             }

@@ -63,7 +63,7 @@ public final class Turnaround {
     }
 
     private void beginPeriod() {
-        periodTick = state.tick;
+        periodTick = state.tick();
         workMicros = 0;
         turnarounds.clear();
         agreements.clear();
@@ -97,7 +97,7 @@ public final class Turnaround {
         if (followed != null) {
             follow(followed, empty);
         }
-        long elapsed = state.tick - periodTick;
+        long elapsed = state.tick() - periodTick;
         long periodTicks = state.ticks(state.parameters.fairnessTimeoutMillis());
         if (elapsed < periodTicks) {
             return;
@@ -106,7 +106,7 @@ public final class Turnaround {
         if (enough || elapsed >= PrimaryPace.PERIODS_MAX * periodTicks || isBusy(elapsed)) {
             boolean tooLong = enough && !isBusy(elapsed) && quartile(turnarounds, 1) >= allowedTicks();
             // Keep the finding until the other backups have finished their periods.
-            tooLongUntilTick = tooLong ? state.tick + 2 * periodTicks : 0;
+            tooLongUntilTick = tooLong ? state.tick() + 2 * periodTicks : 0;
             beginPeriod();
         }
     }
@@ -133,7 +133,8 @@ public final class Turnaround {
 
     /** Returns whether the window or the log is full, in which case no primary may propose a request. */
     private boolean awaitsCheckpoint() {
-        return state.lastExecuted >= DivergenceRecovery.usualEnd(state) || state.logSize.isFull(0);
+        return state.lastExecuted() >= DivergenceRecovery.usualEnd(state)
+                || state.log.size().isFull(0);
     }
 
     private boolean isBusy(long elapsedTicks) {
@@ -151,6 +152,6 @@ public final class Turnaround {
 
     /** Returns whether three quarters of the turnarounds were too long in the most recent period of this view. */
     boolean isTooLong() {
-        return state.tick < tooLongUntilTick;
+        return state.tick() < tooLongUntilTick;
     }
 }

@@ -26,7 +26,7 @@ public final class RedundantRequestMeter {
     }
 
     public void add(int client) {
-        byClient.put(client, new Brought(thousandths(client) + THOUSANDTHS, state.tick));
+        byClient.put(client, new Brought(thousandths(client) + THOUSANDTHS, state.tick()));
     }
 
     public int of(int client) {
@@ -38,7 +38,7 @@ public final class RedundantRequestMeter {
         if (before == null) {
             return 0;
         }
-        long millis = (state.tick - before.tick()) * state.parameters.tickMillis();
+        long millis = (state.tick() - before.tick()) * state.parameters.tickMillis();
         // One request per second equals one thousandth per millisecond.
         return Math.max(0, before.thousandths() - millis * FORGOTTEN_PER_SECOND);
     }

@@ -50,7 +50,7 @@ public final class RequestForwarder {
     }
 
     private boolean isBackup() {
-        return state.normal() && !state.isPrimary();
+        return state.isNormal() && !state.isPrimary();
     }
 
     /** Forwards or announces a request that just arrived from its client. */
@@ -62,7 +62,7 @@ public final class RequestForwarder {
             send(request, out);
         } else {
             long ticks = state.ticks(state.parameters.requestTimeoutMillis() / NOTICE_DIVISOR);
-            due.add(new Due(Notice.of(request.statement()), state.tick + ticks));
+            due.add(new Due(Notice.of(request.statement()), state.tick() + ticks));
         }
     }
 
@@ -80,7 +80,7 @@ public final class RequestForwarder {
      */
     public void forwardAgain(List<Signed<Request>> requests, long ticks, Effects out) {
         if (isBackup()) {
-            boolean isQuiet = sent.isEmpty() && noticed.isEmpty() && state.tick - state.progressTick >= ticks;
+            boolean isQuiet = sent.isEmpty() && noticed.isEmpty() && state.tick() - state.progress.lastTick() >= ticks;
             announce(requests, isQuiet ? 1 : 0, out);
         }
     }
@@ -92,9 +92,9 @@ public final class RequestForwarder {
 
     public void tick(Effects out) {
         long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
-        sent.values().removeIf(tick -> state.tick - tick >= timeoutTicks / 2);
-        noticed.values().removeIf(tick -> state.tick - tick >= timeoutTicks);
-        while (!due.isEmpty() && due.element().tick() <= state.tick) {
+        sent.values().removeIf(tick -> state.tick() - tick >= timeoutTicks / 2);
+        noticed.values().removeIf(tick -> state.tick() - tick >= timeoutTicks);
+        while (!due.isEmpty() && due.element().tick() <= state.tick()) {
             Signed<Request> request = unproposed(due.remove().notice());
             if (request != null && isBackup()) {
                 announce(request, out);
@@ -133,7 +133,7 @@ public final class RequestForwarder {
 
     private void announce(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            noticed.put(request.statement().digest(), state.tick);
+            noticed.put(request.statement().digest(), state.tick());
             pace.onForwarded(request.statement());
             out.add(new Effect.Send(ReplicaState.to(state.primary()), Notice.of(request.statement())));
         } else {
@@ -143,7 +143,7 @@ public final class RequestForwarder {
 
     private void send(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            sent.put(request.statement().digest(), state.tick);
+            sent.put(request.statement().digest(), state.tick());
         }
         pace.onForwarded(request.statement());
         out.add(new Effect.Send(ReplicaState.to(state.primary()), request));

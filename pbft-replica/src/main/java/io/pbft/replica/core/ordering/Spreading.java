@@ -45,7 +45,7 @@ public final class Spreading {
     public void holds(Digest request, Effects out) {
         if (state.isPrimary()) {
             long patience = Math.max(1, state.ticks(state.parameters.requestTimeoutMillis()) / PATIENCE_DIVISOR);
-            waits.put(request, new Wait(state.tick, state.tick + patience));
+            waits.put(request, new Wait(state.tick(), state.tick() + patience));
             consider(request, out);
         } else if (state.primary() != state.self) {
             out.add(new Effect.Send(ReplicaState.to(state.primary()), new Held(request)));
@@ -74,19 +74,19 @@ public final class Spreading {
         for (int backup : state.members.ids()) {
             if (state.holders.holds(backup, request)) {
                 holding++;
-            } else if (backup != state.self && state.isConnected(backup)) {
+            } else if (backup != state.self && state.connections.isOpen(backup)) {
                 lacking++;
             }
         }
         if (lacking == 0
-                || state.tick >= wait.dueTick()
+                || state.tick() >= wait.dueTick()
                 || !state.isPrimary()
                 || state.held.request(request).isEmpty()) {
             waits.remove(request);
             state.held.take(request).ifPresent(spread -> queue.accept(spread, out));
         } else if (holding >= state.quorum.prepares()) {
             // The remaining backups may be faulty, so give them only as much additional time as the first ones took.
-            long dueTick = Math.min(wait.dueTick(), 2 * state.tick - wait.sinceTick() + 1);
+            long dueTick = Math.min(wait.dueTick(), 2 * state.tick() - wait.sinceTick() + 1);
             waits.put(request, new Wait(wait.sinceTick(), dueTick));
         }
     }

@@ -37,7 +37,7 @@ public final class AnswerQuota {
     }
 
     public void draw(int asker, long bytes) {
-        drawn.put(asker, new Drawn(bytes(asker) + bytes, state.tick));
+        drawn.put(asker, new Drawn(bytes(asker) + bytes, state.tick()));
     }
 
     private long bytes(int asker) {
@@ -45,7 +45,7 @@ public final class AnswerQuota {
         if (before == null) {
             return 0;
         }
-        long ranOff = (state.tick - before.tick()) * state.parameters.tickMillis() * BYTES_PER_MILLI * scale;
+        long ranOff = (state.tick() - before.tick()) * state.parameters.tickMillis() * BYTES_PER_MILLI * scale;
         return Math.max(0, before.bytes() - ranOff);
     }
 }

@@ -75,8 +75,8 @@ public final class Clocks {
      * vote.
      */
     public long awaitedField(long number) {
-        boolean clocksTurn = (state.tick + state.self) / intervalTicks % 2 == 0;
-        return state.wallMillis > 0 && (number == 0 || clocksTurn) ? CLOCK_MARK | state.wallMillis : number;
+        boolean clocksTurn = (state.tick() + state.self) / intervalTicks % 2 == 0;
+        return state.wallMillis() > 0 && (number == 0 || clocksTurn) ? CLOCK_MARK | state.wallMillis() : number;
     }
 
     /**
@@ -86,18 +86,18 @@ public final class Clocks {
     public long awaited(int replica, long field, Effects out) {
         if ((field & CLOCK_MARK) == 0) {
             awaited[replica] = field;
-            awaitedTick[replica] = state.tick;
+            awaitedTick[replica] = state.tick();
             return field;
         }
-        if (state.wallMillis > 0) {
+        if (state.wallMillis() > 0) {
             List<Long> readings = aheadMillis.get(replica);
-            readings.add((field ^ CLOCK_MARK) - state.wallMillis);
+            readings.add((field ^ CLOCK_MARK) - state.wallMillis());
             if (readings.size() > READINGS_MAX) {
                 readings.remove(0);
             }
             noteWrong(out);
         }
-        return state.tick - awaitedTick[replica] < (long) AWAITED_INTERVALS * intervalTicks ? awaited[replica] : 0;
+        return state.tick() - awaitedTick[replica] < (long) AWAITED_INTERVALS * intervalTicks ? awaited[replica] : 0;
     }
 
     private boolean isKnown(int replica) {
@@ -133,7 +133,7 @@ public final class Clocks {
 
     /** Returns the timestamp to propose, which is the local time clamped to the plausible range. */
     public long proposalMillis() {
-        return Math.max(1, state.wallMillis + range().nearest(0));
+        return Math.max(1, state.wallMillis() + range().nearest(0));
     }
 
     /**
@@ -142,15 +142,15 @@ public final class Clocks {
      * by more than the skew.
      */
     public boolean vouchFor(long timeMillis) {
-        if (state.wallMillis == 0) {
+        if (state.wallMillis() == 0) {
             return false;
         }
         Range range = range();
         long skewMillis = state.parameters.clockSkewMillis();
-        long lowest = state.wallMillis + Math.min(0, range.lowMillis()) - skewMillis;
-        long highest = state.wallMillis + Math.max(0, range.highMillis()) + skewMillis;
-        boolean standsStill = timeMillis <= state.agreedTimeMillis;
-        return (timeMillis <= highest || standsStill) && Math.max(timeMillis, state.agreedTimeMillis) >= lowest;
+        long lowest = state.wallMillis() + Math.min(0, range.lowMillis()) - skewMillis;
+        long highest = state.wallMillis() + Math.max(0, range.highMillis()) + skewMillis;
+        boolean standsStill = timeMillis <= state.agreedTimeMillis();
+        return (timeMillis <= highest || standsStill) && Math.max(timeMillis, state.agreedTimeMillis()) >= lowest;
     }
 
     /** Returns the incorrect clocks with their offsets, or an empty list until a quorum of clocks is known. */
@@ -175,7 +175,7 @@ public final class Clocks {
         for (Concern concern : concerns()) {
             now.add(concern.replica());
             if (!wrong.contains(concern.replica())) {
-                state.note(out, CoreEvent.CLOCK_WRONG, state.lastExecuted, concern.text());
+                state.note(out, CoreEvent.CLOCK_WRONG, state.lastExecuted(), concern.text());
             }
         }
         wrong.clear();

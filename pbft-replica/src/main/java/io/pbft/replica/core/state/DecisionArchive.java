@@ -70,7 +70,7 @@ public final class DecisionArchive {
     }
 
     /** Removes the digests of all archived batches from {@code digests}. */
-    void forgetHeld(Set<Digest> digests) {
+    void removeAvailable(Set<Digest> digests) {
         entries.values().forEach(entry -> digests.remove(entry.batch()));
     }
 

@@ -50,7 +50,7 @@ public final class DivergenceRecovery {
      * Returns the last sequence number for ordinary proposals. The last checkpoint interval of the window stays free.
      */
     public static long usualEnd(ReplicaState state) {
-        return usualEnd(state, state.stable.seq());
+        return usualEnd(state, state.lowWaterMark());
     }
 
     /**
@@ -58,7 +58,8 @@ public final class DivergenceRecovery {
      * boundary.
      */
     public static long usualEnd(ReplicaState state, long stable) {
-        return Math.min(stable + state.parameters.window(), state.border()) - state.parameters.checkpointInterval();
+        return Math.min(stable + state.parameters.window(), state.eraBoundary())
+                - state.parameters.checkpointInterval();
     }
 
     /**
@@ -68,7 +69,7 @@ public final class DivergenceRecovery {
      * number is available.
      */
     public static boolean leadsToBorder(ReplicaState state, long stable) {
-        return state.isEnding() && stable >= state.border() - state.parameters.checkpointInterval();
+        return state.hasEraBoundary() && stable >= state.eraBoundary() - state.parameters.checkpointInterval();
     }
 
     /**
@@ -88,7 +89,7 @@ public final class DivergenceRecovery {
     }
 
     private long nextCheckpoint() {
-        long next = state.lastExecuted + 1;
+        long next = state.lastExecuted() + 1;
         long usual = state.config.checkpointFrom(next);
         return usual <= usualEnd(state) ? usual : next;
     }
@@ -109,7 +110,7 @@ public final class DivergenceRecovery {
      * @return whether to roll back to the last stable checkpoint now
      */
     public boolean shouldRollBack(boolean idle, boolean peersLackOwnCheckpoint, Effects out) {
-        CheckpointVotes.@Nullable Split split = votes.split(state.quorum.quorum(), state.lastExecuted);
+        CheckpointVotes.@Nullable Split split = votes.split(state.quorum.quorum(), state.lastExecuted());
         if (split == null) {
             idleIntervals = 0;
             awaited = 0;
@@ -128,7 +129,7 @@ public final class DivergenceRecovery {
             idleIntervals = 0;
             return true;
         }
-        if (peersLackOwnCheckpoint && awaited <= state.lastExecuted) {
+        if (peersLackOwnCheckpoint && awaited <= state.lastExecuted()) {
             idleIntervals = 0;
             awaited = nextCheckpoint();
         }
@@ -146,6 +147,6 @@ public final class DivergenceRecovery {
 
     /** Returns the checkpoint at which this replica wants to test whether the states agree again, or 0 for none. */
     public long awaited() {
-        return awaited > state.lastExecuted ? awaited : 0;
+        return awaited > state.lastExecuted() ? awaited : 0;
     }
 }

@@ -57,7 +57,7 @@ public final class HeldRequests {
                 || !makeRoom(size, share.bytes + size)) {
             return false;
         }
-        Kept kept = new Kept(spread, request, size, state.tick);
+        Kept kept = new Kept(spread, request, size, state.tick());
         byDigest.put(request.digest(), kept);
         byClient.put(request.client(), share);
         share.kept.add(kept);
@@ -111,7 +111,7 @@ public final class HeldRequests {
         if (byDigest.isEmpty()) {
             return;
         }
-        long oldest = state.tick - state.ticks(state.parameters.fairnessTimeoutMillis());
+        long oldest = state.tick() - state.ticks(state.parameters.fairnessTimeoutMillis());
         for (Share share : List.copyOf(byClient.values())) {
             while (!share.kept.isEmpty() && share.kept.get(0).tick() < oldest) {
                 remove(share.kept.get(0));

@@ -34,6 +34,10 @@ public final class LogSize {
         return bytes;
     }
 
+    long total() {
+        return bytes;
+    }
+
     void add(Batch batch) {
         bytes += bytes(batch);
     }
@@ -50,7 +54,7 @@ public final class LogSize {
     /**
      * Marks the batches recovered from the journal as inherited. They were within the limit when they were accepted.
      */
-    public void recovered() {
+    void recovered() {
         inherited = bytes;
     }
 

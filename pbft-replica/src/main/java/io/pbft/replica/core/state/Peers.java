@@ -30,7 +30,7 @@ public final class Peers {
         executed = highestOfWeakQuorum();
         if (executed > executedMax) {
             executedMax = executed;
-            progressTick = state.tick;
+            progressTick = state.tick();
         }
     }
 
@@ -51,7 +51,7 @@ public final class Peers {
 
     /** Returns whether a correct peer has executed further than this replica. */
     public boolean areAhead() {
-        return executed > state.lastExecuted;
+        return executed > state.lastExecuted();
     }
 
     /** Returns whether f + 1 peers, and thus a correct one, are in a view below {@code view} and are not leaving it. */

@@ -1,13 +1,11 @@
 package io.pbft.replica.core.state;
 
-import io.pbft.crypto.Digest;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.membership.Members;
-import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint.Border;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
@@ -29,17 +27,19 @@ import io.pbft.replica.core.replicated.Registry;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state that the components of the core share: the replica's view, progress and log.
+ * The state that the components of the core share: the replica's view, its stable checkpoint and the position of
+ * execution. Other classes change these only through transitions, which halt the replica if their preconditions do not
+ * hold. No message from a peer may be able to violate a precondition. {@link Invariants} lists the conditions that hold
+ * between two steps.
  *
  * <pre>
- * stable.seq (h)   lastExecuted           h + L
- * |--- executed ---|--- being ordered ----|
- * ^ slots start above h                   ^ nothing is accepted above this
+ * low water mark (h)   lastExecuted           h + L
+ * |----- executed -----|--- being ordered ----|
+ * ^ slots start above h                       ^ nothing is accepted above this
  * </pre>
  *
  * <p>Not thread-safe.
@@ -57,74 +57,42 @@ public final class ReplicaState {
     public final RequestQueue queue = new RequestQueue();
     public final HeldRequests held = new HeldRequests(this);
     public final Holders holders = new Holders();
-    public final TreeMap<Long, Slot> slots = new TreeMap<>();
-    public final LogSize logSize = new LogSize();
+    public final MessageLog log;
+    public final LocalCheckpoints localCheckpoints = new LocalCheckpoints();
+    public final ViewProgress progress = new ViewProgress(this);
+    public final Connections connections = new Connections(this);
+    public final Arrivals arrivals;
 
-    public final DecisionArchive archive = new DecisionArchive();
-
-    private ReplicaReport.Status status;
-    private long view;
-
-    /** Whether the replica started without a complete record of its promises. */
-    public final boolean lostDisk;
-
-    /** The NEW-VIEW of the last view that the replica entered, or null in the first view of an era. */
-    public @Nullable Signed<NewView> newView;
-
-    /** The ticks since startup. All timers use this clock. */
-    public long tick;
-
-    /** The wall clock at the last tick, or 0 before the first tick. */
-    public long wallMillis;
+    /** Whether the replica started without a complete journal. */
+    private final boolean lostDisk;
 
     /** The range in which an earlier process may have sent votes that are not in the journal. */
     private final Reservation reserved;
 
-    public CheckpointCertificate stable;
+    private ReplicaReport.Status status;
+    private long view;
+    private @Nullable Signed<NewView> newView;
+    private long viewsEntered;
+    private long rejoinBound = -1;
 
-    /** The highest checkpoint known to be stable, whether or not its state is available locally. */
-    public long provenSeq;
+    private CheckpointCertificate stable;
+    private long highestKnownStable;
+    private boolean statesDiffer;
+    private @Nullable CheckpointCertificate transferTarget;
 
-    public long lastExecuted;
-    public long agreedTimeMillis;
+    private long lastExecuted;
+    private long agreedTimeMillis;
 
-    /** Whether diverged states are preventing checkpoints from becoming stable. See {@link DivergenceRecovery}. */
-    public boolean statesDiffer;
+    private long tick;
+    private long wallMillis;
 
-    /** The target of the running state transfer, or null. Execution is paused during a transfer. */
-    public @Nullable CheckpointCertificate installing;
-
-    /** The highest sequence number for which this replica has ever promised a COMMIT. */
-    public long commitPromised;
-
-    /** The tick of the last progress in execution or the last view change. The request timer starts there. */
-    public long progressTick;
-
-    /** Whether execution made progress in this view. A view that ends without progress has failed. */
-    public boolean progressed = true;
-
-    /** The number of consecutive failed views. Each one doubles the timeouts. */
-    public int failedViews;
-
-    public long viewChanges;
-
-    /** The stable checkpoint that a rejoining replica must reach before it votes again, or -1 while it is unknown. */
-    public long rejoinBound = -1;
-
-    /** For each peer, whether its connection has never opened since this replica started. */
-    public final boolean[] absent;
-
-    public final Arrivals arrivals;
-
-    public final boolean[] disconnected;
-    public final long[] disconnectedTick;
     private final TreeMap<String, Long> ignored = new TreeMap<>();
 
     /** The view in which evidence was last recorded, for each replica and type of statement. */
-    private final TreeMap<NodeId, EnumMap<MessageType, Long>> accused = new TreeMap<>();
+    private final TreeMap<NodeId, EnumMap<MessageType, Long>> evidenceViews = new TreeMap<>();
 
     public ReplicaState(Config config, Recovered recovered) {
-        InvariantViolation.check(config.era().members().has(config.self()), "who votes is a member");
+        InvariantViolation.check(config.era().members().has(config.self()), "only a member runs the protocol");
         this.config = config;
         this.self = config.self();
         this.quorum = config.quorum();
@@ -134,8 +102,9 @@ public final class ReplicaState {
         this.clients = new ClientTable(ExecutionParameters.at(config.terms(), recovered.stateSeq() + 1));
         this.events = new EventLog();
         this.lostDisk = recovered.rejoining();
-        this.status =
-                lostDisk || lacksBase(config, recovered) ? ReplicaReport.Status.REJOINING : ReplicaReport.Status.NORMAL;
+        this.status = lostDisk || lacksInitialState(config, recovered)
+                ? ReplicaReport.Status.REJOINING
+                : ReplicaReport.Status.NORMAL;
         if (!lostDisk && status == ReplicaReport.Status.REJOINING) {
             // The journal is complete, so the replica can vote as soon as it has the state.
             this.rejoinBound = config.era().base().seq();
@@ -143,25 +112,25 @@ public final class ReplicaState {
         this.view = config.era().firstView();
         this.reserved = recovered.reserved();
         this.stable = recovered.stable();
-        this.provenSeq = stable.seq();
+        this.highestKnownStable = stable.seq();
         this.lastExecuted = recovered.stateSeq();
-        this.absent = new boolean[members.end()];
+        this.log = new MessageLog(this, reserved);
         this.arrivals = new Arrivals(members.end(), quorum);
-        this.disconnected = new boolean[members.end()];
-        this.disconnectedTick = new long[members.end()];
     }
 
     /**
      * Returns whether the replica lacks the era's initial state and any later state. It must not vote in that case,
      * because every voter in an era must have all decisions of the previous era.
      */
-    private static boolean lacksBase(Config config, Recovered recovered) {
+    private static boolean lacksInitialState(Config config, Recovered recovered) {
         CheckpointCertificate base = config.era().base();
         return recovered.stateSeq() < base.seq()
                 || (base.seq() > 0
                         && recovered.stateSeq() == base.seq()
                         && !recovered.stateRoot().equals(base.state()));
     }
+
+    // The view
 
     public long view() {
         return view;
@@ -171,7 +140,7 @@ public final class ReplicaState {
         return status;
     }
 
-    public boolean normal() {
+    public boolean isNormal() {
         return status == ReplicaReport.Status.NORMAL;
     }
 
@@ -180,19 +149,29 @@ public final class ReplicaState {
     }
 
     public boolean isPrimary() {
-        return normal() && primary() == self;
+        return isNormal() && primary() == self;
+    }
+
+    /** Returns the NEW-VIEW of the last view that the replica entered, or null in the first view of an era. */
+    public @Nullable Signed<NewView> newView() {
+        return newView;
+    }
+
+    /** Returns the number of views that the replica has entered since startup. */
+    public long viewsEntered() {
+        return viewsEntered;
     }
 
     /**
      * Returns the PRE-PREPARE for {@code seq} in the current view's NEW-VIEW, or null. It binds the primary even if
      * this replica entered the view, crashed before voting, and knows the set O only from its journal.
      */
-    public @Nullable Signed<PrePrepare> carriedOver(long seq) {
-        Signed<NewView> begun = newView;
-        if (begun == null || begun.statement().view() != view) {
+    public @Nullable Signed<PrePrepare> newViewPrePrepare(long seq) {
+        Signed<NewView> entered = newView;
+        if (entered == null || entered.statement().view() != view) {
             return null;
         }
-        for (Signed<PrePrepare> proposal : begun.statement().proposals()) {
+        for (Signed<PrePrepare> proposal : entered.statement().proposals()) {
             if (proposal.statement().seq() == seq) {
                 return proposal;
             }
@@ -200,64 +179,70 @@ public final class ReplicaState {
         return null;
     }
 
-    /** Changes the view and status. All transitions go through this method; {@link ReplicaReport.Status} lists them. */
-    public void enter(ReplicaReport.Status next, long nextView, String reason, Effects out) {
-        InvariantViolation.check(nextView >= view, "views only grow");
+    /** Leaves the current view and waits for the NEW-VIEW of {@code target}. */
+    public void startViewChange(long target, String reason, Effects out) {
+        InvariantViolation.check(target > view, "a view change leads to a higher view");
+        InvariantViolation.check(!isRejoining(), "a rejoining replica starts no view change");
+        setStatus(ReplicaReport.Status.VIEW_CHANGE, target, reason, out);
+    }
+
+    /** Enters the view of an accepted NEW-VIEW. A rejoining replica follows the view but still cannot vote. */
+    public void enterView(Signed<NewView> message, Effects out) {
+        long target = message.statement().view();
         InvariantViolation.check(
-                next != ReplicaReport.Status.REJOINING || status == next, "no running replica begins to rejoin");
+                target != view || status == ReplicaReport.Status.VIEW_CHANGE, "a view is entered only once");
+        setStatus(isRejoining() ? status : ReplicaReport.Status.NORMAL, target, "NEW-VIEW", out);
+        newView = message;
+        viewsEntered++;
+    }
+
+    /** Returns to the view of the journaled NEW-VIEW at startup. */
+    public void restoreView(Signed<NewView> message, String reason, Effects out) {
+        InvariantViolation.check(newView == null, "the view is restored before any view is entered");
+        setStatus(status, message.statement().view(), reason, out);
+        newView = message;
+    }
+
+    private void setStatus(ReplicaReport.Status next, long nextView, String reason, Effects out) {
+        InvariantViolation.check(nextView >= view, "the view never decreases");
         if (nextView > view) {
-            failedViews = progressed ? 0 : failedViews + 1;
-            progressed = false;
-            logSize.viewBegins();
+            progress.onViewChanged();
+            log.size().viewBegins();
         }
         status = next;
         view = nextView;
-        progressTick = tick;
+        progress.restartTimer();
         note(out, CoreEvent.STATUS_CHANGED, lastExecuted, next + ": " + reason);
     }
 
-    public boolean inWindow(long seq) {
-        return seq > stable.seq() && seq <= Math.min(stable.seq() + parameters.window(), border());
+    // Rejoining after the loss of the journal, and restarting within a reserved range
+
+    public boolean isRejoining() {
+        return status == ReplicaReport.Status.REJOINING;
     }
 
-    /**
-     * Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no reconfiguration is adopted. A
-     * stable checkpoint supplies the boundary even before its state is installed. See {@link
-     * io.pbft.replica.core.replicated.ReconfigurationState}.
-     */
-    public long border() {
-        Optional<Border> named = stable.border();
-        return named.isPresent() ? named.get().seq() : registry.plans().border();
+    /** Returns the stable checkpoint that a rejoining replica must reach before it votes, or -1 while it is unknown. */
+    public long rejoinBound() {
+        return rejoinBound;
     }
 
-    /** Returns whether the era boundary is fixed. */
-    boolean isEnding() {
-        return border() != Long.MAX_VALUE;
+    public void setRejoinBound(long bound) {
+        InvariantViolation.check(isRejoining() && rejoinBound < 0, "a rejoining replica sets its bound once");
+        rejoinBound = bound;
     }
 
-    /**
-     * Returns whether all replicas are waiting for a sequence number that null requests can reach. This is either the
-     * era boundary or the activation of the registry, before which administrators' requests are ignored.
-     */
-    public boolean awaitsNumber() {
-        return isEnding() || registry.awaited(lastExecuted) > 0;
+    /** Returns whether a rejoining replica has passed every sequence number that it could have voted on. */
+    public boolean hasReachedRejoinBound() {
+        // A replica that entered an era without the era's initial state needs only that state.
+        boolean lacksState = !lostDisk && isTransferringState();
+        return rejoinBound >= 0 && !lacksState && stable.seq() >= rejoinBound && lastExecuted >= rejoinBound;
     }
 
-    /** Returns whether every sequence number of this era is executed. */
-    public boolean isAtBorder() {
-        return lastExecuted >= border();
-    }
-
-    /** Returns the slot for a sequence number in the window, creating it if necessary. */
-    public Slot slot(long seq) {
-        InvariantViolation.check(inWindow(seq), "a slot lies in the window");
-        return slots.computeIfAbsent(seq, number -> {
-            Slot slot = new Slot(number, logSize, archive);
-            if (number <= reserved.upTo()) {
-                slot.agreedView = reserved.view();
-            }
-            return slot;
-        });
+    /** Resumes voting, either in the current view or in the view change to a higher {@code target}. */
+    public void finishRejoining(long target, String reason, Effects out) {
+        InvariantViolation.check(
+                isRejoining() && hasReachedRejoinBound(), "a rejoining replica votes only after it reaches its bound");
+        setStatus(target > view ? ReplicaReport.Status.VIEW_CHANGE : ReplicaReport.Status.NORMAL, target, reason, out);
     }
 
     /**
@@ -273,24 +258,167 @@ public final class ReplicaState {
         return isPrimary() && reserved.covers(view, last + 1);
     }
 
-    /**
-     * Finds a batch by its digest in any slot or in the archive. A Byzantine primary may propose one batch at several
-     * sequence numbers.
-     */
-    public @Nullable Batch batch(Digest digest) {
-        for (Slot slot : slots.values()) {
-            if (slot.has(digest)) {
-                return slot.batch(digest);
-            }
-        }
-        return archive.batch(digest);
+    // Checkpoints and the window
+
+    public CheckpointCertificate stableCheckpoint() {
+        return stable;
     }
 
-    /** Removes the digests of all locally available batches from {@code digests}, in one pass over the log. */
-    public void forgetHeld(Set<Digest> digests) {
-        slots.values().forEach(slot -> slot.forgetHeld(digests));
-        archive.forgetHeld(digests);
+    /** Returns h, the sequence number of the stable checkpoint. */
+    public long lowWaterMark() {
+        return stable.seq();
     }
+
+    /** Returns the highest checkpoint known to be stable, whether or not its state is available locally. */
+    public long highestKnownStable() {
+        return highestKnownStable;
+    }
+
+    /** Records that a checkpoint above the low water mark is stable, without moving the window. */
+    public void learnStableCheckpoint(CheckpointCertificate certificate) {
+        InvariantViolation.check(certificate.seq() > stable.seq(), "the low water mark only rises");
+        highestKnownStable = Math.max(highestKnownStable, certificate.seq());
+    }
+
+    /** Moves the window to a higher stable checkpoint, and discards the log below it (OSDI'99, section 4.3). */
+    public void advanceLowWaterMark(CheckpointCertificate certificate) {
+        learnStableCheckpoint(certificate);
+        stable = certificate;
+        log.discardUpTo(certificate.seq());
+    }
+
+    /** Returns whether diverged states prevent checkpoints from becoming stable. See {@link DivergenceRecovery}. */
+    public boolean statesDiffer() {
+        return statesDiffer;
+    }
+
+    /**
+     * Updates {@link #statesDiffer} after a status interval. Votes in flight can briefly look like a divergence, so
+     * conflicting CHECKPOINTs count only after an idle interval, by which those votes have arrived.
+     */
+    public void updateDivergence(boolean checkpointsConflict, boolean idle) {
+        statesDiffer = checkpointsConflict && (idle || statesDiffer);
+    }
+
+    public boolean inWindow(long seq) {
+        return seq > stable.seq() && seq <= Math.min(stable.seq() + parameters.window(), eraBoundary());
+    }
+
+    /**
+     * Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no reconfiguration is adopted. A
+     * stable checkpoint supplies the boundary even before its state is installed. See {@link
+     * io.pbft.replica.core.replicated.ReconfigurationState}.
+     */
+    public long eraBoundary() {
+        Optional<Border> named = stable.border();
+        return named.isPresent() ? named.get().seq() : registry.plans().border();
+    }
+
+    /** Returns whether the era boundary is fixed. */
+    boolean hasEraBoundary() {
+        return eraBoundary() != Long.MAX_VALUE;
+    }
+
+    /**
+     * Returns whether all replicas are waiting for a sequence number that null requests can reach. This is either the
+     * era boundary or the activation of the registry, before which administrators' requests are ignored.
+     */
+    public boolean needsNullRequests() {
+        return hasEraBoundary() || registry.awaited(lastExecuted) > 0;
+    }
+
+    /** Returns whether every sequence number of this era is executed. */
+    public boolean isAtEraBoundary() {
+        return lastExecuted >= eraBoundary();
+    }
+
+    // Execution and state transfer
+
+    public long lastExecuted() {
+        return lastExecuted;
+    }
+
+    public long agreedTimeMillis() {
+        return agreedTimeMillis;
+    }
+
+    /** Applies the timestamp of the next batch. A null request or an earlier timestamp leaves the time unchanged. */
+    public void advanceAgreedTime(long proposedMillis) {
+        InvariantViolation.check(!isTransferringState(), "no batch starts during a state transfer");
+        agreedTimeMillis = Math.max(agreedTimeMillis, proposedMillis);
+    }
+
+    public void markExecuted(long seq) {
+        InvariantViolation.check(seq == lastExecuted + 1, "batches execute in sequence number order");
+        InvariantViolation.check(!isTransferringState(), "no batch finishes during a state transfer");
+        lastExecuted = seq;
+        log.archive(seq);
+    }
+
+    /** Continues execution from a checkpoint, which may be above or below the last executed batch. */
+    public void resumeFromCheckpoint(long seq, long timeMillis) {
+        InvariantViolation.check(!isTransferringState(), "execution resumes only after the state transfer");
+        lastExecuted = seq;
+        agreedTimeMillis = timeMillis;
+        progress.restartTimer();
+    }
+
+    /** Returns whether a state transfer is running. Execution is paused in the meantime. */
+    public boolean isTransferringState() {
+        return transferTarget != null;
+    }
+
+    /** Returns the checkpoint that the running state transfer fetches, or null. */
+    public @Nullable CheckpointCertificate transferTarget() {
+        return transferTarget;
+    }
+
+    /** Starts a state transfer, or changes the target of the running one. */
+    public void startStateTransfer(CheckpointCertificate target) {
+        transferTarget = target;
+    }
+
+    public void finishStateTransfer(long seq) {
+        InvariantViolation.check(
+                transferTarget != null && transferTarget.seq() == seq, "a state transfer finishes at its target");
+        transferTarget = null;
+    }
+
+    /** Returns whether a message of this size is so slow to transmit that it should be resent only on demand. */
+    public boolean isLarge(long bytes) {
+        return bytes > parameters.batchBytesMax() / 16;
+    }
+
+    /** Returns whether all correct replicas understand the messages that were added after version 1. */
+    public boolean isPastVersion1() {
+        return registry.isInForce(lastExecuted + 1);
+    }
+
+    // Time
+
+    /** Returns the ticks since startup. All timers use this clock. */
+    public long tick() {
+        return tick;
+    }
+
+    public void advanceTick() {
+        tick++;
+    }
+
+    /** Returns the last reading of the wall clock, or 0 before the first one. It may move backward. */
+    public long wallMillis() {
+        return wallMillis;
+    }
+
+    public void setWallClock(long millis) {
+        wallMillis = millis;
+    }
+
+    public int ticks(int millis) {
+        return Math.max(1, (millis + parameters.tickMillis() - 1) / parameters.tickMillis());
+    }
+
+    // Reports
 
     public void ignore(String reason) {
         ignored.merge(reason, 1L, Long::sum);
@@ -308,9 +436,10 @@ public final class ReplicaState {
      * Records evidence that a replica signed two conflicting statements. At most one proof is recorded per replica,
      * statement type and view, so that continuous equivocation cannot overload this replica.
      */
-    public void accuse(Signed<? extends Statement> first, Signed<? extends Statement> second, Effects out) {
+    public void reportEquivocation(Signed<? extends Statement> first, Signed<? extends Statement> second, Effects out) {
         ignore("contradicts an earlier statement of its sender");
-        Long before = accused.computeIfAbsent(second.statement().signer(), node -> new EnumMap<>(MessageType.class))
+        Long before = evidenceViews
+                .computeIfAbsent(second.statement().signer(), node -> new EnumMap<>(MessageType.class))
                 .put(second.type(), view);
         if (before != null && before == view) {
             return;
@@ -324,40 +453,9 @@ public final class ReplicaState {
      * client never does. Both requests were verified with the client's key, so no replica or other client can frame it
      * (rule: one request for a number).
      */
-    public void contradicts(Request request, Effects out) {
+    public void reportConflictingRequest(Request request, Effects out) {
         ignore("REQUEST that contradicts another one of its client");
         out.add(new Effect.Contradicts(request.client()));
-    }
-
-    /** Returns whether a message of this size is so slow to transmit that it should be resent only on demand. */
-    public boolean isLarge(long bytes) {
-        return bytes > parameters.batchBytesMax() / 16;
-    }
-
-    /** Returns whether all correct replicas understand the messages that were added after version 1. */
-    public boolean isPastVersion1() {
-        return registry.isInForce(lastExecuted + 1);
-    }
-
-    public int ticks(int millis) {
-        return Math.max(1, (millis + parameters.tickMillis() - 1) / parameters.tickMillis());
-    }
-
-    /** Converts {@code millis} to ticks and doubles it for each consecutive failed view, up to the configured limit. */
-    public long patienceTicks(int millis) {
-        long doubled = (long) ticks(millis) << Math.min(failedViews, 20);
-        return Math.min(doubled, Math.max(ticks(millis), ticks(parameters.viewChangeTimeoutMaxMillis())));
-    }
-
-    /** Returns whether the connection to {@code replica} has been down long enough to shorten a timeout. */
-    public boolean longDisconnected(int replica) {
-        return disconnected[replica]
-                && tick - disconnectedTick[replica] >= ticks(parameters.disconnectedTimeoutMillis());
-    }
-
-    /** Returns whether the connection to {@code replica} is open. */
-    public boolean isConnected(int replica) {
-        return !absent[replica] && !disconnected[replica];
     }
 
     public static NodeId to(int replica) {

@@ -18,9 +18,12 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The log entry for one sequence number in the window. Not thread-safe. */
+/**
+ * The log entry for one sequence number in the window. Its transitions halt the replica if their preconditions do not
+ * hold, for example before a second vote in one view. Not thread-safe.
+ */
 public final class Slot {
-    /** The view value for a promise that was never made. */
+    /** The view value for a vote that was never sent. */
     public static final long NEVER = -1;
 
     private static final long NOT_ARCHIVED = -1;
@@ -36,13 +39,13 @@ public final class Slot {
      * The digest of a batch that was proposed but not accepted. It can still be executed if a commit certificate
      * arrives.
      */
-    private @Nullable Digest spare;
+    private @Nullable Digest unaccepted;
 
     private @Nullable PreparedCertificate prepared;
     private @Nullable CommitCertificate committed;
 
     /**
-     * The batches of the accepted proposal, the spare proposal and the two certificates, by digest. The committed batch
+     * The batches of the accepted proposal, the unaccepted proposal and the two certificates, by digest. The committed batch
      * is removed when it is archived.
      */
     private final TreeMap<Digest, Batch> batches = new TreeMap<>();
@@ -53,18 +56,14 @@ public final class Slot {
     private long archivedBytes = NOT_ARCHIVED;
 
     /** The last view in which each peer was sent the accepted PRE-PREPARE as possible evidence. */
-    private final TreeMap<Integer, Long> shown = new TreeMap<>();
+    private final TreeMap<Integer, Long> forwardedViews = new TreeMap<>();
 
-    /** The highest views in which this replica promised a PREPARE (or a PRE-PREPARE, as the primary) and a COMMIT. */
-    public long agreedView = NEVER;
+    /** The highest view in which this replica may have sent a PREPARE or, as the primary, a PRE-PREPARE. */
+    private long prepareView = NEVER;
 
-    public long commitView = NEVER;
-
-    /** Whether the accepted batch is missing from the journal, because this replica did not vote for it. */
-    public boolean acceptedOnly;
-
-    /** The number of leading requests in the accepted batch that are known to need no execution. */
-    public int settledRequests;
+    private long commitView = NEVER;
+    private boolean abstained;
+    private int settledRequests;
 
     private final LogSize logSize;
     private final DecisionArchive archive;
@@ -87,7 +86,7 @@ public final class Slot {
     /** Combines an accepted PRE-PREPARE with its batch. */
     public Proposal proposal(Signed<PrePrepare> prePrepare) {
         Batch batch = batch(prePrepare.statement().digest());
-        return new Proposal(prePrepare, InvariantViolation.present(batch, "what was accepted is here"));
+        return new Proposal(prePrepare, InvariantViolation.present(batch, "an accepted batch is in the log"));
     }
 
     /** Returns the PRE-PREPARE of {@code view} that was accepted or is in the prepared certificate, or null. */
@@ -110,24 +109,103 @@ public final class Slot {
     /**
      * Records that {@code replica} is sent the PRE-PREPARE of {@code view}, and returns whether this is the first time.
      */
-    public boolean showsFirst(int replica, long view) {
-        long last = shown.getOrDefault(replica, NEVER);
-        shown.put(replica, Math.max(last, view));
+    public boolean markPrePrepareForwarded(int replica, long view) {
+        long last = forwardedViews.getOrDefault(replica, NEVER);
+        forwardedViews.put(replica, Math.max(last, view));
         return last < view;
     }
 
+    /** Adds a PREPARE. Returns the sender's earlier PREPARE if the two conflict, and otherwise null. */
+    public @Nullable Signed<Prepare> addPrepare(Signed<Prepare> vote) {
+        checkSeq(vote.statement().seq());
+        return prepares.add(vote);
+    }
+
+    /** Adds a COMMIT. Returns the sender's earlier COMMIT if the two conflict, and otherwise null. */
+    public @Nullable Signed<Commit> addCommit(Signed<Commit> vote) {
+        checkSeq(vote.statement().seq());
+        return commits.add(vote);
+    }
+
+    private void checkSeq(long messageSeq) {
+        InvariantViolation.check(messageSeq == seq, "a slot holds only messages for its sequence number");
+    }
+
+    /** Returns whether this replica cannot have sent a PRE-PREPARE or PREPARE in {@code view} or a later view. */
+    public boolean mayPrepareIn(long view) {
+        return prepareView < view;
+    }
+
+    public void recordPrePrepareSent(long view) {
+        InvariantViolation.check(mayPrepareIn(view), "one PRE-PREPARE is sent per view and sequence number");
+        prepareView = view;
+    }
+
+    public void recordPrepareSent(long view) {
+        InvariantViolation.check(acceptedIn(view) != null, "a PREPARE follows an accepted PRE-PREPARE");
+        InvariantViolation.check(mayPrepareIn(view), "one PREPARE is sent per view and sequence number");
+        prepareView = view;
+    }
+
+    /** Records that this backup sends no PREPARE for the accepted PRE-PREPARE, because it may have voted before. */
+    public void abstain(long view) {
+        InvariantViolation.check(
+                acceptedIn(view) != null && !mayPrepareIn(view), "a backup abstains only if it may have voted");
+        abstained = true;
+    }
+
+    /** Returns whether the accepted batch is missing from the journal, because this replica did not vote for it. */
+    public boolean hasAbstained() {
+        return abstained;
+    }
+
+    /** Returns the highest view in which this replica sent a COMMIT, or {@link #NEVER}. */
+    public long commitView() {
+        return commitView;
+    }
+
+    void recordCommitSent(PreparedCertificate certificate) {
+        InvariantViolation.check(
+                certificate.prePrepare().equals(accepted), "a COMMIT is sent only for the accepted PRE-PREPARE");
+        InvariantViolation.check(commitView < certificate.view(), "one COMMIT is sent per view and sequence number");
+        markPrepared(certificate);
+        commitView = certificate.view();
+    }
+
+    /** Records that an earlier process may have sent a PRE-PREPARE or PREPARE in {@code view}. */
+    void restorePrepareView(long view) {
+        prepareView = Math.max(prepareView, view);
+    }
+
+    /** Records that an earlier process sent a COMMIT in {@code view}. */
+    void restoreCommitView(long view) {
+        commitView = Math.max(commitView, view);
+    }
+
+    /** Returns the number of leading requests in the accepted batch that are known to need no execution. */
+    public int settledRequests() {
+        return settledRequests;
+    }
+
+    public void markNextRequestSettled() {
+        InvariantViolation.check(accepted != null, "only the requests of an accepted batch are counted");
+        settledRequests++;
+    }
+
     public void accept(Proposal proposal) {
+        checkSeq(proposal.prePrepare().statement().seq());
         accepted = proposal.prePrepare();
+        abstained = false;
         settledRequests = 0;
         put(proposal.prePrepare().statement().digest(), proposal.batch());
-        dropOtherBatches();
+        dropUnreferencedBatches();
     }
 
     /** Stores the batch of a proposal that this replica did not accept, to avoid fetching it if the peers commit it. */
-    public void keepSpare(Digest digest, Batch batch) {
-        spare = digest;
+    public void storeUnaccepted(Digest digest, Batch batch) {
+        unaccepted = digest;
         put(digest, batch);
-        dropOtherBatches();
+        dropUnreferencedBatches();
     }
 
     public @Nullable PreparedCertificate prepared() {
@@ -135,10 +213,11 @@ public final class Slot {
     }
 
     /** Keeps the certificate with the highest view, which a VIEW-CHANGE must report (OSDI'99, section 4.4). */
-    public void prepared(PreparedCertificate certificate) {
+    void markPrepared(PreparedCertificate certificate) {
+        checkSeq(certificate.seq());
         if (prepared == null || prepared.view() < certificate.view()) {
             prepared = certificate;
-            dropOtherBatches();
+            dropUnreferencedBatches();
         }
     }
 
@@ -146,17 +225,18 @@ public final class Slot {
         return committed;
     }
 
-    public void committed(CommitCertificate certificate) {
+    public void markCommitted(CommitCertificate certificate) {
+        checkSeq(certificate.seq());
         InvariantViolation.check(committed == null, "a sequence number commits once");
         committed = certificate;
-        dropOtherBatches();
+        dropUnreferencedBatches();
     }
 
     /** Returns a batch, or null. An archived batch must be decoded, so prefer {@link #has} to test for presence. */
     public @Nullable Batch batch(Digest digest) {
         if (isArchived(digest)) {
             return InvariantViolation.present(
-                            archive.decision(seq), "the archive has what is above the stable checkpoint")
+                            archive.decision(seq), "the archive has every decision above the low water mark")
                     .batch();
         }
         return batches.get(digest);
@@ -167,13 +247,13 @@ public final class Slot {
     }
 
     /** Removes the digests of this slot's batches from {@code digests}. */
-    void forgetHeld(Set<Digest> digests) {
+    void removeAvailable(Set<Digest> digests) {
         digests.removeIf(this::has);
     }
 
     /** Stores a batch if a proposal or certificate in this slot refers to it, and returns whether one does. */
     public boolean offer(Digest digest, Batch batch) {
-        if (!wanted(digest)) {
+        if (!isReferenced(digest)) {
             return false;
         }
         put(digest, batch);
@@ -194,7 +274,7 @@ public final class Slot {
      * Moves the committed batch to the archive, unless it is missing or already archived. It is rarely read afterwards,
      * and its objects would only burden the garbage collector.
      */
-    public void archive() {
+    void archive() {
         Batch batch = committed == null ? null : batches.remove(committed.digest());
         if (committed != null && batch != null) {
             archive.add(new Decision(committed, batch));
@@ -208,8 +288,8 @@ public final class Slot {
                 && committed.digest().equals(digest);
     }
 
-    private boolean wanted(Digest digest) {
-        return (spare != null && spare.equals(digest))
+    private boolean isReferenced(Digest digest) {
+        return (unaccepted != null && unaccepted.equals(digest))
                 || (accepted != null && accepted.statement().digest().equals(digest))
                 || (prepared != null && prepared.digest().equals(digest))
                 || (committed != null && committed.digest().equals(digest));
@@ -222,9 +302,9 @@ public final class Slot {
         }
     }
 
-    private void dropOtherBatches() {
+    private void dropUnreferencedBatches() {
         batches.entrySet().removeIf(entry -> {
-            boolean dropped = !wanted(entry.getKey());
+            boolean dropped = !isReferenced(entry.getKey());
             if (dropped) {
                 logSize.remove(LogSize.bytes(entry.getValue()));
             }
@@ -236,18 +316,26 @@ public final class Slot {
      * Discards the proposals of earlier views when {@code view} starts. A batch that prepared or committed is retained
      * for its certificate.
      */
-    public void viewBegan(long view) {
+    void discardProposalsBefore(long view) {
         if (accepted != null && accepted.statement().view() < view) {
             accepted = null;
             settledRequests = 0;
         }
-        spare = null;
-        dropOtherBatches();
+        unaccepted = null;
+        dropUnreferencedBatches();
     }
 
     /** Releases this slot's bytes from the log size when the window moves past it. */
-    public void leavesLog() {
-        batches.values().forEach(batch -> logSize.remove(LogSize.bytes(batch)));
-        logSize.remove(Math.max(0, archivedBytes));
+    void discard() {
+        logSize.remove(bytes());
+    }
+
+    /** Returns the bytes that this slot contributes to the log size. */
+    long bytes() {
+        long bytes = Math.max(0, archivedBytes);
+        for (Batch batch : batches.values()) {
+            bytes += LogSize.bytes(batch);
+        }
+        return bytes;
     }
 }

@@ -22,7 +22,8 @@ public final class VoteTable<V extends Vote> {
      * Adds a vote if it is the sender's first in its view. Returns the earlier vote if the two conflict, and otherwise
      * null.
      */
-    public @Nullable Signed<V> add(Signed<V> vote) {
+    @Nullable
+    Signed<V> add(Signed<V> vote) {
         V statement = vote.statement();
         TreeMap<Long, Signed<V>> votes = bySender.computeIfAbsent(statement.replica(), sender -> new TreeMap<>());
         Signed<V> earlier = votes.putIfAbsent(statement.view(), vote);

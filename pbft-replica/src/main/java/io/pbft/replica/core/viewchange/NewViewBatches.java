@@ -52,12 +52,12 @@ final class NewViewBatches {
         if (digest.equals(NewViewPlan.NULL_DIGEST)) {
             return Batch.NULL;
         }
-        Slot slot = state.slots.get(seq);
+        Slot slot = state.log.find(seq);
         return slot != null && slot.has(digest) ? slot.batch(digest) : fetched.get(digest);
     }
 
     private boolean isNear(long seq, Digest digest) {
-        Slot slot = state.slots.get(seq);
+        Slot slot = state.log.find(seq);
         return digest.equals(NewViewPlan.NULL_DIGEST)
                 || (slot != null && slot.has(digest))
                 || fetched.containsKey(digest);
@@ -66,7 +66,7 @@ final class NewViewBatches {
     /** Returns a batch that must not be {@link #missing}. */
     Batch held(long seq, Digest digest) {
         Batch near = near(seq, digest);
-        Batch batch = near != null ? near : state.batch(digest);
+        Batch batch = near != null ? near : state.log.batch(digest);
         return InvariantViolation.present(batch, "a view is entered with all its batches");
     }
 
@@ -83,7 +83,7 @@ final class NewViewBatches {
         }
         if (!missing.isEmpty()) {
             // Search the log once for all digests, because this method runs again for every batch that arrives.
-            state.forgetHeld(missing.keySet());
+            state.log.removeAvailable(missing.keySet());
         }
         return missing;
     }

@@ -22,7 +22,7 @@ final class NewViewTimer {
     }
 
     void start() {
-        sinceTick = state.tick;
+        sinceTick = state.tick();
     }
 
     void stop() {
@@ -34,7 +34,7 @@ final class NewViewTimer {
     }
 
     private long patienceTicks() {
-        return state.patienceTicks(state.parameters.viewChangeTimeoutMillis());
+        return state.progress.timeoutTicks(state.parameters.viewChangeTimeoutMillis());
     }
 
     /** Returns the reason to abandon the requested view, or null to keep waiting. */
@@ -43,10 +43,10 @@ final class NewViewTimer {
         if (!isRunning()) {
             return null;
         }
-        long waitedTicks = state.tick - sinceTick;
+        long waitedTicks = state.tick() - sinceTick;
         boolean silent = waitedTicks >= patienceTicks();
         boolean gone = state.primary() != state.self
-                && state.longDisconnected(state.primary())
+                && state.connections.hasTimedOut(state.primary())
                 && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis());
         if (gone) {
             return "the next primary is disconnected";

@@ -13,7 +13,6 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
-import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.NewViewPlan;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
@@ -22,6 +21,8 @@ import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.monitor.LoneVotes;
 import io.pbft.replica.core.monitor.PrimaryWatch;
 import io.pbft.replica.core.ordering.Agreement;
+import io.pbft.replica.core.ordering.DeferredProposals;
+import io.pbft.replica.core.ordering.Proposer;
 import io.pbft.replica.core.ordering.RequestForwarder;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
@@ -45,6 +46,8 @@ public final class ViewChanger {
 
     private final ReplicaState state;
     private final Agreement agreement;
+    private final Proposer proposer;
+    private final DeferredProposals deferred;
     private final Checkpoints checkpoints;
 
     /** The VIEW-CHANGE with the highest view from each replica, including this one. */
@@ -63,12 +66,16 @@ public final class ViewChanger {
     public ViewChanger(
             ReplicaState state,
             Agreement agreement,
+            Proposer proposer,
+            DeferredProposals deferred,
             Checkpoints checkpoints,
             PrimaryWatch watch,
             LoneVotes loneVotes,
             RequestForwarder forwarder) {
         this.state = state;
         this.agreement = agreement;
+        this.proposer = proposer;
+        this.deferred = deferred;
         this.checkpoints = checkpoints;
         this.watch = watch;
         this.loneVotes = loneVotes;
@@ -80,7 +87,7 @@ public final class ViewChanger {
     public void onViewChange(Signed<ViewChange> vote, Effects out) {
         ViewChange viewChange = vote.statement();
         int sender = viewChange.replica();
-        boolean current = viewChange.view() == state.view() && !state.normal();
+        boolean current = viewChange.view() == state.view() && !state.isNormal();
         if (viewChange.view() <= state.view() && !current) {
             state.ignore("VIEW-CHANGE for a view that is past");
             return;
@@ -89,7 +96,7 @@ public final class ViewChanger {
         if (earlier != null && earlier.statement().view() >= viewChange.view()) {
             if (earlier.statement().view() == viewChange.view()
                     && !earlier.statement().equals(viewChange)) {
-                state.accuse(earlier, vote, out);
+                state.reportEquivocation(earlier, vote, out);
             } else {
                 state.ignore("VIEW-CHANGE is known");
             }
@@ -107,7 +114,7 @@ public final class ViewChanger {
      */
     private void followPrimary(Effects out) {
         Signed<ViewChange> vote = latest.get(state.primary());
-        if (state.normal()
+        if (state.isNormal()
                 && !state.isPrimary()
                 && vote != null
                 && vote.statement().view() == state.view() + 1) {
@@ -129,8 +136,8 @@ public final class ViewChanger {
                 smallest = Math.min(smallest, vote.statement().view());
             }
         }
-        if (count >= state.quorum.weak() && state.status() != ReplicaReport.Status.REJOINING) {
-            state.note(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted, "view " + Era.text(smallest));
+        if (count >= state.quorum.weak() && !state.isRejoining()) {
+            state.note(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted(), "view " + Era.text(smallest));
             leaveView(smallest, "f + 1 replicas want a later view", out);
         }
     }
@@ -150,15 +157,14 @@ public final class ViewChanger {
      * timeout.
      */
     public void stopping(Effects out) {
-        if (state.normal() && state.isPrimary()) {
+        if (state.isNormal() && state.isPrimary()) {
             leaveView(state.view() + 1, "it is told to stop", out);
         }
     }
 
     /** Leaves the current view for {@code target}. The replica never votes in a lower view afterwards. */
     void leaveView(long target, String reason, Effects out) {
-        InvariantViolation.check(target > state.view(), "a view is left for a higher one");
-        state.enter(ReplicaReport.Status.VIEW_CHANGE, target, reason, out);
+        state.startViewChange(target, reason, out);
         if (waiting == null || waiting.newView().statement().view() < target) {
             waiting = null;
             newViewBatches.forgetQuestions();
@@ -170,13 +176,13 @@ public final class ViewChanger {
 
     private Promise.LeaveView leaving(long target) {
         List<PreparedCertificate> prepared = new ArrayList<>();
-        for (Slot slot : state.slots.values()) {
+        for (Slot slot : state.log.slots()) {
             PreparedCertificate certificate = slot.prepared();
             if (certificate != null) {
                 prepared.add(certificate);
             }
         }
-        return new Promise.LeaveView(new ViewChange(target, state.stable, prepared, state.self));
+        return new Promise.LeaveView(new ViewChange(target, state.stableCheckpoint(), prepared, state.self));
     }
 
     /**
@@ -258,7 +264,7 @@ public final class ViewChanger {
                 || (newView.view() == state.view() && state.status() == ReplicaReport.Status.VIEW_CHANGE);
         Signed<NewView> accepted = accepted(newView.view());
         if (accepted != null && !accepted.statement().equals(newView)) {
-            state.accuse(accepted, message, out);
+            state.reportEquivocation(accepted, message, out);
             return;
         }
         if (!wanted) {
@@ -275,9 +281,9 @@ public final class ViewChanger {
             state.note(
                     out,
                     CoreEvent.PRIMARY_SUSPECTED,
-                    state.lastExecuted,
+                    state.lastExecuted(),
                     "wrong NEW-VIEW for view " + Era.text(newView.view()));
-            if (state.status() != ReplicaReport.Status.REJOINING) {
+            if (!state.isRejoining()) {
                 leaveView(newView.view() + 1, "the NEW-VIEW does not follow from its VIEW-CHANGEs", out);
             }
             return;
@@ -291,7 +297,7 @@ public final class ViewChanger {
         if (waiting != null && waiting.newView().statement().view() == view) {
             return waiting.newView();
         }
-        Signed<NewView> begun = state.newView;
+        Signed<NewView> begun = state.newView();
         return begun != null && begun.statement().view() == view ? begun : null;
     }
 
@@ -321,7 +327,7 @@ public final class ViewChanger {
         if (candidate == null) {
             return;
         }
-        Map<Digest, Long> missing = newViewBatches.missing(candidate.plan(), state.stable.seq());
+        Map<Digest, Long> missing = newViewBatches.missing(candidate.plan(), state.lowWaterMark());
         if (!missing.isEmpty()) {
             newViewBatches.fetch(missing, candidate.newView().statement().viewChanges(), out);
             return;
@@ -335,33 +341,28 @@ public final class ViewChanger {
         NewViewPlan plan = entered.plan();
         TreeMap<Long, Batch> batches = new TreeMap<>();
         // The replica does not vote again at or below its own stable checkpoint.
-        for (long seq = Math.max(plan.minSeq(), state.stable.seq()) + 1; seq <= plan.maxSeq(); seq++) {
+        for (long seq = Math.max(plan.minSeq(), state.lowWaterMark()) + 1; seq <= plan.maxSeq(); seq++) {
             batches.put(seq, newViewBatches.held(seq, plan.digest(seq)));
         }
-        boolean rejoining = state.status() == ReplicaReport.Status.REJOINING;
-        state.enter(
-                rejoining ? ReplicaReport.Status.REJOINING : ReplicaReport.Status.NORMAL,
-                newView.view(),
-                "NEW-VIEW",
-                out);
-        state.newView = entered.newView();
-        state.viewChanges++;
+        boolean rejoining = state.isRejoining();
+        state.enterView(entered.newView(), out);
         state.note(out, CoreEvent.VIEW_ENTERED, plan.maxSeq(), "from " + plan.minSeq());
         if (newView.replica() != state.self) {
             out.add(new Effect.Bind(new Promise.EnterView(entered.newView())));
         }
         checkpoints.adopt(plan.stable(), out);
-        state.queue.viewBegins(state.tick);
+        state.queue.viewBegins(state.tick());
         requeueDropped(plan);
-        agreement.viewBegins(Math.max(plan.maxSeq(), state.stable.seq()));
+        proposer.startView(Math.max(plan.maxSeq(), state.lowWaterMark()));
+        deferred.clear();
         for (Signed<PrePrepare> prePrepare : newView.proposals()) {
             long seq = prePrepare.statement().seq();
             Batch batch = batches.get(seq);
             if (batch != null && state.inWindow(seq) && !rejoining) {
-                agreement.accept(state.slot(seq), new Proposal(prePrepare, batch), out);
+                agreement.accept(state.log.slot(seq), new Proposal(prePrepare, batch), out);
             }
         }
-        state.slots.values().forEach(slot -> slot.viewBegan(newView.view()));
+        state.log.discardEarlierProposals();
         latest.values().removeIf(vote -> vote.statement().view() <= state.view());
         newViewBatches.clear();
         leading = false;
@@ -373,7 +374,7 @@ public final class ViewChanger {
 
     /** Requeues the requests that an earlier view proposed and the new view does not. */
     private void requeueDropped(NewViewPlan plan) {
-        for (Slot slot : state.slots.values()) {
+        for (Slot slot : state.log.slots()) {
             Signed<PrePrepare> accepted = slot.accepted();
             boolean planned = slot.seq > plan.minSeq() && slot.seq <= plan.maxSeq();
             if (accepted == null
@@ -386,7 +387,7 @@ public final class ViewChanger {
                 Signed<Request> request = batch.requests().get(i);
                 if (state.registry.admits(slot.seq, batch, i) && !state.clients.settled(request.statement())) {
                     // Compact the request, because it may outlive the rest of its batch by a long time.
-                    state.queue.offer(new Signed<>(request.statement().compact(), request.signature()), state.tick);
+                    state.queue.offer(new Signed<>(request.statement().compact(), request.signature()), state.tick());
                 }
             }
         }
@@ -395,7 +396,7 @@ public final class ViewChanger {
     /** Returns the batches that this replica still needs in order to enter or lead the next view. */
     private Map<Digest, Long> missing() {
         if (waiting != null) {
-            return newViewBatches.missing(waiting.plan(), state.stable.seq());
+            return newViewBatches.missing(waiting.plan(), state.lowWaterMark());
         }
         NewViewChoice choice = choice();
         return choice == null ? new TreeMap<>() : choice.missing();
@@ -406,7 +407,7 @@ public final class ViewChanger {
         if (!missing().containsKey(digest)) {
             return false;
         }
-        state.note(out, CoreEvent.BATCH_FETCHED, state.lastExecuted, digest.toString());
+        state.note(out, CoreEvent.BATCH_FETCHED, state.lastExecuted(), digest.toString());
         if (newViewBatches.keep(digest, batch) || missing().isEmpty()) {
             // Continue with the peers that are responding.
             resumePendingView(out);
@@ -437,7 +438,7 @@ public final class ViewChanger {
     private void watchPrimary(Effects out) {
         String reason = watch.tick();
         if (reason != null) {
-            state.note(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted, reason);
+            state.note(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted(), reason);
             leaveView(state.view() + 1, reason, out);
         } else if (loneVotes.isFollowed()) {
             leaveView(state.view() + 1, "a replica that left it alone gets its vote back", out);
@@ -456,7 +457,7 @@ public final class ViewChanger {
     private void watchViewChange(Effects out) {
         String reason = newViewTimer.expired();
         if (reason != null) {
-            state.note(out, CoreEvent.VIEW_CHANGE_TIMED_OUT, state.lastExecuted, "view " + Era.text(state.view()));
+            state.note(out, CoreEvent.VIEW_CHANGE_TIMED_OUT, state.lastExecuted(), "view " + Era.text(state.view()));
             leaveView(state.view() + 1, reason, out);
         }
     }
@@ -484,16 +485,14 @@ public final class ViewChanger {
     public void recover(Recovered recovered, Effects out) {
         Signed<NewView> newView = recovered.newView().orElse(null);
         if (newView != null) {
-            state.enter(state.status(), newView.statement().view(), "as the journal says", out);
-            state.newView = newView;
+            state.restoreView(newView, "as the journal says", out);
         }
         Signed<ViewChange> viewChange = recovered.viewChange().orElse(null);
         if (viewChange != null && viewChange.statement().view() > state.view()) {
             latest.put(state.self, viewChange);
             // If the journal may be incomplete, the replica must not vote, not even in a view change.
-            if (state.status() != ReplicaReport.Status.REJOINING) {
-                state.enter(
-                        ReplicaReport.Status.VIEW_CHANGE, viewChange.statement().view(), "as the journal says", out);
+            if (!state.isRejoining()) {
+                state.startViewChange(viewChange.statement().view(), "as the journal says", out);
             }
         }
     }
@@ -518,10 +517,10 @@ public final class ViewChanger {
                 waiting = null;
                 newViewBatches.forgetQuestions();
             }
-            state.enter(ReplicaReport.Status.VIEW_CHANGE, view, reason, out);
+            state.finishRejoining(view, reason, out);
         } else {
-            state.enter(ReplicaReport.Status.NORMAL, state.view(), reason, out);
-            resign(Math.max(agreement.lastTaken(), state.lastExecuted), out);
+            state.finishRejoining(state.view(), reason, out);
+            resign(Math.max(proposer.lastAssigned(), state.lastExecuted()), out);
         }
         // Re-evaluate the VIEW-CHANGEs that arrived while this replica could not vote, because duplicates are ignored.
         followPrimary(out);

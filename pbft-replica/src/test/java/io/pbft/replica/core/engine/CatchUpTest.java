@@ -8,6 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.Core;
 import io.pbft.replica.core.CoreWorld;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
@@ -64,7 +65,7 @@ class CatchUpTest {
 
     @Test
     void proposalBeforeFirstTickGetsNoPrepare() {
-        Replica core = new Replica(world.config(3), Recovered.nothing());
+        Core core = Replica.withInvariantChecks(world.config(3), Recovered.nothing());
         Batch batch = world.batch("a");
         Input proposal = new Input.Received(world.verified(NodeId.replica(0), world.proposal(0, 1, batch)));
         Effects out = new Effects();
@@ -79,7 +80,7 @@ class CatchUpTest {
 
     @Test
     void proposalBeforeFirstTickExecutesWithoutFetch() {
-        Replica core = new Replica(world.config(3), Recovered.nothing());
+        Core core = Replica.withInvariantChecks(world.config(3), Recovered.nothing());
         Batch batch = world.batch("a");
         Effects out = new Effects();
         core.step(new Input.Received(world.verified(NodeId.replica(0), world.proposal(0, 1, batch))), out);

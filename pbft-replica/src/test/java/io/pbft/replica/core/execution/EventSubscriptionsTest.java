@@ -3,8 +3,14 @@ package io.pbft.replica.core.execution;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Signature;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Standing;
 import io.pbft.protocol.message.client.Follow;
@@ -153,12 +159,16 @@ class EventSubscriptionsTest {
         EventSubscriptions followers = new EventSubscriptions(state);
         Effects out = new Effects();
         for (int promised = 1; promised <= 3; promised++) {
-            state.commitPromised = promised;
+            Signed<PrePrepare> prePrepare = new Signed<>(
+                    new PrePrepare(0, promised, Batch.NULL.digest(), 0),
+                    Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE));
+            state.log.slot(promised).accept(new Proposal(prePrepare, Batch.NULL));
+            state.log.recordCommitSent(new PreparedCertificate(prePrepare, List.of()));
             followers.onFollow(CLIENT, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
             followers.answer(out);
         }
         assertThat(out.drain()).isEmpty();
-        state.lastExecuted = 1;
+        state.markExecuted(1);
         followers.answer(out);
         assertThat(out.drain()).hasSize(1);
     }

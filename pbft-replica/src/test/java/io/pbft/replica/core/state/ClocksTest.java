@@ -132,14 +132,20 @@ class ClocksTest {
         assertThat(clocks.vouchFor(CoreWorld.START_MILLIS - skew - 1)).isFalse();
     }
 
+    private static void advance(ReplicaState state, int ticks) {
+        for (int i = 0; i < ticks; i++) {
+            state.advanceTick();
+        }
+    }
+
     /** Returns the clocks of replica 0 after it has received one reading from each peer. */
     private static Clocks clocks(CoreWorld world, long... ahead) {
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
-        state.wallMillis = CoreWorld.START_MILLIS;
+        state.setWallClock(CoreWorld.START_MILLIS);
         Clocks clocks = new Clocks(state);
         for (int replica = 1; replica <= ahead.length; replica++) {
             ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
-            other.wallMillis = CoreWorld.START_MILLIS + ahead[replica - 1];
+            other.setWallClock(CoreWorld.START_MILLIS + ahead[replica - 1]);
             assertThat(clocks.awaited(replica, new Clocks(other).awaitedField(0), new Effects()))
                     .isZero();
         }
@@ -151,14 +157,14 @@ class ClocksTest {
         CoreWorld world = new CoreWorld(4);
         long skew = world.parameters.clockSkewMillis();
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
-        state.wallMillis = CoreWorld.START_MILLIS;
+        state.setWallClock(CoreWorld.START_MILLIS);
         Clocks clocks = new Clocks(state);
-        state.agreedTimeMillis = CoreWorld.START_MILLIS + HOUR;
-        assertThat(clocks.vouchFor(state.agreedTimeMillis)).isTrue();
-        assertThat(clocks.vouchFor(state.agreedTimeMillis + 1)).isFalse();
-        state.agreedTimeMillis = CoreWorld.START_MILLIS - skew;
+        state.resumeFromCheckpoint(0, CoreWorld.START_MILLIS + HOUR);
+        assertThat(clocks.vouchFor(state.agreedTimeMillis())).isTrue();
+        assertThat(clocks.vouchFor(state.agreedTimeMillis() + 1)).isFalse();
+        state.resumeFromCheckpoint(0, CoreWorld.START_MILLIS - skew);
         assertThat(clocks.vouchFor(1)).isTrue();
-        state.agreedTimeMillis--;
+        state.resumeFromCheckpoint(0, state.agreedTimeMillis() - 1);
         assertThat(clocks.vouchFor(1)).isFalse();
     }
 
@@ -170,18 +176,18 @@ class ClocksTest {
         ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
         Clocks said = new Clocks(waiting);
         Clocks heard = new Clocks(state);
-        state.wallMillis = CoreWorld.START_MILLIS;
+        state.setWallClock(CoreWorld.START_MILLIS);
         for (int replica = 2; replica < 4; replica++) {
             ReplicaState other = new ReplicaState(world.config(replica), Recovered.nothing());
-            other.wallMillis = state.wallMillis;
+            other.setWallClock(state.wallMillis());
             heard.awaited(replica, new Clocks(other).awaitedField(0), new Effects());
         }
         List<Long> awaited = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
-            waiting.tick += interval;
-            state.tick = waiting.tick;
-            waiting.wallMillis = CoreWorld.START_MILLIS + HOUR;
-            state.wallMillis = CoreWorld.START_MILLIS;
+            advance(waiting, interval);
+            advance(state, interval);
+            waiting.setWallClock(CoreWorld.START_MILLIS + HOUR);
+            state.setWallClock(CoreWorld.START_MILLIS);
             awaited.add(heard.awaited(0, said.awaitedField(i < 6 ? 8 : 0), new Effects()));
             if (i == 5) {
                 assertThat(heard.concerns())
@@ -199,10 +205,10 @@ class ClocksTest {
     void clockReadAsCheckpointTriggersNoNullRequests() {
         CoreWorld world = new CoreWorld(4);
         ReplicaState state = new ReplicaState(world.config(0), Recovered.nothing());
-        state.wallMillis = CoreWorld.START_MILLIS;
+        state.setWallClock(CoreWorld.START_MILLIS);
         Clocks clocks = new Clocks(state);
         IdleCheckpointTrigger padding = new IdleCheckpointTrigger(state);
-        state.tick = 1_000_000;
+        advance(state, 1_000_000);
         padding.awaits(1, 8);
         assertThat(padding.isDue(1)).isTrue();
         padding.awaits(1, clocks.awaitedField(0));

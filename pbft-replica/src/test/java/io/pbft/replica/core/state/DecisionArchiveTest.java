@@ -66,13 +66,13 @@ class DecisionArchiveTest {
     }
 
     @Test
-    void forgetHeldRemovesArchivedDigests() {
+    void removeAvailableRemovesArchivedDigests() {
         archive.add(decision(1, 1));
         archive.add(decision(2, 1));
         archive.dropUpTo(1, 1);
         Digest gone = decision(1, 1).batch().digest();
         Set<Digest> wanted = new HashSet<>(Set.of(gone, decision(2, 1).batch().digest()));
-        archive.forgetHeld(wanted);
+        archive.removeAvailable(wanted);
         assertThat(wanted).containsExactly(gone);
     }
 

@@ -28,7 +28,7 @@ class SlotTest {
         Signed<PrePrepare> prePrepare = new Signed<>(new PrePrepare(0, 1, batch.digest(), 0), NONE);
         long room = Limits.LOG_BYTES_MAX - LogSize.bytes(batch);
         slot.accept(new Proposal(prePrepare, batch));
-        slot.committed(new CommitCertificate(0, 1, batch.digest(), List.of()));
+        slot.markCommitted(new CommitCertificate(0, 1, batch.digest(), List.of()));
         assertThat(slot.batch(batch.digest())).isSameAs(batch);
 
         slot.archive();
@@ -42,7 +42,7 @@ class SlotTest {
         // The batch counts once toward the log size until the window moves past it.
         assertThat(logSize.isFull(room)).isTrue();
         assertThat(logSize.isFull(room - 1)).isFalse();
-        slot.leavesLog();
+        slot.discard();
         assertThat(logSize.isFull(Limits.LOG_BYTES_MAX - 1)).isFalse();
         assertThat(logSize.isFull(Limits.LOG_BYTES_MAX)).isTrue();
     }

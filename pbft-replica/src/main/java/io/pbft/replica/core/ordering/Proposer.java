@@ -1,0 +1,152 @@
+package io.pbft.replica.core.ordering;
+
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
+import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.DivergenceRecovery;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.RequestQueue;
+import java.util.List;
+
+/**
+ * Forms the primary's batches from the queued requests (TOCS'02, section 5.1.4), and proposes the null requests
+ * that lead to a checkpoint or an era boundary. {@link Agreement} orders them. Not thread-safe.
+ */
+public final class Proposer {
+    private final ReplicaState state;
+    private final Agreement agreement;
+    private final Clocks clocks;
+    private final IdleCheckpointTrigger idleCheckpoints;
+    private final PendingProposals pending;
+    private final Pipeline pipeline;
+
+    /** The next sequence number that this replica assigns while it is primary. */
+    private long nextSeq = 1;
+
+    public Proposer(
+            ReplicaState state,
+            Agreement agreement,
+            Clocks clocks,
+            IdleCheckpointTrigger idleCheckpoints,
+            PendingProposals pending) {
+        this.state = state;
+        this.agreement = agreement;
+        this.clocks = clocks;
+        this.idleCheckpoints = idleCheckpoints;
+        this.pending = pending;
+        this.pipeline = new Pipeline(
+                state.parameters.pipelineDepth(),
+                state.parameters.batchOperationsMax(),
+                state.parameters.batchBytesMax(),
+                state.ticks(state.parameters.requestTimeoutMillis() / 8));
+    }
+
+    /**
+     * Proposes batches while the pipeline has capacity and another batch is worth its cost, then any null requests that
+     * are due.
+     */
+    public void propose(Effects out) {
+        pipeline.executed(state.lastExecuted(), state.tick());
+        proposeBatches(out);
+        proposeNullRequests(out);
+    }
+
+    private void proposeBatches(Effects out) {
+        while (mayProposeInWindow() && !isLogFull() && state.queue.hasUnproposed() && isWorthABatch()) {
+            List<Signed<Request>> requests = state.queue.take(
+                    state.parameters.batchOperationsMax(), state.parameters.batchBytesMax(), state.clients);
+            if (requests.isEmpty()) {
+                break;
+            }
+            propose(state.registry.batch(nextSeq, clocks.proposalMillis(), requests), out);
+        }
+    }
+
+    private void proposeNullRequests(Effects out) {
+        while (mayProposeInWindow() && isLogFull() && !hasProposedUpToCheckpoint()) {
+            propose(Batch.NULL, out);
+        }
+        while (isAwaitedSeqAhead()) {
+            propose(Batch.NULL, out);
+        }
+        while (mayProposeInWindow() && idleCheckpoints.isDue(nextSeq)) {
+            state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "up to a checkpoint that a replica waits for");
+            propose(Batch.NULL, out);
+        }
+        if (state.statesDiffer()
+                && hasPipelineCapacity()
+                && state.inWindow(nextSeq)
+                && idleCheckpoints.isExtraCheckpoint(nextSeq)) {
+            state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "to find out whether all have one state again");
+            propose(Batch.NULL, out);
+        }
+    }
+
+    private void propose(Batch batch, Effects out) {
+        long seq = nextSeq++;
+        pipeline.proposed(seq, batch, state.tick());
+        agreement.sendPrePrepare(seq, batch, out);
+    }
+
+    private boolean isWorthABatch() {
+        RequestQueue.Ready ready = state.queue.ready();
+        return pipeline.isWorthABatch(ready.operations(), ready.bytes(), state.tick());
+    }
+
+    private boolean isLogFull() {
+        return state.log.size().isFull(pending.bytes());
+    }
+
+    /**
+     * Returns whether all sequence numbers up to the next checkpoint are proposed. That checkpoint frees the log, and
+     * further null requests would not speed it up.
+     */
+    private boolean hasProposedUpToCheckpoint() {
+        long next = state.config.checkpointFrom(nextSeq);
+        return next - state.parameters.checkpointInterval() > state.lowWaterMark();
+    }
+
+    /** Returns whether a null request is needed to reach the era boundary or the activation of the registry. */
+    private boolean isAwaitedSeqAhead() {
+        if (DivergenceRecovery.leadsToBorder(state, state.lowWaterMark())) {
+            // Propose the whole last interval at once. No client is served until it is executed, and there is nothing
+            // to batch in the meantime.
+            return mayPropose() && nextSeq <= state.eraBoundary();
+        }
+        return state.needsNullRequests() && mayProposeInWindow() && !state.queue.hasUnproposed();
+    }
+
+    private boolean mayProposeInWindow() {
+        // Leave the last checkpoint interval of the window free, so that a backup whose window advances slightly later
+        // than the primary's can still accept every proposal.
+        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.usualEnd(state);
+    }
+
+    private boolean hasPipelineCapacity() {
+        return mayPropose() && nextSeq - 1 - state.lastExecuted() < state.parameters.pipelineDepth();
+    }
+
+    private boolean mayPropose() {
+        return state.isPrimary() && !state.isTransferringState() && state.wallMillis() > 0;
+    }
+
+    /** Marks all sequence numbers up to {@code seq} as assigned. */
+    public void markAssignedUpTo(long seq) {
+        nextSeq = Math.max(nextSeq, seq + 1);
+    }
+
+    public long lastAssigned() {
+        return nextSeq - 1;
+    }
+
+    /** Resets the proposer for a new view, whose last re-proposed sequence number is {@code seq}. */
+    public void startView(long seq) {
+        nextSeq = seq + 1;
+        pipeline.clear();
+        pending.clear();
+    }
+}

@@ -1,0 +1,115 @@
+package io.pbft.replica.core.state;
+
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.CommitCertificate;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.ReplicaReport;
+
+/**
+ * Checks the conditions that hold for a {@link ReplicaState} between two steps. They relate values that different
+ * transitions change, so no single precondition can check them. All of them are local and hold for any number of faulty
+ * peers. Only tests and the simulator run these checks. Not thread-safe.
+ */
+public final class Invariants {
+    /**
+     * Executed slots are numerous and rarely change, so they are checked only once in this many steps and after a view
+     * is entered. Everything else is checked after every step.
+     */
+    static final int FULL_CHECK_STEPS = 64;
+
+    private final ReplicaState state;
+    private long steps;
+    private long viewsEntered;
+
+    public Invariants(ReplicaState state) {
+        this.state = state;
+    }
+
+    /**
+     * Checks the state after a step.
+     *
+     * @param executing whether a batch is executing
+     * @throws InvariantViolation if an invariant does not hold
+     */
+    public void check(boolean executing) {
+        checkView();
+        checkExecution(executing);
+        if (steps++ % FULL_CHECK_STEPS == 0 || viewsEntered != state.viewsEntered()) {
+            viewsEntered = state.viewsEntered();
+            checkWholeLog();
+        } else {
+            state.log.unexecuted().forEach(this::checkSlot);
+        }
+    }
+
+    private void checkView() {
+        Signed<NewView> newView = state.newView();
+        long entered = newView == null
+                ? state.config.era().firstView()
+                : newView.statement().view();
+        InvariantViolation.check(
+                state.status() == ReplicaReport.Status.VIEW_CHANGE ? state.view() > entered : state.view() == entered,
+                "the view is above that of the last NEW-VIEW exactly during a view change");
+    }
+
+    private void checkExecution(boolean executing) {
+        CheckpointCertificate target = state.transferTarget();
+        if (target == null) {
+            // A requested state transfer starts only when the running batch has finished.
+            InvariantViolation.check(
+                    executing || state.lastExecuted() >= state.lowWaterMark(),
+                    "a replica behind its low water mark fetches the state");
+        } else {
+            InvariantViolation.check(!executing, "no batch executes during a state transfer");
+            InvariantViolation.check(
+                    target.seq() >= state.lowWaterMark(), "a state transfer reaches the low water mark");
+        }
+    }
+
+    private void checkWholeLog() {
+        long bytes = 0;
+        for (Slot slot : state.log.slots()) {
+            checkSlot(slot);
+            bytes += slot.bytes();
+        }
+        InvariantViolation.check(bytes == state.log.size().total(), "the log size is the sum of its slots");
+    }
+
+    private void checkSlot(Slot slot) {
+        InvariantViolation.check(
+                slot.seq > state.lowWaterMark() && slot.seq <= state.lowWaterMark() + state.parameters.window(),
+                "every slot lies between the water marks");
+        Signed<PrePrepare> accepted = slot.accepted();
+        InvariantViolation.check(
+                accepted == null || slot.has(accepted.statement().digest()), "an accepted batch is in the log");
+        // The journal of a rejoining replica may have lost the NEW-VIEW of a view in which it voted.
+        if (!state.isRejoining()) {
+            InvariantViolation.check(
+                    accepted == null || accepted.statement().view() <= state.view(),
+                    "no PRE-PREPARE of a future view is accepted");
+            InvariantViolation.check(
+                    slot.mayPrepareIn(state.view() + 1) && slot.commitView() <= state.view(),
+                    "the replica has not voted in a future view");
+        }
+        PreparedCertificate prepared = slot.prepared();
+        if (prepared != null) {
+            InvariantViolation.check(
+                    prepared.prepares().size() >= state.quorum.prepares(), "a prepared certificate is complete");
+            InvariantViolation.check(slot.has(prepared.digest()), "a prepared batch is in the log");
+        }
+        if (slot.commitView() != Slot.NEVER) {
+            InvariantViolation.check(
+                    prepared != null && prepared.view() >= slot.commitView(),
+                    "the log has a prepared certificate for every COMMIT sent");
+            InvariantViolation.check(slot.seq <= state.log.highestCommitSent(), "reads wait for every COMMIT sent");
+        }
+        CommitCertificate committed = slot.committed();
+        InvariantViolation.check(
+                committed == null || committed.commits().size() >= state.quorum.quorum(),
+                "a commit certificate is complete");
+    }
+}

@@ -1,0 +1,178 @@
+package io.pbft.replica.core.state;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.InvariantViolation;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.Reservation;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The message log (OSDI'99, section 4.2): one {@link Slot} for each sequence number in the window that is in use, and the
+ * archive of executed decisions. Not thread-safe.
+ */
+public final class MessageLog {
+    private final ReplicaState state;
+    private final Reservation reserved;
+    private final TreeMap<Long, Slot> slots = new TreeMap<>();
+    private final LogSize size = new LogSize();
+    private final DecisionArchive archive = new DecisionArchive();
+    private long highestCommitSent;
+
+    MessageLog(ReplicaState state, Reservation reserved) {
+        this.state = state;
+        this.reserved = reserved;
+    }
+
+    /** Returns the slot for a sequence number in the window, creating it if necessary. */
+    public Slot slot(long seq) {
+        InvariantViolation.check(state.inWindow(seq), "a slot lies in the window");
+        return slots.computeIfAbsent(seq, number -> {
+            Slot slot = new Slot(number, size, archive);
+            if (number <= reserved.upTo()) {
+                slot.restorePrepareView(reserved.view());
+            }
+            return slot;
+        });
+    }
+
+    /** Returns the slot for {@code seq}, or null if the log has none. */
+    public @Nullable Slot find(long seq) {
+        return slots.get(seq);
+    }
+
+    /** Returns all slots in ascending order. */
+    public Collection<Slot> slots() {
+        return Collections.unmodifiableCollection(slots.values());
+    }
+
+    /** Returns the slots above the last executed sequence number, in ascending order. */
+    public Collection<Slot> unexecuted() {
+        return Collections.unmodifiableCollection(
+                slots.tailMap(state.lastExecuted(), false).values());
+    }
+
+    public LogSize size() {
+        return size;
+    }
+
+    public DecisionArchive archive() {
+        return archive;
+    }
+
+    /**
+     * Finds a batch by its digest in any slot or in the archive. A Byzantine primary may propose one batch at several
+     * sequence numbers.
+     */
+    public @Nullable Batch batch(Digest digest) {
+        for (Slot slot : slots.values()) {
+            if (slot.has(digest)) {
+                return slot.batch(digest);
+            }
+        }
+        return archive.batch(digest);
+    }
+
+    /** Removes the digests of all locally available batches from {@code digests}, in one pass over the log. */
+    public void removeAvailable(Set<Digest> digests) {
+        slots.values().forEach(slot -> slot.removeAvailable(digests));
+        archive.removeAvailable(digests);
+    }
+
+    /** Returns the highest sequence number for which this replica may have sent a COMMIT, even before a restart. */
+    public long highestCommitSent() {
+        return highestCommitSent;
+    }
+
+    /** Records that this replica sends a COMMIT for a batch that has prepared in the current view. */
+    public void recordCommitSent(PreparedCertificate certificate) {
+        InvariantViolation.check(
+                state.isNormal() && certificate.view() == state.view(), "a COMMIT is sent only in the current view");
+        slot(certificate.seq()).recordCommitSent(certificate);
+        highestCommitSent = Math.max(highestCommitSent, certificate.seq());
+    }
+
+    /** Discards the proposals of earlier views once the replica has entered the current view. */
+    public void discardEarlierProposals() {
+        slots.values().forEach(slot -> slot.discardProposalsBefore(state.view()));
+    }
+
+    /** Moves an executed batch to the archive. Its slot is gone if the window moved while the batch was executing. */
+    void archive(long seq) {
+        Slot slot = slots.get(seq);
+        if (slot != null) {
+            slot.archive();
+        }
+    }
+
+    void discardUpTo(long seq) {
+        for (Slot slot : slots.headMap(seq, true).values()) {
+            slot.archive();
+            slot.discard();
+        }
+        slots.headMap(seq, true).clear();
+    }
+
+    /** Rebuilds the log from the journal. The view and the stable checkpoint must be restored first. */
+    public void restore(Recovered recovered) {
+        InvariantViolation.check(slots.isEmpty(), "only an empty log is restored");
+        for (Proposal proposal : recovered.proposals()) {
+            long seq = proposal.prePrepare().statement().seq();
+            if (!state.inWindow(seq)) {
+                continue;
+            }
+            Slot slot = slot(seq);
+            Signed<PrePrepare> known = slot.accepted();
+            long view = proposal.prePrepare().statement().view();
+            if (known == null || known.statement().view() < view) {
+                slot.accept(proposal);
+            }
+            if (proposal.prePrepare().statement().replica() == state.self) {
+                slot.restorePrepareView(view);
+            }
+        }
+        for (PreparedCertificate certificate : recovered.prepared()) {
+            if (state.inWindow(certificate.seq())) {
+                slot(certificate.seq()).markPrepared(certificate);
+            }
+        }
+        for (Proposal proposal : recovered.proposals()) {
+            if (state.inWindow(proposal.prePrepare().statement().seq())) {
+                slot(proposal.prePrepare().statement().seq())
+                        .offer(proposal.prePrepare().statement().digest(), proposal.batch());
+            }
+        }
+        for (Signed<Prepare> vote : recovered.prepares()) {
+            if (state.inWindow(vote.statement().seq())) {
+                Slot slot = slot(vote.statement().seq());
+                slot.addPrepare(vote);
+                slot.restorePrepareView(vote.statement().view());
+            }
+        }
+        // An up-to-date read must wait for every promised COMMIT. The journal has dropped the COMMITs below its own
+        // checkpoint, so start from the stable checkpoint. The state may still be older than a NEW-VIEW's checkpoint.
+        highestCommitSent = state.lowWaterMark();
+        for (Signed<Commit> vote : recovered.commits()) {
+            highestCommitSent = Math.max(highestCommitSent, vote.statement().seq());
+            if (state.inWindow(vote.statement().seq())) {
+                Slot slot = slot(vote.statement().seq());
+                slot.addCommit(vote);
+                slot.restoreCommitView(vote.statement().view());
+            }
+        }
+        if (state.isNormal()) {
+            discardEarlierProposals();
+        }
+        size.recovered();
+    }
+}
