@@ -15,6 +15,11 @@ import java.util.TreeMap;
  * @param argument the additional value described by {@link Kind#form}; empty for most kinds
  */
 public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros, String argument) {
+    /** The highest numbers of clients and administrators in a run. */
+    static final int CLIENTS_MAX = 1_000;
+
+    static final int ADMINISTRATORS_MAX = 8;
+
     /** The target of a fault. */
     private enum Of {
         REPLICA,
@@ -143,7 +148,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             return switch (node) {
                 case REPLICA -> replicas;
                 case CLIENT -> clients;
-                case ADMINISTRATOR -> SimOptionsParser.ADMINISTRATORS_MAX;
+                case ADMINISTRATOR -> ADMINISTRATORS_MAX;
                 case VERSION -> Versions.MAX + 1;
                 case CLUSTER -> 1;
             };
@@ -234,13 +239,11 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         for (String field : argument.split(",", -1)) {
             int equals = field.indexOf('=');
             String name = equals < 0 ? field : field.substring(0, equals);
-            if (equals < 0
-                    || !(name.equals(CLIENTS)
-                            || ParameterFields.of(SimOptions.PARAMETERS).containsKey(name))) {
+            if (equals < 0 || !(name.equals(CLIENTS) || ParameterFields.exists(name))) {
                 throw new OptionError(
                         kind.option, kind.form() + ", a field " + CLIENTS + " or one of those of --parameters", field);
             }
-            int max = name.equals(CLIENTS) ? SimOptionsParser.CLIENTS_MAX : ParameterFields.VALUE_MAX;
+            int max = name.equals(CLIENTS) ? CLIENTS_MAX : ParameterFields.VALUE_MAX;
             settings.put(name, OptionText.number(kind.option, field.substring(equals + 1), 0, max));
         }
         return settings;

@@ -11,6 +11,10 @@ final class ParameterFields {
 
     private ParameterFields() {}
 
+    static boolean exists(String name) {
+        return of(ProtocolParameters.DEFAULT).containsKey(name);
+    }
+
     static Map<String, Integer> of(ProtocolParameters p) {
         Map<String, Integer> fields = new TreeMap<>();
         fields.put("checkpointInterval", p.checkpointInterval());

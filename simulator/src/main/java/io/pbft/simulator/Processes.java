@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.simulator.node.AdministratorNode;
+import io.pbft.simulator.node.Machines;
 import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Starts and stops replica processes, and notifies each replica when peers connect or disconnect. Not thread-safe. */
-final class Processes implements AdministratorNode.Machines {
+final class Processes implements Machines {
     /** The maximum delay before a replica continues in the next era. */
     private static final long BETWEEN_ERAS_MICROS_MAX = 30_000;
 

@@ -21,9 +21,10 @@ import java.util.stream.Stream;
  * Converts between command-line arguments and {@link SimOptions}. An instance parses one command line. Not thread-safe.
  */
 final class SimOptionsParser {
-    static final int CLIENTS_MAX = 1_000;
-    static final int ADMINISTRATORS_MAX = 8;
     static final int OPS_MAX = 10_000_000;
+
+    /** The default time at which an unreliable network stabilizes (the global stabilization time, GST). */
+    static final long GST_DEFAULT_MICROS = 2_000_000;
 
     private final SimOptions.Builder options = new SimOptions.Builder();
     private boolean gstGiven;
@@ -85,7 +86,8 @@ final class SimOptionsParser {
                 case "--replicas" ->
                     options.replicas =
                             OptionText.number("--replicas", pair.getValue(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-                case "--clients" -> options.clients = OptionText.number("--clients", pair.getValue(), 1, CLIENTS_MAX);
+                case "--clients" ->
+                    options.clients = OptionText.number("--clients", pair.getValue(), 1, NodeFault.CLIENTS_MAX);
                 default -> {}
             }
         }
@@ -101,7 +103,7 @@ final class SimOptionsParser {
                     options.gstMicros,
                     options.cuts.stream().mapToLong(Cut::toMicros).max().orElse(0));
             if (options.drop > 0 || options.tail > 0 || !options.dropTypes.isEmpty()) {
-                options.gstMicros = Math.max(options.gstMicros, Simulation.GST_DEFAULT_MICROS);
+                options.gstMicros = Math.max(options.gstMicros, GST_DEFAULT_MICROS);
             }
         }
         return options.build();
@@ -140,7 +142,8 @@ final class SimOptionsParser {
         switch (name) {
             case "--replicas", "--clients" -> {}
             case "--seed" -> options.seed = OptionText.seed(name, value);
-            case "--administrators" -> options.administrators = OptionText.number(name, value, 0, ADMINISTRATORS_MAX);
+            case "--administrators" ->
+                options.administrators = OptionText.number(name, value, 0, NodeFault.ADMINISTRATORS_MAX);
             case "--administrators-after" ->
                 options.administratorsAfter =
                         value.equals(ASKED) ? GenesisRegistry.NOT_YET : OptionText.number(name, value, 0, OPS_MAX);

@@ -36,9 +36,6 @@ import java.util.function.Function;
  * <p>Not thread-safe. Each run uses one thread, and separate runs may execute in parallel.
  */
 public final class Simulation {
-    /** The default time at which an unreliable network stabilizes (the global stabilization time, GST). */
-    static final long GST_DEFAULT_MICROS = 2_000_000;
-
     private static final long WAIT_STEP_EVENTS = 64;
 
     private final SimOptions options;

@@ -144,7 +144,7 @@ class SimOptionsTest {
                         .gstMicros())
                 .isEqualTo(900_000);
         assertThat(SimOptions.parse(List.of("--drop", "0.5")).net().gstMicros())
-                .isEqualTo(Simulation.GST_DEFAULT_MICROS);
+                .isEqualTo(SimOptionsParser.GST_DEFAULT_MICROS);
         assertThat(SimOptions.defaults().net().gstMicros()).isZero();
     }
 }

@@ -19,7 +19,7 @@ interface Host {
     Sealer sealer();
 
     /** See {@link Way#forge}. */
-    OwnKeys.Forgery forge(Request request, long chance);
+    Forgery forge(Request request, long chance);
 
     /** Returns the microseconds since the simulation or the process started. */
     long nowMicros();

@@ -165,7 +165,7 @@ public final class Liar implements Outbox {
         }
 
         @Override
-        public OwnKeys.Forgery forge(Request request, long chance) {
+        public Forgery forge(Request request, long chance) {
             return host.forge(request, chance);
         }
 

@@ -132,10 +132,10 @@ public final class LiveLiar implements Corruption {
         }
 
         @Override
-        public OwnKeys.Forgery forge(Request request, long chance) {
+        public Forgery forge(Request request, long chance) {
             Signer signer = new Ed25519()
                     .signer(Digest.of(Bytes.utf8("a liar's key " + chance)).toBytes());
-            return new OwnKeys.Forgery(
+            return new Forgery(
                     signer.publicKey(),
                     sealer.of(request.signer(), signer).seal(request).message());
         }

@@ -33,9 +33,6 @@ final class OwnKeys extends Behaviour {
         ANY
     }
 
-    /** A forged request and the key that is claimed to have signed it. */
-    record Forgery(PublicKey key, Signed<Request> request) {}
-
     private static final int TOLD_MAX = 64;
     private static final long NUMBERS = 4_000_000_000L;
 

@@ -31,12 +31,12 @@ record SimulatedHost(World world, ReplicaNode node, Conspiracy conspiracy) imple
     }
 
     @Override
-    public OwnKeys.Forgery forge(Request request, long chance) {
+    public Forgery forge(Request request, long chance) {
         List<NodeKey> leaked = world.leaked(request.signer());
         NodeKey key = leaked.isEmpty() || (chance & 1) == 0
                 ? world.newKey(request.signer())
                 : leaked.get((int) Long.remainderUnsigned(chance >>> 1, leaked.size()));
-        return new OwnKeys.Forgery(key.publicKey(), key.sealer().seal(request).message());
+        return new Forgery(key.publicKey(), key.sealer().seal(request).message());
     }
 
     @Override

@@ -37,7 +37,7 @@ interface Way {
     <S extends Statement> Signed<S> signElsewhere(S statement);
 
     /** Signs a client's request with a leaked former key of that client, or with an unregistered key. */
-    OwnKeys.Forgery forge(Request request, long chance);
+    Forgery forge(Request request, long chance);
 
     int self();
 

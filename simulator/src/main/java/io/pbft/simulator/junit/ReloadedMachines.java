@@ -29,11 +29,12 @@ final class ReloadedMachines {
     /** All copies iterate over two keys in the same order with a probability below 1%. */
     static final int COPIES = 12;
 
-    private static final Logger LOG = LoggerFactory.getLogger(SimulatedCluster.class);
+    /** Logs under the name of the public class, which is the name that users configure. */
+    private static final Logger LOG = LoggerFactory.getLogger("io.pbft.simulator.junit.SimulatedCluster");
 
     /** The simulator calls the copies through types from these jars, so they must not be loaded again. */
     private static final List<CodeSource> LIBRARY = Stream.of(
-                    Bytes.class, Limits.class, State.class, StateMachine.class, SimulatedCluster.class)
+                    Bytes.class, Limits.class, State.class, StateMachine.class, ReloadedMachines.class)
             .map(type -> type.getProtectionDomain().getCodeSource())
             .toList();
 

@@ -161,7 +161,7 @@ public final class SimulatedCluster {
      * @throws IllegalArgumentException unless the service contains both this version and an earlier one
      */
     public SimulatedCluster activates(String name, int target) {
-        List<Integer> versions = VersionedService.find(machine(), name).versions();
+        List<Integer> versions = VersionedService.find(machines.get(), name).versions();
         if (versions.indexOf(target) < 1) {
             throw new IllegalArgumentException("Cannot simulate the activation of version " + target + " of \"" + name
                     + "\". The state machine needs this version and an earlier one, but has " + versions);
@@ -244,7 +244,7 @@ public final class SimulatedCluster {
     public Runner runner(Supplier<StateMachine> reloaded, String arguments) {
         reloadedMachines =
                 Stream.generate(reloaded).limit(ReloadedMachines.COPIES).toList();
-        return Runner.of(keyed -> new UserApplication(this, keyed), arguments);
+        return Runner.of(keyed -> new UserApplication(new Settings(), keyed), arguments);
     }
 
     private void requireOperations() {
@@ -255,7 +255,7 @@ public final class SimulatedCluster {
 
     SimResult run(SimOptions options) {
         requireOperations();
-        return Simulation.run(options, false, keyed -> new UserApplication(this, keyed));
+        return Simulation.run(options, false, keyed -> new UserApplication(new Settings(), keyed));
     }
 
     private AssertionError failure(SimResult result) {
@@ -275,10 +275,6 @@ public final class SimulatedCluster {
                 .toString();
     }
 
-    StateMachine machine() {
-        return machines.get();
-    }
-
     List<StateMachine> reloadedMachines() {
         if (reloadedMachines == null) {
             reloadedMachines = ReloadedMachines.of(machines);
@@ -286,26 +282,43 @@ public final class SimulatedCluster {
         return reloadedMachines;
     }
 
-    String service() {
-        if (service.isEmpty()) {
-            throw new IllegalStateException("This run activates a version. Call activates(...) to name the service");
+    private final class Settings implements UserApplication.Settings {
+        @Override
+        public StateMachine machine() {
+            return machines.get();
         }
-        return service;
-    }
 
-    boolean travels() {
-        return travels;
-    }
-
-    boolean isRead(double unit) {
-        return unit < readShare;
-    }
-
-    Bytes operation(boolean read, long number, RandomGenerator random) {
-        Operations source = read ? reads : writes;
-        if (source == null) {
-            throw new IllegalStateException("no operations were given");
+        @Override
+        public List<StateMachine> reloadedMachines() {
+            return SimulatedCluster.this.reloadedMachines();
         }
-        return source.operation(number, random);
+
+        @Override
+        public String service() {
+            if (service.isEmpty()) {
+                throw new IllegalStateException(
+                        "This run activates a version. Call activates(...) to name the service");
+            }
+            return service;
+        }
+
+        @Override
+        public boolean travels() {
+            return travels;
+        }
+
+        @Override
+        public boolean isRead(double unit) {
+            return unit < readShare;
+        }
+
+        @Override
+        public Bytes operation(boolean read, long number, RandomGenerator random) {
+            Operations source = read ? reads : writes;
+            if (source == null) {
+                throw new IllegalStateException("no operations were given");
+            }
+            return source.operation(number, random);
+        }
     }
 }

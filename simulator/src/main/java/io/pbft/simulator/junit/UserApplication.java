@@ -22,6 +22,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 
 /**
  * Adapts a user's state machine to the simulator. Operations are wrapped in uniquely numbered {@link Call}s so that the
@@ -29,15 +30,35 @@ import java.util.function.Supplier;
  * Byzantine client sent. Not thread-safe.
  */
 final class UserApplication implements Application {
+    /** The state machine and the operations that the user has configured. */
+    interface Settings {
+        /** Creates a state machine. */
+        StateMachine machine();
+
+        /** Returns copies of the state machine, each from its own class loader. */
+        List<StateMachine> reloadedMachines();
+
+        /** Returns the name of the service whose versions are activated. */
+        String service();
+
+        /** Returns whether trial executions use a different locale and time zone. */
+        boolean travels();
+
+        /** Returns whether a random number between 0 and 1 selects a read. */
+        boolean isRead(double unit);
+
+        Bytes operation(boolean read, long number, RandomGenerator random);
+    }
+
     /** The final replay waits this long, so that a state machine that reads the clock produces different results. */
     private static final long CLOCK_MILLIS = 2;
 
-    private final SimulatedCluster cluster;
+    private final Settings settings;
     private final Keyed keyed;
     private final Divergences divergences = new Divergences();
 
-    UserApplication(SimulatedCluster cluster, Keyed keyed) {
-        this.cluster = cluster;
+    UserApplication(Settings settings, Keyed keyed) {
+        this.settings = settings;
         this.keyed = keyed;
     }
 
@@ -48,9 +69,9 @@ final class UserApplication implements Application {
 
     @Override
     public Call call(long number) {
-        boolean read = cluster.isRead(keyed.unit(Fault.WORKLOAD, number, 2));
+        boolean read = settings.isRead(keyed.unit(Fault.WORKLOAD, number, 2));
         SplittableRandom random = new SplittableRandom(keyed.bits(Fault.WORKLOAD, number, 7));
-        Bytes payload = cluster.operation(read, number, random);
+        Bytes payload = settings.operation(read, number, random);
         return new Call(number, read ? "get" : "run", "-", payload.toHex(), "");
     }
 
@@ -66,7 +87,7 @@ final class UserApplication implements Application {
 
     @Override
     public String versionedService() {
-        return cluster.service();
+        return settings.service();
     }
 
     /** Describes an activation as an operation, for messages. */
@@ -98,7 +119,7 @@ final class UserApplication implements Application {
     }
 
     private Outcome elsewhere(Supplier<Outcome> run) {
-        return cluster.travels() ? Abroad.run(run) : run.get();
+        return settings.travels() ? Abroad.run(run) : run.get();
     }
 
     /**
@@ -108,7 +129,7 @@ final class UserApplication implements Application {
     private final class Watched implements StateMachine {
         private final String node;
         private final boolean correct;
-        private final StateMachine machine = cluster.machine();
+        private final StateMachine machine = settings.machine();
 
         Watched(String node, boolean correct) {
             this.node = node;
@@ -118,7 +139,7 @@ final class UserApplication implements Application {
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = elsewhere(() -> Outcome.ofApply(cluster.machine(), operation, state));
+            Outcome trial = elsewhere(() -> Outcome.ofApply(settings.machine(), operation, state));
             Outcome outcome = Outcome.ofApply(machine, operation, state);
             divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
             if (correct) {
@@ -142,7 +163,7 @@ final class UserApplication implements Application {
         private int activate(String service, int from, int to, State state) {
             Operation operation = activation(service, from, to);
             Outcome trial =
-                    elsewhere(() -> Outcome.ofActivation(cluster.machine(), service, from, to, operation, state));
+                    elsewhere(() -> Outcome.ofActivation(settings.machine(), service, from, to, operation, state));
             Outcome outcome = Outcome.ofActivation(machine, service, from, to, operation, state);
             divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
             outcome.writeTo(state);
@@ -152,12 +173,12 @@ final class UserApplication implements Application {
         @Override
         public Bytes query(Operation wrapped, StateView state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = elsewhere(() -> Outcome.ofQuery(cluster.machine(), operation, state));
+            Outcome trial = elsewhere(() -> Outcome.ofQuery(settings.machine(), operation, state));
             Outcome outcome = Outcome.ofQuery(machine, operation, state);
             divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
             requireFits(wrapped, operation, outcome);
             if (correct && outcome.failure().isEmpty() && isQuestion(wrapped.payload())) {
-                divergences.ordered(operation, Outcome.ofApply(cluster.machine(), operation, new Overlay(state)));
+                divergences.ordered(operation, Outcome.ofApply(settings.machine(), operation, new Overlay(state)));
             }
             return outcome.answer();
         }
@@ -171,7 +192,7 @@ final class UserApplication implements Application {
 
     /** Replays the agreed log at the end of the run. */
     private final class Replay implements Specification {
-        private final StateMachine machine = cluster.machine();
+        private final StateMachine machine = settings.machine();
         private final Overlay state = new Overlay(new Nothing());
         private long seq;
         private long timeMillis;
@@ -245,7 +266,7 @@ final class UserApplication implements Application {
 
         private Outcome run(Operation operation, Function<StateMachine, Outcome> call) {
             Outcome outcome = call.apply(machine);
-            divergences.compareCopies(operation, cluster.reloadedMachines(), call);
+            divergences.compareCopies(operation, settings.reloadedMachines(), call);
             return outcome;
         }
 

@@ -19,7 +19,6 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.message.Message;
-import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
@@ -43,29 +42,6 @@ import java.util.function.UnaryOperator;
  * or the network is down. It therefore alternates between both keys, as the command-line tool does. Not thread-safe.
  */
 public final class AdministratorNode implements SimNetwork.Endpoint {
-    /** The actions that administrators perform directly on replica hosts, outside the protocol. */
-    public interface Machines {
-        /** Installs the key that the replica will use in the next era. */
-        void prepare(int replica, NodeKey next);
-
-        /** Starts a new replica in the current era. */
-        void start(int replica, AdminResult.Standing now);
-
-        void stop(int replica);
-
-        /** Returns whether the replica is running and voting. */
-        boolean votes(int replica);
-
-        /** Stops a replica and keeps it down until {@link #reinstall}. */
-        void hold(int replica);
-
-        /** Starts a held replica in the current era, with a new key and an empty disk. */
-        void reinstall(int replica, NodeKey key, AdminResult.Standing now);
-
-        /** Returns the configuration of any replica, for the fields that never change. */
-        Config config();
-    }
-
     /** A pending task. {@code change} is present only for parameter changes. */
     private record Task(NodeFault.Kind kind, int node, Optional<UnaryOperator<ProtocolParameters>> change) {
         Task(NodeFault.Kind kind, int node) {
@@ -75,9 +51,6 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
 
     /** The interval between polls for a new era. */
     private static final long PAUSE_MICROS = 50_000;
-
-    /** The validity period of a change, which exceeds any simulated clock error. */
-    static final long VALID_MILLIS = 4 * 3_600_000L;
 
     /**
      * The first administrator tries its other key after this many request timeouts plus {@link #PATIENCE_LATENCIES}
@@ -255,7 +228,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
 
     /** Activates an application version, or only queries the active version if {@code to} is 0. */
     private void activate(int from, int to) {
-        long until = World.WALL_MILLIS + world.now() / 1_000 + VALID_MILLIS;
+        long until = World.WALL_MILLIS + world.now() / 1_000 + Planner.VALID_MILLIS;
         String service = world.application().versionedService();
         ServiceChange change =
                 to == 0 ? ServiceChange.query(service, until) : new ServiceChange(service, from, to, until);
@@ -446,7 +419,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
 
     /** Signs a change, occasionally with a retired key. That attempt must be rejected, and the change is retried. */
     private Change.Approved signed(Registration wanted, int needed) {
-        long until = World.WALL_MILLIS + world.now() / 1_000 + VALID_MILLIS;
+        long until = World.WALL_MILLIS + world.now() / 1_000 + Planner.VALID_MILLIS;
         return new Change(wanted, until).approve(world.clusterId(), signers(needed, wanted.id()));
     }
 

@@ -15,6 +15,9 @@ import java.util.function.UnaryOperator;
 
 /** Builds the reconfiguration plans that administrators submit. Not thread-safe. */
 final class Planner {
+    /** The validity period of a change, which exceeds any simulated clock error. */
+    static final long VALID_MILLIS = 4 * 3_600_000L;
+
     private static final int FIRST_PORT = 7_000;
 
     private final World world;
@@ -104,7 +107,7 @@ final class Planner {
         long chance = world.keyed().bits(Fault.KEY, Mix.mix(6, now.number()), about);
         int leader = staying.get((int) Long.remainderUnsigned(chance, staying.size()))
                 .id();
-        long until = World.WALL_MILLIS + world.now() / 1_000 + AdministratorNode.VALID_MILLIS;
+        long until = World.WALL_MILLIS + world.now() / 1_000 + VALID_MILLIS;
         return new Plan(
                 now.number() + 1,
                 replicas,

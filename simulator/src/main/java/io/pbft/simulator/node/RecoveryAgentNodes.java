@@ -32,7 +32,7 @@ public final class RecoveryAgentNodes {
     private static final int ABUSES = 7;
 
     private final World world;
-    private final AdministratorNode.Machines machines;
+    private final Machines machines;
     private final List<NodeKey> keys = new ArrayList<>();
     private final List<Integer> endpoints = new ArrayList<>();
 
@@ -45,7 +45,7 @@ public final class RecoveryAgentNodes {
     private long resendMicros;
     private long sent;
 
-    RecoveryAgentNodes(World world, AdministratorNode.Machines machines) {
+    RecoveryAgentNodes(World world, Machines machines) {
         this.world = world;
         this.machines = machines;
         for (int replica = 0; replica < world.options().replicas(); replica++) {

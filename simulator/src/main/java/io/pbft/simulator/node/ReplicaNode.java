@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * A simulated replica, which runs the real driver and core on a virtual disk and network. It can crash, restart from
  * its disk, lose its disk and be paused. Not thread-safe.
  */
-public final class ReplicaNode implements SimNetwork.Endpoint {
+public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     /**
      * The number of messages that a paused node buffers. Further messages are lost, as with full connection buffers.
      */
@@ -132,6 +132,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return name;
     }
 
+    @Override
     public int index() {
         return index;
     }
@@ -145,7 +146,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return endpoint;
     }
 
-    /** Returns the replica's sealer for its current era. */
+    @Override
     public Sealer sealer() {
         return files.sealer();
     }
@@ -155,7 +156,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         files.nextKey(key);
     }
 
-    /** Returns whether the replica follows the protocol. Its disk may still report errors. */
+    @Override
     public boolean correct() {
         return correct;
     }
@@ -177,13 +178,13 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         return !correct || (p != null && p.serves(client, key));
     }
 
-    /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.Tap}. */
-    SortedMap<Long, NewView> entered() {
+    @Override
+    public SortedMap<Long, NewView> entered() {
         return entered;
     }
 
-    /** Returns whether Byzantine behaviours alter the core's messages. */
-    boolean lies() {
+    @Override
+    public boolean lies() {
         return lies;
     }
 
@@ -233,8 +234,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         onEraEnded = observer;
     }
 
-    /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
-    void crosses(Link link) {
+    @Override
+    public void crosses(Link link) {
         long start = starts;
         world.trace()
                 .event("cross", name, link.border().seq(), link.plan().plan().era(), "");
@@ -493,8 +494,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint {
         judged(parcel.from(), parcel.message(), verdict(parcel));
     }
 
-    /** Verifies a reassembled proposal after a delay, so that other messages can overtake it as in a real server. */
-    void completes(NodeId from, Proposal proposal) {
+    @Override
+    public void completes(NodeId from, Proposal proposal) {
         long start = starts;
         world.events().after(world.keyed().between(Fault.LATENCY, endpoint, MessageKey.of(proposal), 0, 2_000), () -> {
             SimProcess p = process;

@@ -41,7 +41,7 @@ final class SimProcess {
     record Machine(SimJournal journal, StateStore store, Outbox outbox, Consumer<Throwable> halted) {}
 
     private final World world;
-    private final ReplicaNode node;
+    private final ProcessHost node;
     private final Watch watch;
     private final Machine machine;
     private final long era;
@@ -59,7 +59,7 @@ final class SimProcess {
      *
      * @throws RuntimeException if a real server would fail to start, for example with a {@link StorageFailure}
      */
-    SimProcess(World world, ReplicaNode node, Watch watch, Config config, Machine machine, boolean rejoin) {
+    SimProcess(World world, ProcessHost node, Watch watch, Config config, Machine machine, boolean rejoin) {
         this.world = world;
         this.node = node;
         this.watch = watch;

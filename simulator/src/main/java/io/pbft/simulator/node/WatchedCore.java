@@ -23,7 +23,7 @@ final class WatchedCore implements WrappedCore {
     private final Standing standing;
     private long coreTicks;
 
-    WatchedCore(Core core, World world, ReplicaNode node, Watch watch) {
+    WatchedCore(Core core, World world, ProcessHost node, Watch watch) {
         this.core = core;
         this.world = world;
         this.index = node.index();

@@ -1,9 +1,6 @@
 package io.pbft.simulator.report;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.simulator.report.ReportModel.Band;
-import io.pbft.simulator.report.ReportModel.Event;
-import io.pbft.simulator.report.ReportModel.Lane;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

@@ -1,8 +1,6 @@
 package io.pbft.simulator.report;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.simulator.report.ReportModel.Event;
-import io.pbft.simulator.report.ReportModel.Lane;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -62,8 +60,7 @@ final class EventText {
             case "lie" -> {
                 out.append("to ").append(line.path("to").asText()).append(": ");
             }
-            case "delay" ->
-                out.append("by ").append(ReportModel.millis(event.second())).append(" ms: ");
+            case "delay" -> out.append("by ").append(millis(event.second())).append(" ms: ");
             default -> {}
         }
         out.append(event.detail().replace('\n', ' '));
@@ -75,7 +72,7 @@ final class EventText {
     }
 
     private static StringBuilder head(long atMicros, String kind) {
-        return new StringBuilder(String.format(Locale.ROOT, "%12s %-9s ", ReportModel.millis(atMicros), kind));
+        return new StringBuilder(String.format(Locale.ROOT, "%12s %-9s ", millis(atMicros), kind));
     }
 
     private static void fields(JsonNode line, StringBuilder out) {
@@ -87,5 +84,9 @@ final class EventText {
                 out.append(digest ? value.substring(0, DIGEST_SHOWN) : value.isEmpty() ? "-" : value);
             }
         }
+    }
+
+    static String millis(long micros) {
+        return String.format(Locale.ROOT, "%.3f", micros / 1e3);
     }
 }

@@ -178,7 +178,7 @@ public final class HtmlReport {
             page.append(text(meaning(check)));
             for (Findings.Violation violation : result.violations()) {
                 if (violation.check() == check) {
-                    page.append("<br>").append(ReportModel.millis(violation.atMicros()));
+                    page.append("<br>").append(EventText.millis(violation.atMicros()));
                     page.append(" ms <code>").append(text(violation.text())).append("</code>");
                 }
             }

@@ -12,7 +12,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -28,17 +27,8 @@ final class ReportModel {
     /** The kinds of trace line that describe a replica's state rather than an action. */
     private static final Set<String> REMARKS = Set.of("marks", "timer");
 
-    /** A client or a replica. */
-    record Lane(String name, boolean replica, boolean faulty, String why) {}
-
-    /** A trace line. {@code message} and {@code lane} are the indexes of its message and node, or -1 for none. */
-    record Event(long atMicros, String kind, int lane, int message, long first, long second, String detail) {}
-
     /** An additional delivery of a duplicated message. */
     record Again(int message, int event) {}
-
-    /** A replica's status between two events. */
-    record Band(int lane, int from, int to, long view, String status) {}
 
     /** One message to one receiver. */
     static final class Sent {
@@ -133,7 +123,7 @@ final class ReportModel {
     }
 
     private void lane(Lane lane) {
-        laneOf.put(lane.name, lanes.size());
+        laneOf.put(lane.name(), lanes.size());
         lanes.add(lane);
     }
 
@@ -245,7 +235,7 @@ final class ReportModel {
                     new Announced(
                             line.path("key").asText(),
                             line.path("to").asText(),
-                            event.detail,
+                            event.detail(),
                             Optional.ofNullable(line.get("instead"))));
         } else if (kind.equals("violation") && anchor.isEmpty()) {
             anchor = lastWithLane(index);
@@ -257,7 +247,7 @@ final class ReportModel {
     private OptionalInt lastWithLane(int before) {
         for (int i = before - 1; i >= 0; i--) {
             Event event = events.get(i);
-            if (event.lane != NONE && !REMARKS.contains(event.kind)) {
+            if (event.lane() != NONE && !REMARKS.contains(event.kind())) {
                 return OptionalInt.of(i);
             }
         }
@@ -281,15 +271,17 @@ final class ReportModel {
         }
         int[] known = new int[lanes.size()];
         Arrays.fill(known, NONE);
-        known[events.get(last).lane] = last;
+        known[events.get(last).lane()] = last;
         for (int i = last; i >= 0; i--) {
             Event event = events.get(i);
-            if (event.kind.equals("execute") && event.first == slot && !lanes.get(event.lane).faulty) {
+            if (event.kind().equals("execute")
+                    && event.first() == slot
+                    && !lanes.get(event.lane()).faulty()) {
                 // Include the other side of a disagreement.
-                known[event.lane] = Math.max(known[event.lane], i);
+                known[event.lane()] = Math.max(known[event.lane()], i);
             }
-            if (event.kind.equals("deliver") && i <= known[event.lane]) {
-                Sent sent = messages.get(event.message);
+            if (event.kind().equals("deliver") && i <= known[event.lane()]) {
+                Sent sent = messages.get(event.message());
                 if (matters[sent.content]) {
                     sent.inCone = true;
                     known[sent.from] = Math.max(known[sent.from], sent.sendEvent);
@@ -300,27 +292,29 @@ final class ReportModel {
 
     private long slotOf(int index) {
         Event event = events.get(index);
-        if (event.kind.equals("execute")) {
-            return event.first;
+        if (event.kind().equals("execute")) {
+            return event.first();
         }
-        if (event.kind.equals("answer") && event.second > 0) {
-            return event.second;
+        if (event.kind().equals("answer") && event.second() > 0) {
+            return event.second();
         }
-        return event.message == NONE
+        return event.message() == NONE
                 ? NONE
-                : contents.get(messages.get(event.message).content).path("seq").asLong(NONE);
+                : contents.get(messages.get(event.message()).content)
+                        .path("seq")
+                        .asLong(NONE);
     }
 
     /** Returns whether {@code content} matches the reply that made the client accept its result. */
     private boolean isReplyBehind(int answer, JsonNode content) {
-        if (!events.get(answer).kind.equals("answer")
+        if (!events.get(answer).kind().equals("answer")
                 || !content.path("m").asText().equals("REPLY")) {
             return false;
         }
         for (int i = answer - 1; i >= 0; i--) {
             Event event = events.get(i);
-            if (event.lane == events.get(answer).lane && event.kind.equals("deliver")) {
-                JsonNode told = contents.get(messages.get(event.message).content);
+            if (event.lane() == events.get(answer).lane() && event.kind().equals("deliver")) {
+                JsonNode told = contents.get(messages.get(event.message()).content);
                 return told.path("items").equals(content.path("items"));
             }
         }
@@ -360,9 +354,9 @@ final class ReportModel {
             }
         }
         for (int i = 0; i < events.size() && firstWrong.isEmpty(); i++) {
-            String kind = events.get(i).kind;
+            String kind = events.get(i).kind();
             if (kind.equals("send")
-                    && !messages.get(events.get(i).message).behaviour.isEmpty()) {
+                    && !messages.get(events.get(i).message()).behaviour.isEmpty()) {
                 firstWrong = OptionalInt.of(i);
             }
         }
@@ -373,17 +367,20 @@ final class ReportModel {
         ArrayNode laneRows = json.putArray("lanes");
         for (Lane lane : lanes) {
             laneRows.addObject()
-                    .put("name", lane.name)
-                    .put("replica", lane.replica)
-                    .put("faulty", lane.faulty)
-                    .put("why", lane.why);
+                    .put("name", lane.name())
+                    .put("replica", lane.replica())
+                    .put("faulty", lane.faulty())
+                    .put("why", lane.why());
         }
         ArrayNode rows = json.putArray("events");
         for (Event e : events) {
-            ArrayNode row =
-                    rows.addArray().add(e.atMicros).add(e.kind).add(e.lane).add(e.message);
-            if (e.message == NONE) {
-                row.add(e.first).add(e.second).add(e.detail);
+            ArrayNode row = rows.addArray()
+                    .add(e.atMicros())
+                    .add(e.kind())
+                    .add(e.lane())
+                    .add(e.message());
+            if (e.message() == NONE) {
+                row.add(e.first()).add(e.second()).add(e.detail());
             }
         }
         json.putArray("contents").addAll(contents);
@@ -400,7 +397,12 @@ final class ReportModel {
         again.forEach(a -> againRows.addArray().add(a.message).add(a.event));
         ArrayNode bandRows = json.putArray("bands");
         for (Band b : bands.all()) {
-            bandRows.addArray().add(b.lane).add(b.from).add(b.to).add(b.view).add(b.status);
+            bandRows.addArray()
+                    .add(b.lane())
+                    .add(b.from())
+                    .add(b.to())
+                    .add(b.view())
+                    .add(b.status());
         }
         ArrayNode timerRows = json.putArray("timers");
         for (TimerBars.Bar b : timers.all()) {
@@ -411,9 +413,5 @@ final class ReportModel {
         json.put("slot", slot);
         json.put("firstWrong", firstWrong.orElse(NONE));
         return json;
-    }
-
-    static String millis(long micros) {
-        return String.format(Locale.ROOT, "%.3f", micros / 1e3);
     }
 }

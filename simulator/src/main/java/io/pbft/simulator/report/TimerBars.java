@@ -1,6 +1,5 @@
 package io.pbft.simulator.report;
 
-import io.pbft.simulator.report.ReportModel.Event;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -124,7 +124,7 @@ class HtmlReportTest {
     @Test
     void viewsCrashesAndPausesAreBands() {
         ReportModel model = ReportModel.of(run("--seed 5 --ops 24 --crash 0@100 --restart 0@900 --pause 2@60..90"));
-        List<ReportModel.Band> bands = model.bands();
+        List<Band> bands = model.bands();
         int r0 = 3;
         assertThat(bands).anyMatch(band -> band.lane() == r0 && band.status().equals("DOWN"));
         assertThat(bands)
@@ -165,7 +165,7 @@ class HtmlReportTest {
         int r0 = 3;
         List<Long> lowMarks = model.events().stream()
                 .filter(event -> event.kind().equals("marks") && event.lane() == r0)
-                .map(ReportModel.Event::first)
+                .map(Event::first)
                 .distinct()
                 .toList();
         assertThat(lowMarks).hasSizeGreaterThan(2).isSorted().startsWith(0L, 4L);

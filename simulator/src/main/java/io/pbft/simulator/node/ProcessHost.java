@@ -1,0 +1,33 @@
+package io.pbft.simulator.node;
+
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Proposal;
+import java.util.SortedMap;
+
+/** The replica that a simulated process belongs to. It outlives its processes. */
+interface ProcessHost {
+    int index();
+
+    String name();
+
+    /** Returns the replica's sealer for its current era. */
+    Sealer sealer();
+
+    /** Returns whether the replica follows the protocol. Its disk may still report errors. */
+    boolean correct();
+
+    /** Returns whether Byzantine behaviours alter the core's messages. */
+    boolean lies();
+
+    /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.Tap}. */
+    SortedMap<Long, NewView> entered();
+
+    /** Verifies a reassembled proposal after a delay, so that other messages can overtake it as in a real server. */
+    void completes(NodeId from, Proposal proposal);
+
+    /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
+    void crosses(Link link);
+}
