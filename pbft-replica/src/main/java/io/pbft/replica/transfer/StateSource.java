@@ -63,8 +63,8 @@ final class StateSource {
     /** The number of consecutive late or empty responses. */
     int misses;
 
-    /** The tick at which a request last ended without a node, or -1 if the source has supplied a node since. */
-    long failedTick = -1;
+    /** The position of the latest request to this source among the requests to all sources, or 0 for none. */
+    long lastRequest;
 
     /** Whether the last response was late. */
     boolean answersLate;

@@ -45,9 +45,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Bans and timeouts are reported with the ID of the source.
  *
- * <p><b>Rotation</b> (rule: failed sources go last). If few nodes are missing, such as only the root, just one source is
- * queried at a time. A source whose request ends without a node is therefore ordered behind all other sources. Otherwise,
- * two faulty sources could alternate forever, each denying the node just before its request times out.
+ * <p><b>Rotation</b> (rule: sources rotate). If few nodes are missing, such as only the root, just one source is queried
+ * at a time. The source that was queried least recently goes first, regardless of its responses, so at most f requests in
+ * a row go to faulty sources while a correct one is available. Preferring sources that respond would let faulty ones keep
+ * every request, by denying the node just before the timeout or by supplying it only after the target has changed.
  *
  * <p><b>Probes</b> (rule: stalled transfers probe). After a long outage, every correct source is in a long backoff.
  * While no node arrives, the replica therefore requests one node per {@link #PATIENCE_MILLIS} from such
@@ -176,6 +177,7 @@ public final class StateSync {
     /** The index of the source that was probed last. */
     private int probed;
 
+    private long requestsSent;
     private long nodesReceived;
     private long nodeBytesReceived;
     private long tick;
@@ -296,9 +298,6 @@ public final class StateSync {
         if (!answer.nodes().isEmpty()) {
             judge(source, request);
         }
-        if (!answer.available() || answer.nodes().isEmpty()) {
-            source.failedTick = tick;
-        }
         if (!answer.available()) {
             source.gives &= answer.seq() != current.seq();
             if (answer.seq() == current.seq()) {
@@ -348,7 +347,6 @@ public final class StateSync {
             missed.arrived(node.path());
             source.gave = current.seq();
             source.gives = true;
-            source.failedTick = -1;
             stillDue = tick + stillTicks;
             probeDue = tick + patienceTicks;
             nodesReceived++;
@@ -446,8 +444,8 @@ public final class StateSync {
 
     /**
      * Returns the median of the sources' mean round trips, multiplied by {@link StateSource#MEAN_WEIGHT}, or -1 if
-     * there are no samples. At most a third of the sources are faulty, so once all are measured, faulty sources cannot
-     * raise the median above the round trip of a correct one.
+     * there are no samples. Faulty sources must not raise the timeout, so the f highest means never count. If there are
+     * no others, the result can only lower the timeout from its initial value.
      */
     private long usualRoundTrip() {
         long[] means = sources.stream()
@@ -455,7 +453,10 @@ public final class StateSync {
                 .mapToLong(source -> source.roundTrip)
                 .sorted()
                 .toArray();
-        return means.length == 0 ? -1 : means[(means.length - 1) / 2];
+        if (means.length > liars) {
+            return means[Math.min((means.length - 1) / 2, means.length - 1 - liars)];
+        }
+        return means.length == 0 ? -1 : Math.min(means[0], patienceTicks * StateSource.MEAN_WEIGHT / FAR_FACTOR);
     }
 
     /** Returns the request timeout, which is derived from the typical round trip. */
@@ -469,7 +470,6 @@ public final class StateSync {
     }
 
     private void late(StateSource source, StateInstall current, long patience) {
-        source.failedTick = tick;
         source.asked.forEach(source::addLate);
         release(source);
         if (source.answersLate && source.misses <= 1) {
@@ -572,15 +572,13 @@ public final class StateSync {
                 free.add(source);
             }
         }
-        // Sources that failed recently come last. After a timeout, they get one request at a time until they recover.
-        free.sort(Comparator.<StateSource>comparingLong(source -> source.failedTick)
-                .thenComparingInt(source -> source.misses)
-                .thenComparingInt(source -> source.asked.size()));
+        free.sort(Comparator.comparingLong(source -> source.lastRequest));
         int room = Math.min(free.size(), REQUESTS_MAX - requests);
         List<Bytes> wanted = new ArrayList<>(current.missing(missed.except(underWay), Math.max(0, room) * perRequest));
         int share = Math.min(
                 perRequest, Math.max(PATHS_PER_REQUEST_MIN, -Math.floorDiv(-wanted.size(), Math.max(1, room))));
         for (StateSource source : free) {
+            // After a timeout, a source gets one request at a time until it recovers.
             boolean onTrial = source.misses > 0 && !source.asked.isEmpty();
             List<Bytes> paths = onTrial ? List.of() : missed.take(source.replica, wanted, share);
             if (paths.isEmpty()) {
@@ -595,6 +593,7 @@ public final class StateSync {
     private StateSource.Asked send(StateSource source, StateInstall current, List<Bytes> paths) {
         Set<Bytes> these = new TreeSet<>(paths);
         boolean again = source.late.removeIf(request -> request.paths().stream().anyMatch(these::contains));
+        source.lastRequest = ++requestsSent;
         outbox.send(NodeId.replica(source.replica), new StateFetch(current.seq(), paths));
         return new StateSource.Asked(current.seq(), paths, tick, again);
     }

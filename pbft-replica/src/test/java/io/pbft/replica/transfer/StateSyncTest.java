@@ -220,6 +220,48 @@ class StateSyncTest extends StateSyncBench {
         isInstalled(SEQ);
     }
 
+    /** Replica 0 is queried first. Its responses are valid and in time, but the target has always changed meanwhile. */
+    @Test
+    void slowSourceCannotKeepAMovingTargetFromTheOthers() {
+        int delay = StateSync.PATIENCE_MILLIS / TICK_MILLIS - 1;
+        Map<Integer, List<Letter>> due = new HashMap<>();
+        long seq = SEQ;
+        fetch(seq);
+        for (int now = 0; now < 20 * delay && installed.isEmpty(); now++) {
+            if (now % delay == delay / 2) {
+                seq += SEQ;
+                othersGoOnTo(seq);
+            }
+            due.getOrDefault(now, List.of()).forEach(this::deliver);
+            while (!letters.isEmpty()) {
+                Letter letter = letters.remove();
+                if (letter.from() == 0) {
+                    due.computeIfAbsent(now + delay, tick -> new ArrayList<>()).add(letter);
+                } else {
+                    deliver(letter);
+                }
+            }
+            syncs.forEach(StateSync::tick);
+            servers.forEach(StateServer::tick);
+        }
+        assertThat(installed).hasSize(1);
+    }
+
+    @Test
+    void singleSourceCannotRaiseTheTimeout() {
+        int patience = StateSync.PATIENCE_MILLIS / TICK_MILLIS;
+        fetch(SEQ);
+        for (int i = 0; i < patience - 1; i++) {
+            syncs.get(3).tick();
+        }
+        // Replica 0 supplies the root just in time, and no further request gets a response.
+        deliver(2);
+        for (int i = 0; i < patience; i++) {
+            syncs.get(3).tick();
+        }
+        assertThat(notes).anyMatch(note -> note.contains("has not answered for " + patience + " ticks"));
+    }
+
     /** Runs until replica 3 has the state, with a one-way delay of {@code ticks} to and from {@code far}. */
     private int runWithDelay(Set<Integer> far, int ticks, int limit) {
         List<List<Letter>> due = new ArrayList<>();
@@ -252,8 +294,8 @@ class StateSyncTest extends StateSyncBench {
         fetch(SEQ);
         runWithDelay(Set.of(0, 1, 2), 40, 2_000);
         isInstalled(SEQ);
-        // Only the first request times out, because the round trip is known afterwards and no probe obscures it.
-        assertThat(notes).hasSize(1);
+        // Each source times out once, because the timeout rises only after f + 1 round trips are known.
+        assertThat(notes).hasSize(3).doesNotHaveDuplicates();
     }
 
     /** Each response arrives long after its request timed out and was possibly repeated. */
