@@ -36,6 +36,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "forge-signature",
             "bad-checkpoint",
             "bad-state-chunk",
+            "deny-state",
             "conflicting-view-change",
             "view-change-spam",
             "bad-new-view",
@@ -102,7 +103,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
 
     private void checkArgument(String option) {
         switch (name) {
-            case "delay" -> OptionText.micros(option, argument);
+            case "delay", "deny-state" -> OptionText.micros(option, argument);
             case "censor" -> OptionText.number(option, argument, 0, 65_535);
             case "selective" -> ids(option);
             default -> {
@@ -122,9 +123,9 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
         return ids;
     }
 
-    /** The argument of {@code delay}, in virtual microseconds. */
+    /** The argument of {@code delay} or {@code deny-state}, in virtual microseconds. */
     public long delayMicros() {
-        return OptionText.micros("delay", argument);
+        return OptionText.micros(name, argument);
     }
 
     /** The argument of {@code selective}. */

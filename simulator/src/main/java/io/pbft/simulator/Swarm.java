@@ -69,7 +69,8 @@ public final class Swarm {
 
     /** The behaviours that a replica can have on its own and that are not selected separately. */
     private static final List<String> ALONE = BehaviourSpec.REPLICA.stream()
-            .filter(name -> !List.of("twin", "collude", "old-requests", "lie-events", "beyond-border", OWN_KEYS)
+            .filter(name -> !List.of(
+                            "twin", "collude", "old-requests", "lie-events", "beyond-border", "deny-state", OWN_KEYS)
                     .contains(name))
             .filter(name -> !CLIENT_LIES.contains(name) && !name.equals(FALSE_OUTLINES))
             .toList();

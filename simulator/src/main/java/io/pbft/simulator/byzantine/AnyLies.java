@@ -341,6 +341,24 @@ final class AnyLies {
         }
     }
 
+    /** Denies having a requested state, after a delay that can end just before the request times out. */
+    static final class DenyState extends Behaviour {
+        private final long micros;
+
+        DenyState(long micros) {
+            this.micros = micros;
+        }
+
+        @Override
+        void outgoing(NodeId to, Message message, Way way) {
+            if (message instanceof StateNodes nodes && way.dares(1, to, keyOf(message))) {
+                way.delay(to, new StateNodes(nodes.seq(), false, List.of()), micros);
+            } else {
+                way.pass(to, message);
+            }
+        }
+    }
+
     /** Sends messages to only some replicas. */
     static final class Selective extends Behaviour {
         private final Set<Integer> friends;

@@ -34,6 +34,7 @@ final class Behaviours {
             case "forge-signature" -> Optional.of(new AnyLies.ForgeSignature());
             case "bad-checkpoint" -> Optional.of(new AnyLies.BadCheckpoint());
             case "bad-state-chunk" -> Optional.of(new AnyLies.BadStateChunk());
+            case "deny-state" -> Optional.of(new AnyLies.DenyState(spec.delayMicros()));
             case "conflicting-view-change" -> Optional.of(new ViewChangeLies.Conflicting());
             case "view-change-spam" -> Optional.of(new ViewChangeLies.Spam());
             case "bad-new-view" -> Optional.of(new ViewChangeLies.BadNewView());

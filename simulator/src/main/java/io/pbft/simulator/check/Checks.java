@@ -58,6 +58,7 @@ public final class Checks implements Watch {
     private final LostDisks lostDisks;
     private final ModelFollower model;
     private final CheckpointCheck checkpoints;
+    private final RetainedStates retained;
     private final IntFunction<ReplicaNode> replicas;
 
     /** Whether there is more than one era. */
@@ -111,6 +112,7 @@ public final class Checks implements Watch {
         this.lostDisks = new LostDisks(findings);
         this.model = new ModelFollower(options.quorum(), options.parameters(), options.faulty());
         this.checkpoints = new CheckpointCheck(findings);
+        this.retained = new RetainedStates(findings);
         this.replicas = replicas;
         this.hasBorders = options.borders() > 0;
         this.first =
@@ -323,7 +325,8 @@ public final class Checks implements Watch {
         if (effect instanceof Effect.TakeSnapshot snapshot) {
             logReplay.taken(snapshot);
             due[replica] = 0;
-        } else if (effect instanceof Effect.InstallState) {
+        } else if (effect instanceof Effect.InstallState install) {
+            retained.fetches(replica, install.checkpoint().seq());
             due[replica] = 0;
         } else if (effect instanceof Effect.Execute batch) {
             if (due[replica] != 0 && batch.seq() == due[replica] + 1) {
@@ -426,6 +429,16 @@ public final class Checks implements Watch {
     @Override
     public void checkpoint(int replica, long seq, Digest state) {
         checkpoints.seen(replica, seq, state);
+    }
+
+    @Override
+    public void stores(int replica, long stable, boolean hasState) {
+        retained.stores(replica, stable, hasState);
+    }
+
+    @Override
+    public void reinstalled(int replica) {
+        retained.reinstalled(replica);
     }
 
     @Override

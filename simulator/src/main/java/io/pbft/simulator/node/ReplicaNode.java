@@ -283,6 +283,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         world.trace().event("reinstall", name, starts, now.number(), "");
         disk.lose();
         stores.lose();
+        watch.reinstalled(index);
         files.reinstall(key, now);
         held = false;
     }
@@ -334,6 +335,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                     new SimProcess.Machine(journal, stores.open(health, this::diskFailed), outbox, this::failed),
                     rejoin);
             process = started;
+            started.reportStore();
             if (correct) {
                 watch.reported(index, started.report(), disk.size());
             }
@@ -565,6 +567,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         handle(new Input.Tick(clock.wallMillis()));
         if (correct && ticks % REPORT_TICKS == 0) {
             report().ifPresent(report -> watch.reported(index, report, disk.size()));
+            Optional.ofNullable(process).ifPresent(SimProcess::reportStore);
         }
     }
 

@@ -2,6 +2,7 @@ package io.pbft.simulator.node;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
@@ -111,6 +112,17 @@ final class SimProcess {
         return driver.report();
     }
 
+    /** Reports to the checkers whether the store can serve the root of the stable checkpoint. */
+    void reportStore() {
+        if (node.correct()) {
+            long stable = driver.report().stableCheckpoint();
+            watch.stores(
+                    node.index(),
+                    stable,
+                    machine.store().node(stable, Bytes.EMPTY).isPresent());
+        }
+    }
+
     void handle(Input input) {
         driver.handle(input);
     }
@@ -142,12 +154,14 @@ final class SimProcess {
 
     /** Kills the process. A random part of the write in progress survives. */
     void kill() {
+        reportStore();
         over = true;
         machine.journal().crash();
     }
 
     /** Shuts down gracefully and flushes the journal. */
     void stop() {
+        reportStore();
         over = true;
         driver.rest();
         machine.journal().finish();

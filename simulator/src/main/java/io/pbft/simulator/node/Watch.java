@@ -70,6 +70,12 @@ public interface Watch {
 
     void checkpoint(int replica, long seq, Digest state);
 
+    /** The replica's store has or lacks the state of its stable checkpoint. */
+    void stores(int replica, long stable, boolean hasState);
+
+    /** A recovery agent replaced the replica's key and erased its disk. */
+    void reinstalled(int replica);
+
     void reported(int replica, ReplicaReport report, int journalEntries);
 
     void noted(int replica, Effect.Note note);

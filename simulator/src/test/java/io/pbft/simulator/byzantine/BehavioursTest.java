@@ -35,7 +35,7 @@ class BehavioursTest {
 
     @Test
     void everyBehaviourNameIsImplemented() {
-        Map<String, String> arguments = Map.of("delay", "=5", "censor", "=0", "selective", "=1");
+        Map<String, String> arguments = Map.of("delay", "=5", "deny-state", "=5", "censor", "=0", "selective", "=1");
         String all = BehaviourSpec.REPLICA.stream()
                 .filter(name -> !name.equals("twin"))
                 .map(name -> name + arguments.getOrDefault(name, ""))

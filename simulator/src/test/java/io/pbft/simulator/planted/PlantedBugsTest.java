@@ -40,6 +40,7 @@ class PlantedBugsTest {
         "founders-after-a-restart, access",
         "one-complaint-is-enough, calm",
         "no-write-throttle, calm",
+        "last-stable-forgotten, checkpoints",
         "left-out-for-all, robustness",
         "recovery-key-changes-parameters, access",
     })
