@@ -20,7 +20,7 @@
   </developers>
 
   <modules>
-    <module>bom</module>
+    <module>integrations/bom</module>
     <module>crypto</module>
     <module>protocol</module>
     <module>transport</module>
@@ -28,15 +28,16 @@
     <module>pbft-replica</module>
     <module>pbft-client</module>
     <module>simulator</module>
-    <module>pbft-testing</module>
-    <module>zookeeper</module>
-    <module>etcd</module>
-    <module>guest</module>
-    <module>pbft-micrometer</module>
-    <module>pbft-spring-boot-starter</module>
+    <module>integrations/pbft-testing</module>
+    <module>services/zookeeper</module>
+    <module>services/etcd</module>
+    <module>services/guest</module>
+    <module>integrations/pbft-micrometer</module>
+    <module>integrations/pbft-spring-boot-starter</module>
     <module>pbft-cli</module>
-    <module>compatibility</module>
-    <module>benchmarks</module>
+    <module>tools/compatibility</module>
+    <module>tools/benchmarks</module>
+    <module>tools/trials</module>
     <module>examples</module>
     <module>dist</module>
   </modules>
@@ -194,7 +195,7 @@
       <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId><version>${asm.version}</version></dependency>
       <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId><version>${commons.compress.version}</version></dependency>
       <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId><version>${commons.io.version}</version></dependency>
-      <!-- Only benchmarks/ uses the systems that pbft is compared with. -->
+      <!-- Only the benchmarks and trials use the systems that pbft is compared with. -->
       <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-server</artifactId><version>${ratis.version}</version></dependency>
       <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-client</artifactId><version>${ratis.version}</version></dependency>
       <dependency><groupId>org.apache.ratis</groupId><artifactId>ratis-grpc</artifactId><version>${ratis.version}</version></dependency>
@@ -478,7 +479,7 @@
     <profile>
       <id>slow</id>
       <modules>
-        <module>compatibility/consumers</module>
+        <module>tools/compatibility/consumers</module>
       </modules>
       <properties>
         <excludedGroups/>

@@ -16,6 +16,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -120,7 +121,11 @@ class LauncherTest {
         Set<String> modules = new TreeSet<>(Set.of(module));
         while (needed.find()) {
             String name = needed.group(1);
-            modules.addAll(consistsOf(Files.exists(checkout.resolve(name)) ? name : "pbft-" + name));
+            modules.addAll(consistsOf(Stream.of(name, "pbft-" + name, "services/" + name)
+                    .filter(directory ->
+                            Files.exists(checkout.resolve(directory).resolve("pom.xml")))
+                    .findFirst()
+                    .orElseThrow()));
         }
         return modules;
     }

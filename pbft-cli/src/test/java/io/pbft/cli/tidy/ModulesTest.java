@@ -28,13 +28,14 @@ class ModulesTest {
             "pbft-replica",
             "pbft-client",
             "simulator",
-            "pbft-testing",
-            "zookeeper",
-            "etcd",
-            "guest");
+            "integrations/pbft-testing",
+            "services/zookeeper",
+            "services/etcd",
+            "services/guest");
 
     /** Further library modules, whose dependencies are not on this test's class path. */
-    private static final List<String> INTEGRATIONS = List.of("pbft-micrometer", "pbft-spring-boot-starter");
+    private static final List<String> INTEGRATIONS =
+            List.of("integrations/pbft-micrometer", "integrations/pbft-spring-boot-starter");
 
     @Test
     void moduleNamesAreUniqueAndPrefixTheirPackages() {
@@ -79,7 +80,7 @@ class ModulesTest {
 
     @Test
     void billOfMaterialsListsEveryLibrary() {
-        String bom = REPOSITORY.files().get("bom/pom.xml");
+        String bom = REPOSITORY.files().get("integrations/bom/pom.xml");
         List<String> named = new ArrayList<>();
         Matcher artifacts = ARTIFACT.matcher(bom);
         while (artifacts.find()) {
@@ -88,7 +89,8 @@ class ModulesTest {
         List<String> expected = new ArrayList<>(List.of("pbft-parent", "pbft-bom"));
         for (String folder :
                 Stream.concat(LIBRARIES.stream(), INTEGRATIONS.stream()).toList()) {
-            expected.add(folder.startsWith("pbft-") ? folder : "pbft-" + folder);
+            String name = folder.substring(folder.indexOf('/') + 1);
+            expected.add(name.startsWith("pbft-") ? name : "pbft-" + name);
         }
         assertThat(named).containsExactlyElementsOf(expected);
     }
@@ -103,7 +105,7 @@ class ModulesTest {
     @Test
     void consumerProjectsUseTheVersionOfTheBuild() {
         Pattern revision = Pattern.compile("<revision>(.*)</revision>");
-        assertThat(first(revision, REPOSITORY.files().get("compatibility/consumers/pom.xml")))
+        assertThat(first(revision, REPOSITORY.files().get("tools/compatibility/consumers/pom.xml")))
                 .isEqualTo(first(revision, REPOSITORY.files().get("pom.xml")));
     }
 

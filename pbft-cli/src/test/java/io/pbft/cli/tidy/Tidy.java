@@ -26,15 +26,16 @@ final class Tidy {
             Map.entry("pbft-replica", List.of("replica", "checkpoint", "transport", "protocol", "crypto")),
             Map.entry("pbft-client", List.of("client", "transport", "protocol", "crypto")),
             Map.entry("simulator", with("simulator")),
-            Map.entry("pbft-testing", with("testing", "simulator")),
-            Map.entry("zookeeper", with("zookeeper")),
-            Map.entry("etcd", with("etcd", "testing", "simulator")),
-            Map.entry("guest", with("guest", "testing", "simulator")),
+            Map.entry("integrations/pbft-testing", with("testing", "simulator")),
+            Map.entry("services/zookeeper", with("zookeeper")),
+            Map.entry("services/etcd", with("etcd", "testing", "simulator")),
+            Map.entry("services/guest", with("guest", "testing", "simulator")),
             Map.entry("pbft-cli", with("cli", "simulator", "zookeeper", "etcd", "guest")),
-            Map.entry("pbft-micrometer", with("micrometer", "testing")),
-            Map.entry("pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
-            Map.entry("compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
-            Map.entry("benchmarks", with("benchmarks", "cli", "zookeeper", "etcd", "guest", "testing")),
+            Map.entry("integrations/pbft-micrometer", with("micrometer", "testing")),
+            Map.entry("integrations/pbft-spring-boot-starter", with("spring", "micrometer", "testing")),
+            Map.entry("tools/compatibility", with("compatibility", "simulator", "testing", "zookeeper")),
+            Map.entry("tools/benchmarks", with("benchmarks", "cli", "zookeeper", "etcd", "guest", "testing")),
+            Map.entry("tools/trials", with("trials", "benchmarks", "cli", "zookeeper", "etcd", "guest", "testing")),
             Map.entry("examples", with("examples", "testing", "simulator", "zookeeper")),
             Map.entry("dist", List.of("dist"))));
 
@@ -130,7 +131,12 @@ final class Tidy {
             outside(
                     "standard-output",
                     "a library does not print",
-                    List.of("io.pbft.cli", "io.pbft.examples", "io.pbft.benchmarks", "io.pbft.compatibility.trial"),
+                    List.of(
+                            "io.pbft.cli",
+                            "io.pbft.examples",
+                            "io.pbft.benchmarks",
+                            "io.pbft.trials",
+                            "io.pbft.compatibility.trial"),
                     "\\bSystem\\s*\\.\\s*(out|err)\\b"),
             everywhere(
                     "java-serialization",
@@ -154,7 +160,7 @@ final class Tidy {
             outside(
                     "picocli",
                     "only command-line modules use picocli",
-                    List.of("io.pbft.cli", "io.pbft.benchmarks"),
+                    List.of("io.pbft.cli", "io.pbft.benchmarks", "io.pbft.trials"),
                     "\\bpicocli\\b[\\w.]*"),
             new Rule(
                     "tab",

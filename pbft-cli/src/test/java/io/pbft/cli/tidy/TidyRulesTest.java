@@ -18,7 +18,7 @@ class TidyRulesTest {
     private static final String CRYPTO = "crypto/src/main/java/io/pbft/crypto/Planted.java";
     private static final String TRANSPORT = "transport/src/main/java/io/pbft/transport/Planted.java";
     private static final String CHECKPOINT = "checkpoint/src/main/java/io/pbft/checkpoint/Planted.java";
-    private static final String GUEST = "guest/src/main/java/io/pbft/guest/";
+    private static final String GUEST = "services/guest/src/main/java/io/pbft/guest/";
     private static final String CLI = "pbft-cli/src/main/java/io/pbft/cli/Planted.java";
 
     /** A snippet, its file path and the only rule that it violates. {@code rule} is empty for valid code. */

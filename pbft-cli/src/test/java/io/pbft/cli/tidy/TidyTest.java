@@ -58,7 +58,7 @@ class TidyTest {
                 .lines()
                 .filter(line -> line.contains("<module>"))
                 .map(line -> line.replaceAll("</?module>", "").strip())
-                .filter(module -> !module.equals("bom") && !module.equals("compatibility/consumers"))
+                .filter(module -> !module.equals("integrations/bom") && !module.equals("tools/compatibility/consumers"))
                 .toList();
         assertThat(Tidy.DIRECTION.keySet()).containsExactlyInAnyOrderElementsOf(modules);
     }

@@ -1,6 +1,0 @@
-package io.pbft.benchmarks.etcd;
-
-/** A trial whose constructor has installed its programs. It fails by throwing an exception. */
-interface Trial {
-    void run(Steps steps) throws Exception;
-}

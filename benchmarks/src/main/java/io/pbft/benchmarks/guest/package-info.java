@@ -1,2 +1,0 @@
-/** Trials of unmodified servers that run as guests of a real cluster. */
-package io.pbft.benchmarks.guest;

@@ -1,2 +1,0 @@
-/** Compares the CPU of guests with QEMU. */
-package io.pbft.benchmarks.guestcpu;

@@ -1,2 +1,0 @@
-/** Runs Apache Kafka with pbft as a replacement for ZooKeeper. */
-package io.pbft.benchmarks.kafka;

@@ -1,2 +1,0 @@
-/** Runs guests without replication, and compares the guest kernel with Linux. */
-package io.pbft.benchmarks.kernel;

@@ -1,2 +1,0 @@
-/** Runs a Kubernetes control plane on loopback for trials. */
-package io.pbft.benchmarks.kubernetes;

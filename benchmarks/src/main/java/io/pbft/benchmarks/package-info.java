@@ -1,2 +1,0 @@
-/** Benchmarks: {@code benchmarks/run --help}. */
-package io.pbft.benchmarks;

@@ -1,2 +1,0 @@
-/** Measures proactive recovery on real processes under load. */
-package io.pbft.benchmarks.proactive;

@@ -1,2 +1,0 @@
-/** Checks that ZooKeeper clients observe the same behavior on pbft as on ZooKeeper. */
-package io.pbft.benchmarks.zookeeper;

@@ -1,0 +1,31 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>io.pbft</groupId>
+    <artifactId>pbft-parent</artifactId>
+    <version>${revision}</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
+  <artifactId>pbft-guest</artifactId>
+  <name>pbft-guest</name>
+  <description>Experimental: unmodified Linux servers on a pbft cluster</description>
+
+  <properties>
+    <module.name>io.pbft.guest</module.name>
+    <!-- The futures of Netty's writes and closes can be ignored: a failed write closes the channel, which is handled. -->
+    <errorprone.module.checks>-Xep:FutureReturnValueIgnored:OFF</errorprone.module.checks>
+  </properties>
+
+  <dependencies>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
+    <dependency><groupId>io.netty</groupId><artifactId>netty-transport</artifactId></dependency>
+    <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
+    <dependency><groupId>commons-io</groupId><artifactId>commons-io</artifactId></dependency>
+    <dependency><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><scope>test</scope></dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,25 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>io.pbft</groupId>
+    <artifactId>pbft-parent</artifactId>
+    <version>${revision}</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
+  <artifactId>pbft-zookeeper</artifactId>
+  <name>pbft-zookeeper</name>
+  <description>ZooKeeper's data model and wire protocol on a pbft cluster</description>
+
+  <properties>
+    <module.name>io.pbft.zookeeper</module.name>
+  </properties>
+
+  <dependencies>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
+    <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><scope>test</scope></dependency>
+  </dependencies>
+</project>

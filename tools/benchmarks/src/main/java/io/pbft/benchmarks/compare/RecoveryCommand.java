@@ -1,0 +1,137 @@
+package io.pbft.benchmarks.compare;
+
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Implements {@code tools/benchmarks/run recovery}. */
+@Command(
+        name = "recovery",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Measure recovery time after SIGKILL for several journal sizes. Writes data to four replicas, then",
+            "kills and restarts one. Reports the median time from process start until the replica responds,",
+            "and until it is voting and has caught up with its peers.",
+            "A journal contains the requests ordered since the last stable checkpoint, at most 40 MiB."
+        },
+        footer = {"Example:", "  tools/benchmarks/run recovery --dir /tmp/recovery --megabytes 0,10,20,35"})
+public final class RecoveryCommand implements Callable<Integer> {
+    private static final int REPLICA = 3;
+    private static final int VALUE_BYTES = 250_000;
+    private static final int SECONDS_MAX = 60;
+
+    @Option(
+            names = "--dir",
+            required = true,
+            paramLabel = "DIR",
+            description = "An empty or missing directory for the clusters, on the disk to measure.")
+    private Path directory;
+
+    @Option(
+            names = "--megabytes",
+            split = ",",
+            paramLabel = "MB",
+            defaultValue = "0,10,20,35",
+            description = "Megabytes to write before killing the replica (${DEFAULT-VALUE}).")
+    private List<Integer> megabytes;
+
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            defaultValue = "5",
+            description = "Number of restarts (${DEFAULT-VALUE}).")
+    private int rounds;
+
+    /** The milliseconds from a restart until the replica responded, and until it had caught up. */
+    private record Start(double answers, double level) {}
+
+    @Override
+    public Integer call() throws Exception {
+        for (int many : megabytes) {
+            measure(directory.resolve(many + "-mb"), many);
+        }
+        return 0;
+    }
+
+    private void measure(Path cluster, int many) throws Exception {
+        try (PbftService service = PbftService.start(PbftService.Variant.of("pbft"), cluster, 1)) {
+            PbftService.fill(cluster, many, VALUE_BYTES);
+            List<Start> starts = new ArrayList<>();
+            long journalBytes = 0;
+            awaitLevel(cluster, System.nanoTime());
+            service.kill(REPLICA);
+            for (int round = 0; round < rounds; round++) {
+                journalBytes = bytes(ReplicaFolder.of(cluster, REPLICA).journal());
+                long begin = System.nanoTime();
+                Child replica = service.startAgain(REPLICA, List.of(), "again.log");
+                try {
+                    double answers = awaitAnswer(cluster, begin);
+                    starts.add(new Start(answers, awaitLevel(cluster, begin)));
+                } finally {
+                    service.kill(REPLICA);
+                    replica.kill();
+                }
+            }
+            System.out.printf(
+                    Locale.ROOT,
+                    "%d MB written, %.1f MB of journal: responds after %.0f ms, caught up after %.0f ms%n",
+                    many,
+                    journalBytes / 1e6,
+                    median(starts.stream().map(Start::answers).toList()),
+                    median(starts.stream().map(Start::level).toList()));
+        }
+    }
+
+    private static double median(List<Double> values) {
+        return values.stream().sorted().toList().get(values.size() / 2);
+    }
+
+    private static long bytes(Path folder) throws IOException {
+        try (Stream<Path> files = Files.list(folder)) {
+            long bytes = 0;
+            for (Path file : files.toList()) {
+                bytes += Files.size(file);
+            }
+            return bytes;
+        }
+    }
+
+    private static double awaitAnswer(Path cluster, long begin) throws Exception {
+        while (lastExecuted(cluster, REPLICA) < 0) {
+            await(begin);
+        }
+        return (System.nanoTime() - begin) / 1e6;
+    }
+
+    private static double awaitLevel(Path cluster, long begin) throws Exception {
+        while (lastExecuted(cluster, REPLICA) < lastExecuted(cluster, 0)) {
+            await(begin);
+        }
+        return (System.nanoTime() - begin) / 1e6;
+    }
+
+    private static void await(long begin) throws IOException, InterruptedException {
+        if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(SECONDS_MAX)) {
+            throw new IOException("replica " + REPLICA + " did not catch up within " + SECONDS_MAX + " s");
+        }
+        TimeUnit.MILLISECONDS.sleep(2);
+    }
+
+    /** Returns the last executed sequence number, or -1 if the replica does not respond or is not voting. */
+    private static long lastExecuted(Path cluster, int id) {
+        return PbftService.status(cluster, id)
+                .filter(status -> status.state().equals("NORMAL"))
+                .map(ReplicaStatus::lastExecuted)
+                .orElse(-1L);
+    }
+}

@@ -1,0 +1,2 @@
+/** Benchmarks: {@code tools/benchmarks/run --help}. */
+package io.pbft.benchmarks;

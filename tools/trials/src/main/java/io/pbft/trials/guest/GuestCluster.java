@@ -1,0 +1,182 @@
+package io.pbft.trials.guest;
+
+import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.PbftService;
+import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Services;
+import io.pbft.cli.Main;
+import io.pbft.cli.run.JavaCommand;
+import io.pbft.replica.server.ReplicaStatus;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** Four replica processes with the JVM options of {@code pbft up}, and the forwarders of their guests. */
+final class GuestCluster implements AutoCloseable {
+    static final int REPLICAS = 4;
+
+    /** The clients of the key-value comparison. */
+    static final int CLIENTS = 4;
+
+    private final Path directory;
+    private final Path images;
+    private final Map<Integer, Child> replicas = new TreeMap<>();
+    private final Map<String, Child> forwarders = new TreeMap<>();
+    private final Map<String, Integer> ports = new TreeMap<>();
+    private final Optional<Path> otherJdk;
+
+    /** The views and divergences that injected faults have caused. */
+    private String disturbances = "";
+
+    /** @param otherJdk the JDK of the replicas with odd IDs */
+    GuestCluster(Path directory, Path images, Optional<Path> otherJdk) {
+        this.directory = directory;
+        this.images = images;
+        this.otherJdk = otherJdk;
+    }
+
+    Path directory() {
+        return directory;
+    }
+
+    /** Starts the replicas. The last one is a {@link FaultyReplicaCommand}. */
+    void start() throws IOException, InterruptedException {
+        Services.initCluster(directory, REPLICAS, CLIENTS);
+        for (int id = 0; id < REPLICAS; id++) {
+            if (id == REPLICAS - 1) {
+                launch(id, FaultyReplicaCommand.class, List.of());
+            } else {
+                startReplica(id);
+            }
+        }
+        for (int id = 0; id < REPLICAS; id++) {
+            int replica = id;
+            Shell.await("replica " + id + " runs", () -> {
+                replica(replica).checkAlive();
+                return status(replica).isPresent();
+            });
+        }
+        acceptDisturbances();
+    }
+
+    void startReplica(int id, Object... options) throws IOException {
+        launch(id, Main.class, Shell.words(List.of("replica", "--end-with-input"), options));
+    }
+
+    private void launch(int id, Class<?> main, List<String> arguments) throws IOException {
+        Path jdk = otherJdk.filter(other -> id % 2 == 1).orElse(Path.of(System.getProperty("java.home")));
+        List<String> command = new ArrayList<>(List.of(jdk.resolve("bin/java").toString()));
+        command.addAll(JavaCommand.replicaOptions());
+        command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
+        command.addAll(arguments);
+        replicas.put(id, Child.server(Shell.words(command, "--dir", directory, "--id", id), log(id)));
+    }
+
+    Path log(int id) {
+        return directory.resolve("replica-" + id + ".log");
+    }
+
+    Child replica(int id) {
+        return Objects.requireNonNull(replicas.get(id));
+    }
+
+    Optional<ReplicaStatus> status(int id) {
+        return PbftService.status(directory, id);
+    }
+
+    ReplicaStatus requireStatus(int id) throws IOException {
+        return status(id).orElseThrow(() -> new IOException("Replica " + id + " does not respond; see " + log(id)));
+    }
+
+    /** Starts a guest with the commands that a user would type, and returns the local port of its forwarder. */
+    int serve(Server server) throws IOException, InterruptedException {
+        String name = server.debianPackage();
+        Integer running = ports.get(name);
+        if (running != null) {
+            return running;
+        }
+        List<String> start = List.of("guest", "start", "--dir", directory.toString(), name, "--image");
+        Shell.pbft(Shell.words(
+                        Shell.words(start, server.image(images), "--"),
+                        server.command().toArray())
+                .toArray());
+        int port = Ports.free(1).get(0);
+        Path log = directory.resolve(name + "-forwarder-" + port + ".log");
+        forwarders.put(
+                name,
+                Child.server(
+                        Shell.words(
+                                List.of(Child.launcher(), "guest", "forward"),
+                                "--dir",
+                                directory,
+                                name,
+                                server.port(),
+                                "--listen",
+                                "127.0.0.1:" + port),
+                        log));
+        Shell.await(
+                "the forwarder listens; see " + log, () -> Files.readString(log).contains("forwarding"));
+        ports.put(name, port);
+        return port;
+    }
+
+    /** Runs a {@code pbft guest} command for a running server, and returns its output. */
+    String command(String command, Server server, Object... arguments) throws IOException, InterruptedException {
+        List<String> start = List.of("guest", command, "--dir", directory.toString(), server.debianPackage());
+        return Shell.pbft(Shell.words(start, arguments).toArray());
+    }
+
+    void remove(Server server) throws IOException, InterruptedException {
+        command("remove", server);
+        ports.remove(server.debianPackage());
+        Objects.requireNonNull(forwarders.remove(server.debianPackage())).kill();
+    }
+
+    /** Waits until a replica has a stable checkpoint that is later than the present, with the same root as a peer. */
+    void awaitAgreement(int id) throws IOException, InterruptedException {
+        int peer = (id + 1) % REPLICAS;
+        long now = requireStatus(peer).lastExecuted();
+        Shell.await("replica " + id + " agrees with replica " + peer, () -> {
+            replica(id).checkAlive();
+            ReplicaStatus other = requireStatus(peer);
+            return status(id)
+                    .filter(own -> own.stableCheckpoint() > now && own.lastExecuted() > own.stableCheckpoint())
+                    .filter(own -> own.transfer() == null && own.stateRoot().equals(other.stateRoot()))
+                    .isPresent();
+        });
+    }
+
+    long divergences(int id) throws IOException {
+        return requireStatus(id).events().getOrDefault("CHECKPOINT_DIVERGED", 0L);
+    }
+
+    private String disturbances() throws IOException {
+        StringBuilder text = new StringBuilder();
+        for (int id = 0; id < REPLICAS; id++) {
+            text.append("[view " + requireStatus(id).view() + ", " + divergences(id) + " divergences]");
+        }
+        return text.toString();
+    }
+
+    void acceptDisturbances() throws IOException {
+        disturbances = disturbances();
+    }
+
+    /** Fails if a replica has diverged or the primary has changed without an injected fault. */
+    void checkUndisturbed() throws IOException {
+        String now = disturbances();
+        Shell.check(now.equals(disturbances), "The replicas changed from " + disturbances + " to " + now);
+    }
+
+    @Override
+    public void close() {
+        forwarders.values().forEach(Child::kill);
+        replicas.values().forEach(Child::kill);
+    }
+}

@@ -1,0 +1,2 @@
+/** Compares the CPU of guests with QEMU. */
+package io.pbft.trials.guestcpu;

@@ -1,0 +1,2 @@
+/** Runs Apache Kafka with pbft as a replacement for ZooKeeper. */
+package io.pbft.trials.kafka;
