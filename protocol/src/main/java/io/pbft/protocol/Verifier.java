@@ -13,6 +13,7 @@ import io.pbft.protocol.codec.SigningPayload;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.Learners;
 import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -523,7 +524,7 @@ public final class Verifier {
                     throw new Refused(
                             Rejection.BAD_REQUEST, "of a replica that is to join: it may only say that it is ready");
                 }
-                if (RecoveryAgents.has(request.client()) && !RecoveryAgents.maySend(asked)) {
+                if (RecoveryAgents.has(request.client()) && !Renewal.agentMaySend(asked)) {
                     throw new Refused(Rejection.BAD_REQUEST, "a recovery agent may only renew its replica's key");
                 }
                 if (!isSigned(asked)) {

@@ -6,17 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Checks that sibling packages depend on each other in one direction, and that every package documents its purpose. */
 class PackageOrderTest {
-    /**
-     * For each parent package, its sub-packages. A sub-package may use only earlier packages in its list. Packages
-     * that are joined by a plus sign may use each other.
-     */
+    /** For each parent package, its sub-packages. A sub-package may use only earlier packages in its list. */
     private static final Map<String, String> ORDER = Map.of(
-            "io.pbft.protocol", "wire kv service membership message+codec validation proof",
+            "io.pbft.protocol", "wire kv service membership message codec validation proof",
             "io.pbft.client", "core discovery runtime kv service admin",
             "io.pbft.zookeeper", "tree jute mirror core snapshot",
             "io.pbft.checkpoint", "io journal tree store lmdb nodelog format1 durable",
@@ -87,10 +83,6 @@ class PackageOrderTest {
     }
 
     private static int position(String children, String child) {
-        String[] rows = children.split(" ", -1);
-        return IntStream.range(0, rows.length)
-                .filter(row -> List.of(rows[row].split("\\+", -1)).contains(child))
-                .findFirst()
-                .orElse(-1);
+        return List.of(children.split(" ", -1)).indexOf(child);
     }
 }

@@ -2,7 +2,6 @@ package io.pbft.protocol.codec;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MalformedMessage;
@@ -14,7 +13,6 @@ import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryAgents;
-import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -34,6 +32,7 @@ import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.Operations;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -50,7 +49,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The canonical encoding of all data that is sent, signed or stored. docs/reference/wire-format.md specifies it.
@@ -70,15 +68,6 @@ public final class Codec {
 
     /** The size of a reply item without a result and with an empty path. */
     private static final int ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
-
-    /** The offset of the batch in a proposal's frame. */
-    private static final int PROPOSAL_HEAD_BYTES = 1 + EncodedSizes.SIGNED_VOTE_BYTES;
-
-    /** Added to the request count of a batch that lists the requests' keys. */
-    private static final int KEYS_NAMED = 1 << 30;
-
-    /** Added to the first flag of a READ-REQUEST or FOLLOW that names an era. */
-    static final int ERA_NAMED = 2;
 
     private static final MessageType[] TYPE_BY_CODE = new MessageType[256];
     private static final Outcome[] OUTCOME_BY_CODE = new Outcome[256];
@@ -115,7 +104,7 @@ public final class Codec {
      */
     public static void encode(Message message, Consumer<ByteBuffer> sink) {
         if (message instanceof Decision decision) {
-            Bytes batch = encodingAtHand(decision.batch());
+            Bytes batch = decision.batch().encodingAtHand();
             if (batch != null && batch.size() <= Limits.BATCH_BYTES_MAX) {
                 WireWriter head = WireWriter.scratch();
                 head.raw(MessageType.DECISION.code());
@@ -126,12 +115,6 @@ public final class Codec {
             }
         }
         sink.accept(encoded(message).written());
-    }
-
-    /** Returns the batch's encoding as a view of its proposal's frame, or null if that frame is not in memory. */
-    private static @Nullable Bytes encodingAtHand(Batch batch) {
-        Bytes frame = batch.frame();
-        return frame == null ? null : frame.view(PROPOSAL_HEAD_BYTES, frame.size());
     }
 
     private static WireWriter encoded(Message message) {
@@ -216,7 +199,7 @@ public final class Codec {
 
     public static byte[] encode(Batch batch) {
         WireWriter out = WireWriter.scratch();
-        putBatch(out, batch);
+        batch.put(out);
         return out.toByteArray();
     }
 
@@ -255,26 +238,10 @@ public final class Codec {
 
     /** Returns the SHA-256 of a statement's encoding without type and signature, for its {@link SigningPayload}. */
     public static Digest digest(Statement statement) {
-        return statement instanceof Request request ? request.digest() : computeDigest(statement);
-    }
-
-    /** Computes the digest that {@link Batch#digest} caches. */
-    public static Digest computeDigest(Batch batch) {
-        Bytes encoding = encodingAtHand(batch);
-        if (encoding != null) {
-            return Digest.of(encoding);
-        }
-        WireWriter out = WireWriter.scratch();
-        putBatch(out, batch);
-        return out.digest();
-    }
-
-    public static Digest computeDigest(Statement statement) {
-        WireWriter out = WireWriter.scratch();
         if (statement instanceof Request request) {
-            StatementCodec.putRequestHead(out, request);
-            return Digest.ofBoth(out.toBytes(), request.packed().encoding());
+            return request.digest();
         }
+        WireWriter out = WireWriter.scratch();
         StatementCodec.put(out, statement);
         return out.digest();
     }
@@ -301,7 +268,7 @@ public final class Codec {
             case PROPOSAL -> {
                 Proposal proposal = (Proposal) message;
                 StatementCodec.putSigned(out, proposal.prePrepare());
-                putBatch(out, proposal.batch());
+                proposal.batch().put(out);
             }
             case REPLY -> putReply(out, (Reply) message);
             case REPLY_FETCH -> {
@@ -318,7 +285,7 @@ public final class Codec {
             case READ_REQUEST -> {
                 ReadRequest request = (ReadRequest) message;
                 out.i64(request.nonce());
-                out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? ERA_NAMED : 0));
+                out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? EraFlag.ERA_NAMED : 0));
                 out.bool(request.full());
                 if (request.era() > 0) {
                     out.i64(request.era());
@@ -330,11 +297,11 @@ public final class Codec {
             case DECISION -> {
                 Decision decision = (Decision) message;
                 StatementCodec.putCommitCertificate(out, decision.certificate());
-                putBatch(out, decision.batch());
+                decision.batch().put(out);
             }
             case STABLE_PROOF -> StatementCodec.putCheckpointCertificate(out, ((StableProof) message).certificate());
             case BATCH_FETCH -> putDigests(out, ((BatchFetch) message).digests());
-            case BATCH_BODY -> putBatch(out, ((BatchBody) message).batch());
+            case BATCH_BODY -> ((BatchBody) message).batch().put(out);
             case STATE_FETCH -> putStateFetch(out, (StateFetch) message);
             case STATE_NODES -> putStateNodes(out, (StateNodes) message);
             case LINK -> {
@@ -361,7 +328,7 @@ public final class Codec {
             case VIEW_CHANGE -> StatementCodec.signedViewChange(in);
             case NEW_VIEW -> StatementCodec.signedNewView(in);
             case REPLY_ROOT -> StatementCodec.signedReplyRoot(in);
-            case PROPOSAL -> new Proposal(StatementCodec.signedPrePrepare(in), batch(in));
+            case PROPOSAL -> new Proposal(StatementCodec.signedPrePrepare(in), Batch.read(in));
             case REPLY -> reply(in);
             case REPLY_FETCH -> new ReplyFetch(in.i64("epoch"), in.i64("number"));
             case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), code(in, "reason", REFUSAL_BY_CODE));
@@ -382,17 +349,18 @@ public final class Codec {
                         in.i64("stable"),
                         in.bool("answer"),
                         in.i64("awaited"));
-            case DECISION -> new Decision(StatementCodec.commitCertificate(in), batch(in));
+            case DECISION -> new Decision(StatementCodec.commitCertificate(in), Batch.read(in));
             case STABLE_PROOF -> new StableProof(StatementCodec.checkpointCertificate(in));
             case BATCH_FETCH -> new BatchFetch(digests(in, Limits.FETCH_BATCHES_MAX));
-            case BATCH_BODY -> new BatchBody(batch(in));
+            case BATCH_BODY -> new BatchBody(Batch.read(in));
             case STATE_FETCH -> stateFetch(in);
             case STATE_NODES -> stateNodes(in);
             case LINK -> new Link(Plan.Approved.read(in), StatementCodec.checkpointCertificate(in));
             case SPREAD -> new Spread(StatementCodec.signedRequest(in));
             case HELD -> new Held(in.digest("request"));
             case OUTLINE ->
-                new Outline(StatementCodec.signedPrePrepare(in), batch(in), digests(in, Limits.BATCH_REQUESTS_MAX));
+                new Outline(
+                        StatementCodec.signedPrePrepare(in), Batch.read(in), digests(in, Limits.BATCH_REQUESTS_MAX));
             case NOTICE -> Notice.read(in);
             case FOLLOW -> EventsCodec.follow(in);
             case EVENTS -> EventsCodec.events(in);
@@ -401,20 +369,11 @@ public final class Codec {
 
     private static ReadRequest readRequest(WireReader in) {
         long nonce = in.anyI64("nonce");
-        int flags = in.u8("upToDate", 1 + ERA_NAMED);
+        int flags = in.u8("upToDate", 1 + EraFlag.ERA_NAMED);
         boolean full = in.bool("full");
-        long era = era(in, flags);
+        long era = EraFlag.era(in, flags);
         return new ReadRequest(
-                nonce, flags % ERA_NAMED == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
-    }
-
-    /** Reads the era if {@code flags} indicates that one follows, and otherwise returns 0. */
-    static long era(WireReader in, int flags) {
-        long era = flags >= ERA_NAMED ? in.i64("era") : 0;
-        if (flags >= ERA_NAMED && era == 0) {
-            throw in.malformed(Reason.OUT_OF_RANGE, "era", "1 or more", era);
-        }
-        return era;
+                nonce, flags % EraFlag.ERA_NAMED == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
     }
 
     private static <E> E code(WireReader in, String field, E[] byCode) {
@@ -426,60 +385,11 @@ public final class Codec {
         return value;
     }
 
-    // Batches
-
-    private static void putBatch(WireWriter out, Batch batch) {
-        out.i64(batch.timeMillis());
-        List<Signed<Request>> requests = batch.requests();
-        boolean named = !batch.keys().isEmpty();
-        out.u32(requests.size() + (named ? KEYS_NAMED : 0));
-        for (int i = 0; i < requests.size(); i++) {
-            Signed<Request> request = requests.get(i);
-            StatementCodec.putRequest(out, request.statement());
-            out.signature(request.signature());
-            if (named) {
-                Registration.putKey(out, batch.keys().get(i));
-            }
-        }
-    }
-
-    private static Batch batch(WireReader in) {
-        int start = in.position();
-        long timeMillis = in.i64("timeMillis");
-        int head = in.count("requests", KEYS_NAMED + Limits.BATCH_REQUESTS_MAX, 0);
-        boolean named = head > KEYS_NAMED;
-        int count = named ? head - KEYS_NAMED : head;
-        if (count > Limits.BATCH_REQUESTS_MAX) {
-            throw in.malformed(Reason.TOO_MANY, "requests", "at most " + Limits.BATCH_REQUESTS_MAX, count);
-        }
-        if ((long) count * EncodedSizes.SIGNED_REQUEST_BYTES_MIN > in.remaining()) {
-            throw in.malformed(Reason.TRUNCATED, "requests", "room for them", count);
-        }
-        List<Signed<Request>> requests = new ArrayList<>(count);
-        List<PublicKey> keys = new ArrayList<>(named ? count : 0);
-        int operations = 0;
-        for (int i = 0; i < count; i++) {
-            Signed<Request> request = StatementCodec.signedRequest(in);
-            if (named) {
-                keys.add(Registration.key(in));
-            }
-            operations += request.statement().operations().size();
-            requests.add(request);
-            if (operations > Limits.BATCH_OPERATIONS_MAX) {
-                throw in.malformed(
-                        Reason.TOO_MANY, "operations of a batch", "at most " + Limits.BATCH_OPERATIONS_MAX, operations);
-            }
-            if (in.position() - start > Limits.BATCH_BYTES_MAX) {
-                throw in.malformed(
-                        Reason.TOO_LONG, "batch", "at most " + Limits.BATCH_BYTES_MAX, in.position() - start);
-            }
-        }
-        return new Batch(timeMillis, requests, keys);
-    }
+    // Outlines
 
     private static void putOutline(WireWriter out, Outline outline) {
         StatementCodec.putSigned(out, outline.prePrepare());
-        putBatch(out, outline.rest());
+        outline.rest().put(out);
         putDigests(out, outline.leftOut());
     }
 

@@ -29,7 +29,7 @@ final class EventsCodec {
         out.bytes(follow.below());
         put(out, follow.after());
         out.i64(follow.until());
-        out.u8((follow.upToDate() ? 1 : 0) + (follow.era() > 0 ? Codec.ERA_NAMED : 0));
+        out.u8((follow.upToDate() ? 1 : 0) + (follow.era() > 0 ? EraFlag.ERA_NAMED : 0));
         out.bool(follow.full());
         if (follow.era() > 0) {
             out.i64(follow.era());
@@ -43,10 +43,10 @@ final class EventsCodec {
         Bytes below = in.bytes("below", Limits.KEY_BYTES_MAX);
         Place after = place(in, "after");
         long until = in.i64("until");
-        int flags = in.u8("upToDate", 1 + Codec.ERA_NAMED);
+        int flags = in.u8("upToDate", 1 + EraFlag.ERA_NAMED);
         boolean full = in.bool("full");
         return new Follow(
-                id, nonce, prefix, below, after, until, flags % Codec.ERA_NAMED == 1, full, Codec.era(in, flags));
+                id, nonce, prefix, below, after, until, flags % EraFlag.ERA_NAMED == 1, full, EraFlag.era(in, flags));
     }
 
     static void put(WireWriter out, Events events) {

@@ -5,7 +5,6 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
@@ -39,7 +38,7 @@ final class StatementCodec {
 
     static void put(WireWriter out, Statement statement) {
         switch (statement.type()) {
-            case REQUEST -> putRequest(out, (Request) statement);
+            case REQUEST -> ((Request) statement).put(out);
             case PRE_PREPARE, PREPARE, COMMIT -> putVote(out, (Vote) statement);
             case CHECKPOINT -> putCheckpoint(out, (Checkpoint) statement);
             case VIEW_CHANGE -> putViewChange(out, (ViewChange) statement);
@@ -112,37 +111,8 @@ final class StatementCodec {
 
     // REQUEST
 
-    static void putRequest(WireWriter out, Request request) {
-        putRequestHead(out, request);
-        out.raw(request.packed().encoding());
-    }
-
-    /** Writes the fields that precede the operations. */
-    static void putRequestHead(WireWriter out, Request request) {
-        out.u32(request.client());
-        out.i64(request.epoch());
-        out.i64(request.lowest());
-        out.i64(request.first());
-        out.u8(request.replier() + 1);
-        out.u32(request.packed().size());
-    }
-
     static Signed<Request> signedRequest(WireReader in) {
-        int client = in.u32("client", RecoveryAgents.LAST_ID);
-        long epoch = in.i64("epoch");
-        long lowest = in.i64("lowest");
-        long first = in.i64("first");
-        int replier = in.u8("replier", Limits.REPLICAS_MAX) - 1;
-        int count = in.count("operations", Limits.REQUEST_OPERATIONS_MAX, Integer.BYTES);
-        int start = in.position();
-        int[] ends = new int[count];
-        int left = Limits.REQUEST_BYTES_MAX;
-        for (int i = 0; i < count; i++) {
-            left -= in.skipBytes("operation", Math.min(left, Limits.OPERATION_BYTES_MAX));
-            ends[i] = in.position() - start;
-        }
-        Operations operations = new Operations(in.since(start), ends);
-        return signed(in, new Request(client, epoch, lowest, first, replier, operations));
+        return signed(in, Request.read(in));
     }
 
     // PRE-PREPARE, PREPARE, COMMIT

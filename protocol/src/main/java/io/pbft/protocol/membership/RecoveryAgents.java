@@ -2,7 +2,7 @@ package io.pbft.protocol.membership;
 
 import io.pbft.protocol.Limits;
 
-/** The client IDs and permitted operations of recovery agents. An agent authenticates with its recovery key. */
+/** The client IDs of recovery agents. An agent authenticates with its recovery key. */
 public final class RecoveryAgents {
     /** The agent of replica I sends requests as client {@code FIRST_ID + I}. */
     public static final int FIRST_ID = Learners.LAST_ID + 1;
@@ -28,11 +28,5 @@ public final class RecoveryAgents {
     /** Returns the replica ID of the agent with this client ID. */
     public static int replica(int client) {
         return client - FIRST_ID;
-    }
-
-    /** Returns whether the operation has the form of a {@link Renewal}, which is all that an agent may submit. */
-    public static boolean maySend(AdminOperation operation) {
-        return operation instanceof AdminOperation.Adopt adopt
-                && adopt.plan().approvals().size() == 1;
     }
 }

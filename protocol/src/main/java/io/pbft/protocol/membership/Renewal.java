@@ -87,4 +87,10 @@ public final class Renewal {
                 .map(replica -> List.<Object>of(replica.host(), replica.port()))
                 .toList();
     }
+
+    /** Returns whether the operation has the form of a renewal, which is all that an agent may submit. */
+    public static boolean agentMaySend(AdminOperation operation) {
+        return operation instanceof AdminOperation.Adopt adopt
+                && adopt.plan().approvals().size() == 1;
+    }
 }

@@ -3,9 +3,15 @@ package io.pbft.protocol.message;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.MalformedMessage.Reason;
+import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.wire.EncodedSizes;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import java.lang.ref.WeakReference;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +29,12 @@ import org.jspecify.annotations.Nullable;
 public final class Batch {
     /** The null request, a no-op that fills a sequence number gap in a view change (OSDI'99, section 4.4). */
     public static final Batch NULL = new Batch(0, List.of());
+
+    /** The offset of the batch in a proposal's frame. */
+    private static final int PROPOSAL_HEAD_BYTES = 1 + EncodedSizes.SIGNED_VOTE_BYTES;
+
+    /** Added to the request count of a batch that lists the requests' keys. */
+    private static final int KEYS_NAMED = 1 << 30;
 
     private final long timeMillis;
     private final List<Signed<Request>> requests;
@@ -95,14 +107,79 @@ public final class Batch {
         return operations;
     }
 
-    /** Returns the SHA-256 of {@link Codec#encode(Batch)}. */
+    /** Returns the SHA-256 of the encoding that {@link #put} writes. */
     public Digest digest() {
         Digest known = digest;
         if (known == null) {
-            known = Codec.computeDigest(this);
+            known = computeDigest();
             digest = known;
         }
         return known;
+    }
+
+    private Digest computeDigest() {
+        Bytes encoding = encodingAtHand();
+        if (encoding != null) {
+            return Digest.of(encoding);
+        }
+        WireWriter out = WireWriter.scratch();
+        put(out);
+        return out.digest();
+    }
+
+    /** Writes the canonical encoding. */
+    public void put(WireWriter out) {
+        out.i64(timeMillis);
+        boolean named = !keys.isEmpty();
+        out.u32(requests.size() + (named ? KEYS_NAMED : 0));
+        for (int i = 0; i < requests.size(); i++) {
+            Signed<Request> request = requests.get(i);
+            request.statement().put(out);
+            out.signature(request.signature());
+            if (named) {
+                Registration.putKey(out, keys.get(i));
+            }
+        }
+    }
+
+    public static Batch read(WireReader in) {
+        int start = in.position();
+        long timeMillis = in.i64("timeMillis");
+        int head = in.count("requests", KEYS_NAMED + Limits.BATCH_REQUESTS_MAX, 0);
+        boolean named = head > KEYS_NAMED;
+        int count = named ? head - KEYS_NAMED : head;
+        if (count > Limits.BATCH_REQUESTS_MAX) {
+            throw in.malformed(Reason.TOO_MANY, "requests", "at most " + Limits.BATCH_REQUESTS_MAX, count);
+        }
+        if ((long) count * EncodedSizes.SIGNED_REQUEST_BYTES_MIN > in.remaining()) {
+            throw in.malformed(Reason.TRUNCATED, "requests", "room for them", count);
+        }
+        List<Signed<Request>> requests = new ArrayList<>(count);
+        List<PublicKey> keys = new ArrayList<>(named ? count : 0);
+        int operations = 0;
+        for (int i = 0; i < count; i++) {
+            Signed<Request> request = new Signed<>(Request.read(in), in.signature("signature"));
+            if (named) {
+                keys.add(Registration.key(in));
+            }
+            operations += request.statement().operations().size();
+            requests.add(request);
+            if (operations > Limits.BATCH_OPERATIONS_MAX) {
+                throw in.malformed(
+                        Reason.TOO_MANY, "operations of a batch", "at most " + Limits.BATCH_OPERATIONS_MAX, operations);
+            }
+            if (in.position() - start > Limits.BATCH_BYTES_MAX) {
+                throw in.malformed(
+                        Reason.TOO_LONG, "batch", "at most " + Limits.BATCH_BYTES_MAX, in.position() - start);
+            }
+        }
+        return new Batch(timeMillis, requests, keys);
+    }
+
+    /** Returns the encoding as a view of a proposal's frame, or null if no such frame is in memory. */
+    public @Nullable Bytes encodingAtHand() {
+        Bytes proposal = frame();
+        return proposal == null ? null : proposal.view(PROPOSAL_HEAD_BYTES, proposal.size());
     }
 
     /** Returns the frame of a proposal of this batch, or null if none is in memory. */

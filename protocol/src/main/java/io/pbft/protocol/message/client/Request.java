@@ -2,11 +2,13 @@ package io.pbft.protocol.message.client;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
+import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.codec.Codec;
-import io.pbft.protocol.codec.Operations;
+import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.wire.WireReader;
+import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,9 +39,9 @@ public final class Request implements Statement {
      *     Replicas discard earlier results
      * @param first the number of the first operation, at least {@code lowest}
      * @param replier the replica that sends full results while its peers send digests, or -1 for full results from all
-     * @param operations 1 to {@link io.pbft.protocol.Limits#REQUEST_OPERATIONS_MAX} operations, each of at most {@link
-     *     io.pbft.protocol.Limits#OPERATION_BYTES_MAX} bytes and in total at most {@link
-     *     io.pbft.protocol.Limits#REQUEST_BYTES_MAX}
+     * @param operations 1 to {@link Limits#REQUEST_OPERATIONS_MAX} operations, each of at most {@link
+     *     Limits#OPERATION_BYTES_MAX} bytes and in total at most {@link
+     *     Limits#REQUEST_BYTES_MAX}
      */
     public Request(int client, long epoch, long lowest, long first, int replier, List<Bytes> operations) {
         this.client = client;
@@ -104,10 +106,46 @@ public final class Request implements Statement {
     public Digest digest() {
         Digest known = digest;
         if (known == null) {
-            known = Codec.computeDigest(this);
+            WireWriter head = WireWriter.scratch();
+            putHead(head);
+            known = Digest.ofBoth(head.toBytes(), operations.encoding());
             digest = known;
         }
         return known;
+    }
+
+    /** Writes the encoding without type and signature. */
+    public void put(WireWriter out) {
+        putHead(out);
+        out.raw(operations.encoding());
+    }
+
+    /** Writes the fields that precede the operations. */
+    private void putHead(WireWriter out) {
+        out.u32(client);
+        out.i64(epoch);
+        out.i64(lowest);
+        out.i64(first);
+        out.u8(replier + 1);
+        out.u32(operations.size());
+    }
+
+    public static Request read(WireReader in) {
+        int client = in.u32("client", RecoveryAgents.LAST_ID);
+        long epoch = in.i64("epoch");
+        long lowest = in.i64("lowest");
+        long first = in.i64("first");
+        int replier = in.u8("replier", Limits.REPLICAS_MAX) - 1;
+        int count = in.count("operations", Limits.REQUEST_OPERATIONS_MAX, Integer.BYTES);
+        int start = in.position();
+        int[] ends = new int[count];
+        int left = Limits.REQUEST_BYTES_MAX;
+        for (int i = 0; i < count; i++) {
+            left -= in.skipBytes("operation", Math.min(left, Limits.OPERATION_BYTES_MAX));
+            ends[i] = in.position() - start;
+        }
+        Operations operations = new Operations(in.since(start), ends);
+        return new Request(client, epoch, lowest, first, replier, operations);
     }
 
     @Override

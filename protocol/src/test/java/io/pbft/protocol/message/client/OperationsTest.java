@@ -1,4 +1,4 @@
-package io.pbft.protocol.codec;
+package io.pbft.protocol.message.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
