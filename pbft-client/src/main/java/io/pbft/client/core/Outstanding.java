@@ -260,10 +260,9 @@ final class Outstanding {
     }
 
     void checkInvariants() {
-        ClientCore.invariant(overLimits || room() >= 0, "more numbers outstanding than the window allows");
-        ClientCore.invariant(
-                overLimits || requests.size() <= config.get().requestsMax(), "too many requests in flight");
-        ClientCore.invariant(operations.size() == numberOfTicket.size(), "a ticket without an operation");
-        ClientCore.invariant(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");
+        Invariants.check(overLimits || room() >= 0, "more numbers outstanding than the window allows");
+        Invariants.check(overLimits || requests.size() <= config.get().requestsMax(), "too many requests in flight");
+        Invariants.check(operations.size() == numberOfTicket.size(), "a ticket without an operation");
+        Invariants.check(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");
     }
 }

@@ -73,11 +73,11 @@ class ClientCoreTest {
 
     @Test
     void batchingWaitsForALargerQueueOrAWholeTickUnderLoad() {
-        int few = ClientCore.FEW_OPERATIONS;
+        int few = RequestBatcher.FEW_OPERATIONS;
         assertThat(operations(submit(1, 1))).hasSize(1);
         assertThat(operations(submit(2, few))).hasSize(few);
 
-        int worth = ClientCore.WORTH_OPERATIONS;
+        int worth = RequestBatcher.WORTH_OPERATIONS;
         assertThat(submit(100, worth)).isEmpty();
         assertThat(operations(submit(200, 1))).hasSize(worth + 1);
 
@@ -91,15 +91,15 @@ class ClientCoreTest {
     void moderateLatencyBroadcastsASampleOfSmallRequests() {
         assertThat(sentToAll(2, OP)).isZero();
         assertThat(sentToAll(5, OP)).isEqualTo(2);
-        assertThat(sentToAll(5, large(ClientCore.SAMPLE_BYTES_MAX + 1, 1))).isZero();
+        assertThat(sentToAll(5, large(RequestSender.SAMPLE_BYTES_MAX + 1, 1))).isZero();
     }
 
     /** Counts the broadcasts in two sampling periods, after the client has adapted to the given latency. */
     private int sentToAll(int latencyTicks, Bytes operation) {
         core = new ClientCore(config, EPOCH);
         int toAll = 0;
-        for (int i = 0; i < 3 * ClientCore.SAMPLE_EVERY; i++) {
-            boolean counts = i >= ClientCore.SAMPLE_EVERY;
+        for (int i = 0; i < 3 * RequestSender.SAMPLE_EVERY; i++) {
+            boolean counts = i >= RequestSender.SAMPLE_EVERY;
             List<Effect> out = submit(i, counts ? operation : OP);
             Request request = onlyRequest(out);
             toAll += counts && out.contains(new Effect.SendRequest(List.of(0, 1, 2, 3), request)) ? 1 : 0;
@@ -111,9 +111,9 @@ class ClientCoreTest {
 
     @Test
     void replyReleasesQueuedOperations() {
-        int few = ClientCore.FEW_OPERATIONS;
+        int few = RequestBatcher.FEW_OPERATIONS;
         onlyRequest(submit(1, few));
-        int many = ClientCore.WORTH_OPERATIONS + 1;
+        int many = RequestBatcher.WORTH_OPERATIONS + 1;
         Request second = onlyRequest(submit(100, many));
         assertThat(submit(200, many)).isEmpty();
 
@@ -426,7 +426,7 @@ class ClientCoreTest {
         assertThat(toldAtOnce.subList(0, 6)).containsOnly(1);
         assertThat(toldAtOnce.subList(10, 14)).containsExactlyInAnyOrder(1, 1, 1, 4);
         assertThat(toldAtOnce.subList(14, 18)).containsExactlyInAnyOrder(1, 1, 1, 4);
-        assertThat(toldAtOnce.subList(28, 28 + ClientCore.SAMPLE_EVERY)).containsOnlyOnce(4);
+        assertThat(toldAtOnce.subList(28, 28 + RequestSender.SAMPLE_EVERY)).containsOnlyOnce(4);
         assertThat(toldAtOnce.subList(52, 80)).containsOnly(1);
     }
 

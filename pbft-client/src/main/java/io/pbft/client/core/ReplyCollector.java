@@ -1,0 +1,168 @@
+package io.pbft.client.core;
+
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.ReplyRoot;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Refusal;
+import io.pbft.protocol.message.client.Reply;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * Collects the replies and refusals for outstanding operations, and completes the operations. Not thread-safe.
+ *
+ * <p>The client accepts an outcome once f + 1 replicas have signed the same leaf for the exact bytes that it submitted.
+ * The result may come from any replica, but must match the digest in that leaf. If recent results were large, each
+ * request designates one replica, in rotation, to send full results. If that replica fails to do so, the client fetches
+ * them from the other replicas one at a time.
+ */
+final class ReplyCollector {
+    private final Supplier<Config> config;
+    private final Replicas replicas;
+    private final ViewBelief views;
+    private final Session session;
+    private final Outstanding outstanding;
+    private final ResultFetches resultFetches;
+    private final RequestSender sender;
+    private final Consumer<Ignored> ignored;
+
+    ReplyCollector(
+            Supplier<Config> config,
+            Replicas replicas,
+            ViewBelief views,
+            Session session,
+            Outstanding outstanding,
+            ResultFetches resultFetches,
+            RequestSender sender,
+            Consumer<Ignored> ignored) {
+        this.config = config;
+        this.replicas = replicas;
+        this.views = views;
+        this.session = session;
+        this.outstanding = outstanding;
+        this.resultFetches = resultFetches;
+        this.sender = sender;
+        this.ignored = ignored;
+    }
+
+    /** Returns whether a reply contains new information. */
+    boolean wants(Reply reply) {
+        for (Reply.Item item : reply.items()) {
+            ReplyLeaf leaf = item.leaf();
+            PendingOperation operation = leaf.epoch() == session.epoch() ? outstanding.operation(leaf.number()) : null;
+            if (session.asksFor(leaf)
+                    || (operation != null
+                            && (!operation.agreed() || item.result().isPresent()))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Attributes the reply to the replica that signed the root, regardless of the connection that delivered it. */
+    void onReply(Reply reply, long tick, Effects out) {
+        Signed<ReplyRoot> root = reply.root();
+        boolean viewChanged =
+                views.learn(root.statement().replica(), root.statement().view());
+        for (Reply.Item item : reply.items()) {
+            onLeaf(root, item, tick, out);
+        }
+        if (viewChanged) {
+            sender.onNewPrimary(out);
+        }
+    }
+
+    private void onLeaf(Signed<ReplyRoot> root, Reply.Item item, long tick, Effects out) {
+        ReplyLeaf leaf = item.leaf();
+        if (leaf.client() != config.get().client()) {
+            ignored.accept(Ignored.WRONG_CLIENT);
+            return;
+        }
+        if (leaf.epoch() != session.epoch()) {
+            ignored.accept(Ignored.WRONG_SESSION);
+            return;
+        }
+        if (session.asksFor(leaf)) {
+            session.onReply(root, item, out);
+            return;
+        }
+        PendingOperation operation = outstanding.operation(leaf.number());
+        if (operation == null) {
+            ignored.accept(outstanding.unknown(leaf.number()));
+            return;
+        }
+        if (leaf.outcome() == Outcome.OUT_OF_WINDOW && Era.of(root.statement().view()) > operation.inFlight.era) {
+            // This rejection is not final. Once the client receives the new window, it splits the request.
+            ignored.accept(Ignored.WINDOW_REDUCED);
+            return;
+        }
+        operation.offer(root, item).ifPresent(ignored);
+        if (operation.agree(replicas.quorum())) {
+            onAgreed(operation, tick, out);
+        }
+        Optional<AgreedReply> answer = operation.answer(replicas.quorum());
+        if (answer.isPresent()) {
+            complete(operation, answer.get(), out);
+        } else if (operation.agreed()) {
+            resultFetches.fetchWhenDue(operation, tick, out);
+        }
+    }
+
+    /** Handles agreement by f + 1 replicas, after which this operation no longer needs retransmission. */
+    private void onAgreed(PendingOperation operation, long tick, Effects out) {
+        RequestInFlight inFlight = operation.inFlight;
+        inFlight.open--;
+        if (!operation.abandoned()) {
+            inFlight.awaited--;
+        }
+        if (inFlight.open == 0) {
+            sender.closeRequest(inFlight, tick, out);
+        }
+        resultFetches.add(operation, tick);
+    }
+
+    private void complete(PendingOperation operation, AgreedReply answer, Effects out) {
+        outstanding.forget(operation);
+        session.reached(answer.leaf().timeMillis());
+        replicas.answered(answer.result().size());
+        session.endsWith(answer.leaf().outcome(), answer.leaf().timeMillis());
+        if (!operation.read || !operation.abandoned()) {
+            out.add(new Effect.Complete(operation.ticket, answer));
+        }
+    }
+
+    /** Handles an unsigned hint. The client acts only on f + 1 matching hints, since one of those is correct. */
+    void onRefusal(int from, Refusal refusal, long tick, Effects out) {
+        if (refusal.epoch() != session.epoch()) {
+            ignored.accept(Ignored.WRONG_SESSION);
+            return;
+        }
+        if (session.asksFor(refusal)) {
+            session.onRefusal(from, refusal, out);
+            return;
+        }
+        RequestInFlight inFlight = outstanding.request(refusal.number());
+        if (inFlight == null) {
+            ignored.accept(outstanding.unknown(refusal.number()));
+            return;
+        }
+        switch (refusal.reason()) {
+            case OVERLOADED -> {
+                inFlight.overloaded |= 1 << from;
+                if (Integer.bitCount(inFlight.overloaded) == replicas.quorum().weak()) {
+                    sender.backOff(inFlight, tick);
+                }
+            }
+            case SESSION_EXPIRED -> {
+                inFlight.expired |= 1 << from;
+                if (Integer.bitCount(inFlight.expired) >= replicas.quorum().weak()) {
+                    session.endsWith(Outcome.SESSION_EXPIRED, 0);
+                    outstanding.failAll(out);
+                }
+            }
+        }
+    }
+}
