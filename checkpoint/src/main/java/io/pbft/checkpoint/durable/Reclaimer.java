@@ -1,5 +1,7 @@
 package io.pbft.checkpoint.durable;
 
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.nodelog.BlockSweep;
@@ -39,6 +41,9 @@ final class Reclaimer {
 
     /** The size limit of one move, which also bounds the memory of its {@link TreeMove}. */
     private static final long MOVE_BYTES_MAX = 16L << 20;
+
+    /** The size of a block, which is the least that a move frees. */
+    private static final long MOVE_BYTES_MIN = 64L << 10;
 
     private static final PartSize ONE_TRANSACTION = new PartSize(Long.MAX_VALUE, () -> {});
 
@@ -199,8 +204,26 @@ final class Reclaimer {
         }
     }
 
-    /** Frees about {@code bytes} of the oldest blocks. Returns false if it freed none, as after corruption. */
+    /**
+     * Frees up to about {@code bytes} of the oldest blocks. Returns false if it freed none, as after corruption. A move
+     * can fail despite spare pages, because they may not be consecutive. A smaller move or the checkpoint may still fit.
+     */
     private boolean move(long bytes) {
+        for (long step = bytes; ; step /= 2) {
+            try {
+                return moveInOneTransaction(step);
+            } catch (StorageFailure failure) {
+                if (!FullDisk.caused(failure)) {
+                    throw failure;
+                }
+                if (step <= MOVE_BYTES_MIN) {
+                    return false;
+                }
+            }
+        }
+    }
+
+    private boolean moveInOneTransaction(long bytes) {
         Versions before = env.read(tables::versions);
         env.writeInParts(
                 ONE_TRANSACTION,

@@ -61,8 +61,9 @@ public final class StateCompaction {
             StateTables tables = new StateTables(StateSetup.prepare(old, check, part));
             long bytesBefore = old.fileBytes();
             try {
-                requireOwner(old);
+                // The first check releases the reserve, without which a full disk has no block for the directory.
                 requireSpace(old, tables);
+                requireOwner(old);
                 copy(old, tables, part);
                 replace(old);
             } finally {

@@ -169,4 +169,63 @@ class SmallDiskTest {
         assertThat(LmdbStateStore.inspect(disk)).isEqualTo(before);
         assertThat(disk.resolve("state/reserve-1")).exists();
     }
+
+    /** Unlike tmpfs, ext4 needs a free block for a new directory. */
+    @Test
+    void compactionUsesTheReserveOfAFullExt4Disk(@TempDir Path images) throws Exception {
+        Path image = Files.write(images.resolve("ext4"), new byte[DISK_BYTES]);
+        assumeTrue(
+                run("sh", "-c", "mkfs.ext4 -q -m 0 -b 4096 -O ^has_journal \"$0\"", image.toString()),
+                "mkfs.ext4 is not installed");
+        unmount();
+        mounted = run("mount", "-o", "loop", image.toString(), disk.toString());
+        assumeTrue(mounted, "this user may not mount a loop device");
+        store = BulkLoad.open(disk, callbacks);
+        while (!Files.exists(disk.resolve("state/reserve-1"))) {
+            add(250_000);
+        }
+        for (int key = 1; key < keys; key++) {
+            store.state().delete(BulkLoad.key(key));
+        }
+        for (int i = 0; i < 4; i++) {
+            checkpoint();
+        }
+        store.close();
+        assertThatThrownBy(() -> Files.write(disk.resolve("filler"), new byte[DISK_BYTES]))
+                .isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> {
+                    while (true) {
+                        Files.createTempDirectory(disk, "filler");
+                    }
+                })
+                .isInstanceOf(IOException.class);
+        assertThat(StateCompaction.run(disk).entries()).isEqualTo(1);
+    }
+
+    /** The failed checkpoint leaves free pages that are too scattered for the blocks of a large move. */
+    @Test
+    void smallDeletesSucceedAfterALargeOneDidNotFit() {
+        addUntilTheStoreHalts(200);
+        restart();
+        add(200);
+        assertThatThrownBy(() -> {
+                    for (int key = 0; key < keys; key += 15_000) {
+                        deleteInOneCheckpoint(key, 15_000);
+                    }
+                })
+                .hasMessageContaining("its disk is full");
+        restart();
+        // The deleted data expires with these checkpoints.
+        for (int i = 1; i <= 3; i++) {
+            deleteInOneCheckpoint(keys - i, 1);
+        }
+        deleteInOneCheckpoint(keys / 2, 1_000);
+    }
+
+    private void deleteInOneCheckpoint(int first, int count) {
+        for (int key = first; key < first + count; key++) {
+            store.state().delete(BulkLoad.key(key));
+        }
+        checkpoint();
+    }
 }
