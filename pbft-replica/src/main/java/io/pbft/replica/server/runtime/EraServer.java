@@ -613,6 +613,9 @@ public final class EraServer implements AutoCloseable {
         @Override
         public void onGreeting(NodeId peer, Bytes greeting) {
             compareJars(peer, greeting);
+            if (isMember(peer)) {
+                missedEras.onGreeting(peer.index(), greeting);
+            }
             // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
             if (!learns && isMember(peer)) {
                 neighbours.heard(peer.index(), greeting);
