@@ -3,6 +3,7 @@ package io.pbft.cli.recover;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.Readiness;
 import io.pbft.replica.server.status.ReplicaNews;
 import java.util.List;
 import java.util.Optional;
@@ -44,8 +45,14 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
 
     /** Returns whether the margin is missing even if the replica is hiding peers from the agent. */
     boolean isAbsent() {
-        return voting().size() + peers.stream().filter(this::mayBeHidden).count()
-                < cluster.quorum().quorum();
+        long hidden = peers.stream().filter(this::mayBeHidden).count();
+        // A hidden peer may have the proof that the other ones were moved or removed.
+        return voting().size() + hidden < cluster.quorum().quorum() && (hidden == 0 || isConfigCurrent());
+    }
+
+    /** Returns whether a correct peer reports no later era than the known one. */
+    private boolean isConfigCurrent() {
+        return peers.stream().filter(peer -> report(peer).isPresent()).count() >= witnesses();
     }
 
     /** Returns whether the agent may have reached no correct peer. */
@@ -77,10 +84,14 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
         return Math.max(1, cluster.quorum().faulty());
     }
 
-    /** Ignores a report from a later era, because the replica may have hidden the transition proofs from the agent. */
+    /**
+     * Ignores a report from a later era, because the replica may have hidden the transition proofs from the agent. A removed
+     * peer also implies a later era, although it stays in its last one.
+     */
     private Optional<ReplicaStatus> report(ProbeResult peer) {
         return Optional.ofNullable(peer.news())
                 .map(ReplicaNews::status)
-                .filter(status -> status.era() <= cluster.era().number());
+                .filter(status -> status.era() <= cluster.era().number()
+                        && !status.state().equals(Readiness.REMOVED));
     }
 }

@@ -14,6 +14,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
@@ -341,6 +342,26 @@ class RecoveryAgentTest {
         assertRecovered();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void replicaCannotPostponeItsRecoveryByHidingThatAPeerMovedOrWasRemoved(boolean removed) throws Exception {
+        create(5);
+        agent().step();
+        now += 1_000L * PERIOD_SECONDS;
+        List<ReplicaInfo> members = new ArrayList<>(cluster.replicas());
+        ReplicaInfo peer = members.remove(4);
+        if (!removed) {
+            members.add(new ReplicaInfo(4, peer.host(), 8_000, peer.publicKey()));
+        }
+        adopt(new Plan(3, members, cluster.parameters(), 1, 0, cluster.era().recovery()), signer("a1"));
+        IntStream.rangeClosed(1, 4).forEach(id -> hidden.put(id, ProbeResult.NO_REPLICA));
+
+        agent().step();
+
+        assertThat(cluster.era().number()).isEqualTo(4);
+        assertRecovered();
+    }
+
     @Test
     void replicaCannotPostponeItsRecoveryByHidingTheRegistration() throws Exception {
         create(4);
@@ -619,24 +640,38 @@ class RecoveryAgentTest {
 
         @Override
         public List<ProbeResult> probe(ClusterConfig known) {
-            List<ProbeResult> seen = mayCrash(() ->
-                    known.replicas().stream().map(member -> probe(member.id())).toList());
+            List<ProbeResult> seen = mayCrash(() -> known.replicas().stream()
+                    .map(member -> probe(known, member))
+                    .toList());
             if (!running) {
                 probesUntilVisible--;
             }
             return seen;
         }
 
-        private ProbeResult probe(int id) {
+        private ProbeResult probe(ClusterConfig known, ReplicaInfo member) {
+            int id = member.id();
+            Optional<ReplicaInfo> current = cluster.replica(id);
+            if (current.isEmpty()) {
+                return report(id, "REMOVED", known.era().number(), List.of());
+            }
+            if (current.get().port() != member.port()) {
+                return ProbeResult.none(id, "", ProbeResult.NOBODY_LISTENS);
+            }
             return problem(id).map(problem -> ProbeResult.none(id, "", problem)).orElseGet(() -> {
                 List<Integer> connected = IntStream.range(0, cluster.replicas().size())
                         .filter(peer -> peer != id && !down.containsKey(peer))
                         .boxed()
                         .toList();
-                ReplicaStatus status = ReplicaStatus.parse("{\"state\": \"" + states.getOrDefault(id, "NORMAL")
-                        + "\", \"era\": " + cluster.era().number() + ", \"connectedReplicas\": " + connected + "}");
-                return ProbeResult.of(id, "", new ReplicaNews(status, true, "", "", 0, 0, List.of()), 0, 0);
+                return report(
+                        id, states.getOrDefault(id, "NORMAL"), cluster.era().number(), connected);
             });
+        }
+
+        private ProbeResult report(int id, String state, long era, List<Integer> connected) {
+            ReplicaStatus status = ReplicaStatus.parse(
+                    "{\"state\": \"" + state + "\", \"era\": " + era + ", \"connectedReplicas\": " + connected + "}");
+            return ProbeResult.of(id, "", new ReplicaNews(status, true, "", "", 0, 0, List.of()), 0, 0);
         }
 
         private Optional<String> problem(int id) {
