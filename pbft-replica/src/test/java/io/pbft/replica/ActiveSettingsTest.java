@@ -3,6 +3,8 @@ package io.pbft.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.SizeLimit;
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -22,6 +24,7 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ResultBudget;
 import io.pbft.replica.kv.KvStateMachine;
+import io.pbft.replica.service.Guard;
 import io.pbft.replica.service.Services;
 import io.pbft.replica.service.Timers;
 import io.pbft.replica.timer.TimerTable;
@@ -134,6 +137,26 @@ class ActiveSettingsTest {
                 .isEqualTo(new AdminResult.Made(AdminResult.Verdict.DONE, 3));
         assertThat(settings.get().stateBytes()).isEqualTo(actualSize());
         assertThat(error(put("a", 0))).contains(EXCEEDED);
+    }
+
+    @Test
+    void guardedServiceCanWriteExemptTombstonesAboveTheLimit() {
+        machine = Guard.over(new StateMachine() {
+            @Override
+            public Bytes apply(Operation operation, State state) {
+                return state.sizeLimit().exempt(() -> {
+                    state.put(operation.payload(), Bytes.utf8("deleted"));
+                    return Bytes.EMPTY;
+                });
+            }
+
+            @Override
+            public Bytes query(Operation operation, StateView state) {
+                return Bytes.EMPTY;
+            }
+        });
+        limit(1);
+        assertThat(error(Bytes.utf8("a"))).isEmpty();
     }
 
     /** Writes on both sides of the cursor, and restarts from a checkpoint, while the state is being measured. */

@@ -1,5 +1,6 @@
 package io.pbft.replica.service;
 
+import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
@@ -86,6 +87,11 @@ public final class Guard implements StateMachine {
         @Override
         public void emit(Bytes key, Bytes body) {
             writable(key).emit(key, body);
+        }
+
+        @Override
+        public SizeLimit sizeLimit() {
+            return writable == null ? SizeLimit.NONE : writable.sizeLimit();
         }
 
         private State writable(Bytes key) {
