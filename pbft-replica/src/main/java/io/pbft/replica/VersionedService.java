@@ -11,8 +11,10 @@ import java.util.function.UnaryOperator;
  *
  * @param name the name that administrators use to activate a version
  * @param versions the versions that this build contains, in ascending order
+ * @param listed whether the error of {@link #find} for an unknown name lists this service. That error is a replicated
+ *     result, so a service that receives its first {@link Releases} in a rolling upgrade must not be listed
  */
-public record VersionedService(String name, List<Integer> versions, Activation activation) {
+public record VersionedService(String name, List<Integer> versions, Activation activation, boolean listed) {
     /**
      * The key that stores the active version, relative to the state that the {@link Releases} receives. It cannot
      * collide with a key of a named service, because service names are never empty.
@@ -35,6 +37,11 @@ public record VersionedService(String name, List<Integer> versions, Activation a
         versions = List.copyOf(versions);
     }
 
+    /** Creates a listed service. */
+    public VersionedService(String name, List<Integer> versions, Activation activation) {
+        this(name, versions, activation, true);
+    }
+
     /**
      * Returns the service of the given name in a state machine.
      *
@@ -48,11 +55,14 @@ public record VersionedService(String name, List<Integer> versions, Activation a
             return found.get(0);
         }
         // These messages become replicated results. Rewording them makes replicas diverge during a rolling upgrade.
-        if (all.isEmpty()) {
+        List<String> names = all.stream()
+                .filter(VersionedService::listed)
+                .map(VersionedService::name)
+                .toList();
+        if (found.isEmpty() && names.isEmpty()) {
             throw unversioned();
         }
         if (found.isEmpty()) {
-            List<String> names = all.stream().map(VersionedService::name).toList();
             throw new IllegalStateException(
                     "the replicas run the service \"" + String.join("\" and \"", names) + "\", not \"" + name + "\"");
         }
@@ -75,6 +85,6 @@ public record VersionedService(String name, List<Integer> versions, Activation a
      */
     public VersionedService within(UnaryOperator<State> view) {
         return new VersionedService(
-                name, versions, (from, to, state) -> activation.activate(from, to, view.apply(state)));
+                name, versions, (from, to, state) -> activation.activate(from, to, view.apply(state)), listed);
     }
 }

@@ -12,10 +12,12 @@ import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Releases;
 import io.pbft.replica.StateMachine;
+import io.pbft.replica.VersionedService;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.zookeeper.tree.TreeMachine;
 import io.pbft.zookeeper.tree.TreeRequest;
+import java.util.List;
 import java.util.function.Function;
 
 /** The services that {@code pbft replica} hosts. */
@@ -30,7 +32,7 @@ public final class BuiltInServices {
     /** Like {@link #of(ClusterConfig)}, with a different implementation of the guest service for fault injection. */
     public static Services of(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
         return Services.of(new KvStateMachine())
-                .with(TreeRequest.SERVICE, treeVersions(cluster))
+                .with(TreeRequest.SERVICE, new Unlisted(treeVersions(cluster)))
                 .with(EtcdMachine.SERVICE, etcd(cluster))
                 .with(GuestRequest.SERVICE, guestVersions(cluster, guests));
     }
@@ -74,6 +76,25 @@ public final class BuiltInServices {
         return ClusterIds.generation(cluster.clusterId()) >= generation
                 ? Releases.of(name, 2, machine)
                 : Releases.of(name, 1, new Absent()).with(2, machine, state -> {});
+    }
+
+    /** Omits a service that had no versions in release 0.3.0 from the replicated error for an unknown service. */
+    private record Unlisted(Releases releases) implements StateMachine {
+        @Override
+        public Bytes apply(Operation operation, State state) {
+            return releases.apply(operation, state);
+        }
+
+        @Override
+        public Bytes query(Operation operation, StateView state) {
+            return releases.query(operation, state);
+        }
+
+        @Override
+        public List<VersionedService> versionedServices() {
+            VersionedService service = releases.versionedServices().get(0);
+            return List.of(new VersionedService(service.name(), service.versions(), service.activation(), false));
+        }
     }
 
     /** Fails every operation with exactly the result that release 0.2.0 produces for an unknown service. */

@@ -95,6 +95,13 @@ class BuiltInServicesTest {
                 .isEqualTo(2);
     }
 
+    /** The message is the replicated result of an activation request, also during a rolling upgrade. */
+    @Test
+    void unknownServiceIsRejectedWithTheMessageOfRelease030() {
+        assertThat(catchThrowable(() -> VersionedService.find(BuiltInServices.of(created), "bank")))
+                .hasMessage("the replicas run the service \"etcd\" and \"guest\", not \"bank\"");
+    }
+
     private record KernelName(KernelVersion kernel) implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
