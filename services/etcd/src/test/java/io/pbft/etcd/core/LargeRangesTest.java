@@ -7,6 +7,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.KeyValue;
 import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.Kv.DeleteRangeResponse;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.PutResponse;
 import io.pbft.etcd.api.Kv.RangeRequest;
 import io.pbft.etcd.api.Kv.RangeResponse;
 import io.pbft.etcd.api.Kv.SortOrder;
@@ -16,6 +18,7 @@ import io.pbft.etcd.api.Lease.LeaseGrantResponse;
 import io.pbft.etcd.api.Watch.Event;
 import io.pbft.etcd.api.Watch.WatchCreateRequest;
 import io.pbft.etcd.store.EtcdMachine;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -102,6 +105,33 @@ class LargeRangesTest {
         }
         long revision = delete("k", "l").header().revision();
         assertThat(watch(revision).events()).hasSize(19_000);
+    }
+
+    @Test
+    void putsThatWaitForALargeDeleteDoNotBlockOtherWrites() {
+        cluster.fill(15_000, 0, 0);
+        long now = cluster.nowMillis;
+        delete("k", "l");
+        List<List<Object>> waiting = new ArrayList<>();
+        for (int i = 0; i < 100; i++) {
+            PutRequest put = PutRequest.of(utf8("kz" + i), Bytes.EMPTY, 0);
+            waiting.add(cluster.<PutResponse>start(done -> cluster.core.put(put, done)));
+        }
+        List<Object> other = cluster.<PutResponse>start(
+                done -> cluster.core.put(PutRequest.of(utf8("other"), Bytes.EMPTY, 0), done));
+
+        // The delete cannot proceed, because no time passes and so there is no heartbeat.
+        for (int commands = 0; commands < 500 && other.isEmpty(); commands++) {
+            cluster.core.flush();
+            LocalCluster.Sent command = cluster.sent.remove();
+            cluster.core.answered(command.id(), cluster.execute(command));
+        }
+        assertThat(other).singleElement().isInstanceOf(PutResponse.class);
+        assertThat(waiting).allMatch(List::isEmpty);
+        assertThat(cluster.nowMillis).isEqualTo(now);
+
+        cluster.settle();
+        assertThat(waiting).allMatch(outcome -> outcome.get(0) instanceof PutResponse);
     }
 
     @Test
