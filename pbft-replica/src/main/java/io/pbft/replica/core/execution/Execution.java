@@ -17,8 +17,8 @@ import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.ResultBudget;
+import io.pbft.replica.core.replicated.AdminOutcome;
 import io.pbft.replica.core.replicated.ClientTable;
-import io.pbft.replica.core.replicated.Registry;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
@@ -263,7 +263,7 @@ public final class Execution {
         Map<Integer, PublicKey> learners = state.registry.learners();
         boolean hasRoom = room.meter().take(client, AdminResult.Page.BYTES);
         long pageBytes = hasRoom ? AdminResult.Page.BYTES : room.share() - PAGE_HEAD_BYTES;
-        Registry.Executed executed =
+        AdminOutcome executed =
                 state.registry.execute(seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
         executed.changed().ifPresent(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);

@@ -23,14 +23,14 @@ public final class StoredSuccessions {
     public static List<Succession> read(Function<Bytes, Optional<Bytes>> systemEntry) {
         TreeMap<Long, Succession> found = new TreeMap<>();
         for (int id = Administrators.FIRST_ID; ; id++) {
-            Optional<Bytes> registered = systemEntry.apply(Registry.registrationKey(id));
+            Optional<Bytes> registered = systemEntry.apply(Registrations.registrationKey(id));
             if (registered.isEmpty()) {
                 return List.copyOf(found.values());
             }
             // Each change names the configuration of the registration that it replaced.
             long number = Registration.read(new WireReader(registered.get())).number();
             while (systemEntry
-                            .apply(Registry.historyKey(number))
+                            .apply(ConfigurationHistory.historyKey(number))
                             .map(AdminOperation::decode)
                             .orElse(null)
                     instanceof AdminOperation.Make make) {

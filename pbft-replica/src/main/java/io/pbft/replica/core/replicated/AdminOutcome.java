@@ -1,0 +1,18 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Learners;
+import java.util.OptionalInt;
+
+/**
+ * The result of an administrative operation.
+ *
+ * @param changed the node that was registered, revoked or given a new key, if any; changes to {@link Learners} are
+ *     not reported
+ */
+public record AdminOutcome(Bytes result, OptionalInt changed) {
+    AdminOutcome(AdminResult result) {
+        this(result.encode(), OptionalInt.empty());
+    }
+}

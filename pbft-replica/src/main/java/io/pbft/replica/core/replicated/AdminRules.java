@@ -1,0 +1,120 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.membership.TimerCancellation;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Decides whether an administrative operation is approved and valid. It changes no state. */
+final class AdminRules {
+    /** The number of administrators that must sign a change. */
+    private final int needed;
+
+    private final Registrations registrations;
+    private final ConfigurationHistory history;
+    private final ReconfigurationState plans;
+
+    AdminRules(int needed, Registrations registrations, ConfigurationHistory history, ReconfigurationState plans) {
+        this.needed = needed;
+        this.registrations = registrations;
+        this.history = history;
+        this.plans = plans;
+    }
+
+    AdminResult.Verdict judge(Change.Approved approved, long timeMillis) {
+        Registration next = approved.change().next();
+        Registration before = registrations.get(next.id());
+        if (!isApproved(approved.approvals())) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        if (timeMillis > approved.change().validUntilMillis()) {
+            return AdminResult.Verdict.TOO_LATE;
+        }
+        if ((before == null ? 0 : before.number()) != next.number() || (before != null && !before.active())) {
+            return AdminResult.Verdict.OUTDATED;
+        }
+        Integer owner = registrations.owner(next.key());
+        boolean own = owner != null && owner == next.id();
+        if (next.active() && (plans.hasReplica(next.key()) || (owner != null && !own))) {
+            return AdminResult.Verdict.KEY_IN_USE;
+        }
+        if (before != null && !next.active() && !before.key().equals(next.key())) {
+            // If a revocation changed the key, the key index would differ between a replica that executed it and a
+            // replica that loaded it from a checkpoint.
+            return AdminResult.Verdict.NOT_POSSIBLE;
+        }
+        // Client IDs are assigned consecutively, so that a listing of the clients has no gaps.
+        int free = registrations.nextClientId();
+        boolean possible = next.isAdministrator()
+                ? before != null && next.active()
+                : before != null || (next.active() && next.id() == free && free < Limits.CLIENTS_MAX);
+        return possible ? AdminResult.Verdict.DONE : AdminResult.Verdict.NOT_POSSIBLE;
+    }
+
+    AdminResult.Verdict judge(Plan.Approved approved, long timeMillis) {
+        if (!isApproved(approved.approvals())) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        if (timeMillis > approved.plan().validUntilMillis()) {
+            return AdminResult.Verdict.TOO_LATE;
+        }
+        if (history.wasMade(approved.plan())) {
+            return AdminResult.Verdict.OUTDATED;
+        }
+        return hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : plans.judge(approved.plan());
+    }
+
+    AdminResult.Verdict judgeRenewal(int replica, Plan.Approved approved, long timeMillis) {
+        AdminResult.Verdict verdict = plans.judgeRenewal(replica, approved, timeMillis);
+        if (verdict != AdminResult.Verdict.DONE) {
+            return verdict;
+        }
+        // A former key may have been rotated because it leaked.
+        boolean reusesKey = approved.plan().replicas().stream()
+                .anyMatch(one -> one.id() == replica && registrations.isKeyOfChanged(one.publicKey()));
+        return reusesKey || hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : verdict;
+    }
+
+    /** Returns whether the plan gives a client's or administrator's key to a replica or recovery agent. */
+    private boolean hasRegisteredKey(Plan plan) {
+        return plan.keys().stream().anyMatch(key -> registrations.owner(key) != null);
+    }
+
+    /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
+    AdminResult.@Nullable Verdict judgeForService(AdminOperation asked, long timeMillis) {
+        if (asked instanceof AdminOperation.Serve serve) {
+            return judge(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
+        }
+        if (asked instanceof AdminOperation.CancelTimers cancel) {
+            TimerCancellation.Approved approved = cancel.cancellation();
+            return judge(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
+        }
+        if (asked instanceof AdminOperation.ChangeSettings settings) {
+            return judge(
+                    settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
+        }
+        boolean reads = asked instanceof AdminOperation.ListTimers || asked instanceof AdminOperation.ReadSettings;
+        return reads ? AdminResult.Verdict.DONE : null;
+    }
+
+    private AdminResult.Verdict judge(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
+        if (!isApproved(approvals)) {
+            return AdminResult.Verdict.NOT_APPROVED;
+        }
+        return timeMillis <= validUntilMillis ? AdminResult.Verdict.DONE : AdminResult.Verdict.TOO_LATE;
+    }
+
+    private boolean isApproved(List<Change.Approval> approvals) {
+        return approvals.stream()
+                        .map(approval -> registrations.owner(approval.by()))
+                        .filter(id -> id != null && id >= Administrators.FIRST_ID)
+                        .count()
+                >= needed;
+    }
+}

@@ -1,0 +1,194 @@
+package io.pbft.replica.core.replicated;
+
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.InvariantViolation;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** Numbers the configurations, and stores the signed change or plan that created each of them. Not thread-safe. */
+final class ConfigurationHistory {
+    private static final byte NUMBER = 'N';
+    private static final byte HISTORY = 'H';
+
+    private final TreeMap<Long, Bytes> history = new TreeMap<>();
+
+    /** For each changed node, the numbers of the configurations that changed it. */
+    private final TreeMap<Integer, TreeSet<Long>> changesOf = new TreeMap<>();
+
+    /** The numbers of the configurations that were added or removed since the last checkpoint. */
+    private final TreeSet<Long> made = new TreeSet<>();
+
+    private long number;
+
+    /** Starts at the initial configuration. */
+    void begin() {
+        number = GenesisRegistry.FIRST_NUMBER;
+    }
+
+    /** Returns the number of the current configuration. */
+    long number() {
+        return number;
+    }
+
+    /** Records {@code operation} in the history under the next configuration number. */
+    void remember(Bytes operation) {
+        number++;
+        history.put(number, operation);
+        made.add(number);
+    }
+
+    /** Records a change of a registration under the next configuration number. */
+    void remember(Change.Approved approved) {
+        remember(new AdminOperation.Make(approved).encode());
+        index(approved.change(), number);
+    }
+
+    private void index(Change change, long configuration) {
+        changesOf.computeIfAbsent(change.next().id(), id -> new TreeSet<>()).add(configuration);
+    }
+
+    void remove(long configuration) {
+        history.remove(configuration);
+        made.add(configuration);
+    }
+
+    boolean hasChanged(int id) {
+        return changesOf.containsKey(id);
+    }
+
+    /** Returns the number of the last configuration up to {@code then} that changed a node, or null. */
+    @Nullable
+    Long lastChange(int id, long then) {
+        TreeSet<Long> changes = changesOf.get(id);
+        return changes == null ? null : changes.floor(then);
+    }
+
+    /** Returns the change that created a configuration, or null if a plan created it or it does not exist. */
+    @Nullable
+    Change change(long of) {
+        Bytes found = history.get(of);
+        return found != null && AdminOperation.decode(found) instanceof AdminOperation.Make make
+                ? make.change().change()
+                : null;
+    }
+
+    AdminResult proof(long of) {
+        Bytes found = history.get(of);
+        if (found == null) {
+            return new AdminResult.Proof(Optional.empty());
+        }
+        AdminOperation made = AdminOperation.decode(found);
+        if (made instanceof AdminOperation.Adopt adopt) {
+            return new AdminResult.PlanProof(adopt.plan());
+        }
+        return made instanceof AdminOperation.Await await
+                ? new AdminResult.PlanProof(await.plan())
+                : new AdminResult.Proof(Optional.of(((AdminOperation.Make) made).change()));
+    }
+
+    /**
+     * Returns whether this signed plan was already executed. A waiting plan that was replaced still names the next era.
+     * If it could be replayed, a single administrator could bring back a replica that the administrators jointly
+     * removed.
+     */
+    boolean wasMade(Plan plan) {
+        for (Bytes made : history.descendingMap().values()) {
+            AdminOperation operation = AdminOperation.decode(made);
+            Plan before = operation instanceof AdminOperation.Await await
+                    ? await.plan().plan()
+                    : operation instanceof AdminOperation.Adopt adopt
+                            ? adopt.plan().plan()
+                            : null;
+            if (before != null && (before.era() < plan.era() || before.equals(plan))) {
+                return before.equals(plan);
+            }
+        }
+        return false;
+    }
+
+    /** Returns the administrators' key changes in order. The list is empty if they still have their initial keys. */
+    List<Succession> successions() {
+        TreeMap<Long, Succession> found = new TreeMap<>();
+        for (TreeSet<Long> numbers :
+                changesOf.tailMap(Administrators.FIRST_ID, true).values()) {
+            for (long made : numbers) {
+                if (AdminOperation.decode(InvariantViolation.present(history.get(made), "a change is remembered"))
+                        instanceof AdminOperation.Make make) {
+                    found.put(made, new Succession(made, make.change()));
+                }
+            }
+        }
+        return List.copyOf(found.values());
+    }
+
+    boolean changedSinceCheckpoint() {
+        return !made.isEmpty();
+    }
+
+    /** @param needed the number of administrators that must sign a change, which is stored in the same entry */
+    void drainNumber(int needed, Map<Bytes, Optional<Bytes>> changes) {
+        changes.put(
+                Bytes.wrap(new byte[] {NUMBER}),
+                Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
+                        .putLong(number)
+                        .putInt(needed)
+                        .array())));
+    }
+
+    void drain(Map<Bytes, Optional<Bytes>> changes) {
+        for (long one : made) {
+            changes.put(historyKey(one), Optional.ofNullable(history.get(one)));
+        }
+        made.clear();
+    }
+
+    static Bytes historyKey(long number) {
+        return Bytes.wrap(
+                ByteBuffer.allocate(1 + Long.BYTES).put(HISTORY).putLong(number).array());
+    }
+
+    /**
+     * Resets this history to a checkpoint.
+     *
+     * @param loaded receives each stored operation with its configuration number
+     * @return whether the checkpoint contains a configuration number
+     */
+    boolean load(List<StateView.Entry> entries, ObjLongConsumer<AdminOperation> loaded) {
+        history.clear();
+        changesOf.clear();
+        made.clear();
+        number = 0;
+        boolean found = false;
+        for (StateView.Entry entry : entries) {
+            ByteBuffer key = entry.key().asReadOnlyBuffer();
+            byte kind = key.get();
+            if (kind == NUMBER) {
+                found = true;
+                number = entry.value().asReadOnlyBuffer().getLong();
+            } else if (kind == HISTORY) {
+                long configuration = key.getLong();
+                history.put(configuration, entry.value());
+                AdminOperation operation = AdminOperation.decode(entry.value());
+                if (operation instanceof AdminOperation.Make make) {
+                    index(make.change().change(), configuration);
+                }
+                loaded.accept(operation, configuration);
+            }
+        }
+        return found;
+    }
+}
