@@ -42,6 +42,7 @@ final class EraStorage implements AutoCloseable {
     private final boolean inherited;
 
     private volatile boolean handedOff;
+    private volatile CheckpointCertificate stable = CheckpointCertificate.GENESIS;
 
     /** @param before the handoff from the previous era in this process, or null */
     EraStorage(int id, ReplicaFolder folder, @Nullable EraHandoff before, Inbox inbox, Consumer<Throwable> onFailure) {
@@ -84,6 +85,15 @@ final class EraStorage implements AutoCloseable {
 
     Storage.Opened disk() {
         return openDisk.disk();
+    }
+
+    /** Returns the last stable checkpoint whose state this replica has. */
+    CheckpointCertificate stable() {
+        return stable;
+    }
+
+    void setStable(CheckpointCertificate checkpoint) {
+        stable = checkpoint;
     }
 
     DiskStatus status() {

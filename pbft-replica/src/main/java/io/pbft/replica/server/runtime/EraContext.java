@@ -1,0 +1,73 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ServerOptions;
+import io.pbft.replica.server.admin.RecentEvents;
+import io.pbft.replica.server.net.Counters;
+import io.pbft.replica.server.net.Inbox;
+import io.pbft.replica.server.status.OwnStatus;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.Supplier;
+
+/** Contains the identity, the inbox and the counters that the parts of an {@link EraServer} share. */
+final class EraContext {
+    final int id;
+    final ClusterConfig cluster;
+    final ReplicaFolder folder;
+    final ServerOptions options;
+    final OpenResources resources;
+    final Inbox inbox = new Inbox();
+    final Counters counters = new Counters();
+    final RecentEvents recentEvents = new RecentEvents();
+
+    /** The IDs of the connected members. */
+    final ConcurrentSkipListSet<Integer> connected = new ConcurrentSkipListSet<>();
+
+    final OwnStatus ownStatus;
+
+    private final Supplier<ReplicaDriver> driver;
+
+    /** @param driver supplies the driver, which is created after the storage and the network that report to it */
+    EraContext(
+            int id,
+            ClusterConfig cluster,
+            ReplicaFolder folder,
+            ServerOptions options,
+            Supplier<ReplicaDriver> driver) {
+        this.id = id;
+        this.cluster = cluster;
+        this.folder = folder;
+        this.options = options;
+        this.driver = driver;
+        this.resources = new OpenResources(id);
+        this.ownStatus = new OwnStatus(id, cluster, counters, connected);
+    }
+
+    /** Returns whether the replica is a learner instead of a member. */
+    boolean learns() {
+        return !cluster.era().members().has(id);
+    }
+
+    /** Returns the prefix of the names of the replica's threads. */
+    String name() {
+        return "pbft-replica-" + id;
+    }
+
+    /** Must not be called before the server has created the driver. */
+    ReplicaDriver driver() {
+        return driver.get();
+    }
+
+    /** Queues an input for the core's thread. */
+    void submit(Input input) {
+        inbox.execute(() -> driver().handle(input));
+    }
+
+    /** Halts the replica on the core's thread. Any thread may call this method. */
+    void failed(Throwable cause) {
+        inbox.execute(() -> driver().halt(cause));
+    }
+}

@@ -1,0 +1,192 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.Message;
+import io.pbft.replica.DriverListener;
+import io.pbft.replica.Outbox;
+import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.StateMachine;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.Recovered;
+import io.pbft.replica.core.engine.Learner;
+import io.pbft.replica.core.engine.Replica;
+import io.pbft.replica.server.Corruption;
+import io.pbft.replica.server.disk.OwnVotes;
+import io.pbft.replica.server.disk.Storage;
+import io.pbft.replica.server.net.Admission;
+import io.pbft.replica.server.net.TransportOutbox;
+import io.pbft.transport.Transport;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** Assembles the core and its driver for one era, and runs them on the core's thread. Thread-safe. */
+final class EraCore {
+    private static final long CLOSE_MILLIS_MAX = 10_000;
+
+    private final EraContext era;
+    private final TransportOutbox outbox;
+    private final ReplyThread replies;
+    private final Supplier<EraMonitoring> monitoring;
+    private final ReplicaDriver driver;
+    private final CoreLoop loop;
+    private final CoreThread thread;
+    private final AtomicBoolean closing = new AtomicBoolean();
+
+    /** The replicated service, its configuration and its recovered state, and the key that signs its messages. */
+    record Start(Config config, Sealer sealer, StateMachine stateMachine, Storage.Opened disk, Recovered recovered) {}
+
+    /** @param monitoring supplies the monitoring, which is created later because it reads this core's reports */
+    EraCore(
+            EraContext era,
+            Start start,
+            EraNetwork network,
+            TransportOutbox outbox,
+            ReplyThread replies,
+            DriverListener listener,
+            Supplier<EraMonitoring> monitoring) {
+        this.era = era;
+        this.outbox = outbox;
+        this.replies = replies;
+        this.monitoring = monitoring;
+        OwnVotes ownVotes = new OwnVotes(era.id, start.recovered());
+        this.driver = createDriver(start, parts(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
+        this.loop = coreLoop(ownVotes, network.admission());
+        this.thread = coreThread(network.transport());
+    }
+
+    private Corruption.Parts parts(Config config, Sealer sealer, Recovered found, OwnVotes ownVotes) {
+        if (era.learns()) {
+            return new Corruption.Parts(
+                    new Learner(config, found), new LearnerOutbox(remembering(ownVotes), era.folder));
+        }
+        Corruption.Parts honest = new Corruption.Parts(new Replica(config, found), remembering(ownVotes));
+        return era.options
+                .corruption()
+                .map(corruption -> corruption.corrupt(config, sealer, found, honest))
+                .orElse(honest);
+    }
+
+    private Outbox remembering(OwnVotes ownVotes) {
+        return new NotingOutbox(
+                outbox, ownVotes, message -> monitoring.get().metrics().leaves(message, System.nanoTime()));
+    }
+
+    private ReplicaDriver createDriver(Start start, Corruption.Parts parts, DriverListener listener) {
+        ReplicaDriver.Seams seams = new ReplicaDriver.Seams(
+                start.sealer(),
+                start.disk().journal(),
+                start.disk().store(),
+                start.stateMachine(),
+                parts.outbox(),
+                listener,
+                this::reply);
+        FetchTurns turns =
+                era.resources.add(FetchTurns.ofThisProcess(era.options.ownProcess() ? Compilers::giveWay : () -> {}));
+        return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams, turns);
+    }
+
+    private CoreLoop coreLoop(OwnVotes ownVotes, Admission admission) {
+        return new CoreLoop(
+                driver,
+                guard(ownVotes),
+                era.inbox,
+                admission,
+                client -> monitoring.get().watch().nuisances().greedy(client),
+                era.cluster.parameters().tickMillis(),
+                System::nanoTime,
+                System::currentTimeMillis);
+    }
+
+    private Consumer<Message> guard(OwnVotes ownVotes) {
+        // A replica that is made Byzantine for a test may send votes that it did not record.
+        boolean lies = era.options.corruption().filter(Corruption::lies).isPresent();
+        return message -> {
+            monitoring.get().metrics().stages().arrives(message);
+            if (!lies) {
+                ownVotes.check(message);
+            }
+        };
+    }
+
+    private CoreThread coreThread(Transport transport) {
+        TransferLog transfers = new TransferLog(era.id);
+        CoreThread.Work work = new CoreThread.Work() {
+            private boolean begun;
+
+            @Override
+            public boolean turn(boolean mayWait) {
+                if (!begun) {
+                    begun = true;
+                    guarded(EraCore.this::begin);
+                }
+                guarded(mayWait ? loop::waitAndPass : loop::pass);
+                guarded(() -> transfers.log(loop.transfer(), System.nanoTime()));
+                return !closing.get() && !driver.halted();
+            }
+
+            @Override
+            public long untilNextNanos() {
+                return loop.untilTickNanos();
+            }
+        };
+        return era.options.verifierThreads() == 0
+                ? CoreThread.shared(transport.executor(), era.inbox, work)
+                : CoreThread.own(era.name() + "-core", work);
+    }
+
+    private void begin() {
+        // The core needs the current time before its first message, to validate the timestamp of the first proposal.
+        driver.handle(new Input.Tick(System.currentTimeMillis()));
+        outbox.others().forEach(other -> driver.handle(new Input.Absent(other.index())));
+    }
+
+    private void guarded(Runnable work) {
+        try {
+            work.run();
+        } catch (Throwable cause) {
+            driver.halt(cause);
+        }
+    }
+
+    private void reply(Runnable signing) {
+        if (closing.get()) {
+            return;
+        }
+        if (era.options.verifierThreads() == 0) {
+            signing.run();
+            return;
+        }
+        replies.execute(signing);
+    }
+
+    ReplicaDriver driver() {
+        return driver;
+    }
+
+    CoreLoop loop() {
+        return loop;
+    }
+
+    void start() {
+        thread.start();
+    }
+
+    /** Stops the core's thread, and returns whether its last pass ended in time. */
+    boolean stop() {
+        return thread.stop(CLOSE_MILLIS_MAX);
+    }
+
+    /** Stops sending and executing. Returns false, without any effect, if it was called before. */
+    boolean shutDown() {
+        if (!closing.compareAndSet(false, true)) {
+            return false;
+        }
+        outbox.stop();
+        if (stop()) {
+            guarded(driver::rest);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,54 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ConfigException;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.server.config.JarServices;
+import io.pbft.replica.server.config.PeerJars;
+import io.pbft.replica.server.config.ServiceBuild;
+import java.util.List;
+
+/** Halts the replica if its service jars conflict with those of its peers, given the versions that the state determines. */
+final class JarVersionCheck {
+    private final EraContext era;
+    private final EraStorage eraStorage;
+    private final JarServices jars;
+    private final PeerJars peerJars;
+
+    /** Whether the state determines the version of every service in the jars, which then remains true. */
+    private boolean versionsDetermined;
+
+    JarVersionCheck(EraContext era, EraStorage eraStorage, JarServices jars, PeerJars peerJars) {
+        this.era = era;
+        this.eraStorage = eraStorage;
+        this.jars = jars;
+        this.peerJars = peerJars;
+    }
+
+    /** Reads the state, so it runs on the core's thread or before that thread starts. */
+    void checkState() {
+        if (versionsDetermined) {
+            return;
+        }
+        List<ServiceBuild> undetermined =
+                jars.undetermined(eraStorage.disk().store().state());
+        versionsDetermined = undetermined.isEmpty();
+        ReplicaReport report = era.driver().report();
+        // The checkpoint of a rejoining replica may precede an activation.
+        boolean current = report.lastExecuted() > 0 && report.status() != ReplicaReport.Status.REJOINING;
+        peerJars.stateChanged(undetermined, current).ifPresent(this::jarsConflict);
+    }
+
+    void checkGreeting(int replica, Bytes greeting) {
+        peerJars.heard(replica, greeting).ifPresent(this::jarsConflict);
+    }
+
+    /** See {@link PeerJars#drops}. */
+    boolean drops(int replica, Bytes frame) {
+        return peerJars.drops(replica, frame);
+    }
+
+    private void jarsConflict(String reason) {
+        era.failed(new ConfigException("--service", "", reason));
+    }
+}

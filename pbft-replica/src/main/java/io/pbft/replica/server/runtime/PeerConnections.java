@@ -1,0 +1,77 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.config.PeerConfigTracker;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tracks the connected replicas, and compares their greetings with this replica's configuration. Thread-safe. */
+final class PeerConnections {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+
+    private final EraContext era;
+    private final PeerConfigTracker neighbours;
+    private final JarVersionCheck jars;
+    private final MissedEras missedEras;
+    private final Map<NodeId, Bytes> greetings = new ConcurrentHashMap<>();
+
+    PeerConnections(EraContext era, PeerConfigTracker neighbours, JarVersionCheck jars, MissedEras missedEras) {
+        this.era = era;
+        this.neighbours = neighbours;
+        this.jars = jars;
+        this.missedEras = missedEras;
+    }
+
+    Bytes ownGreeting() {
+        return neighbours.greeting();
+    }
+
+    /** Returns the last greeting of each replica. */
+    Map<NodeId, Bytes> greetings() {
+        return greetings;
+    }
+
+    void compareJars(NodeId peer, Bytes greeting) {
+        if (peer.isReplica()) {
+            greetings.put(peer, greeting);
+        }
+        if (isMember(peer)) {
+            jars.checkGreeting(peer.index(), greeting);
+        }
+    }
+
+    void onGreeting(NodeId peer, Bytes greeting) {
+        compareJars(peer, greeting);
+        if (isMember(peer)) {
+            missedEras.onGreeting(peer.index(), greeting);
+        }
+        // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
+        if (!era.learns() && isMember(peer)) {
+            neighbours.heard(peer.index(), greeting);
+            neighbours.conflict().ifPresent(why -> era.failed(new ConfigException("cluster configuration", "", why)));
+        }
+    }
+
+    void onPeer(NodeId peer, boolean up) {
+        if (!isMember(peer)) {
+            return;
+        }
+        boolean changed = up ? era.connected.add(peer.index()) : era.connected.remove(peer.index());
+        if (changed) {
+            era.recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
+        }
+        LOG.debug("replica {}: the connection to {} is {}", era.id, peer, up ? "up" : "down");
+        era.submit(new Input.Connection(peer.index(), up));
+    }
+
+    /** A connection to a removed replica may briefly outlive its era. */
+    private boolean isMember(NodeId peer) {
+        return peer.isReplica() && era.cluster.era().members().has(peer.index());
+    }
+}
