@@ -13,11 +13,14 @@
 
   <properties>
     <module.name>io.pbft.zookeeper</module.name>
+    <!-- The futures of Netty's writes and closes can be ignored: a failed write closes the channel, which is handled. -->
+    <errorprone.module.checks>-Xep:FutureReturnValueIgnored:OFF</errorprone.module.checks>
   </properties>
 
   <dependencies>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-replica</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-client</artifactId></dependency>
+    <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>io.pbft</groupId><artifactId>pbft-testing</artifactId><scope>test</scope></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><scope>test</scope></dependency>

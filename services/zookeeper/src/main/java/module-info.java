@@ -2,6 +2,10 @@
 module io.pbft.zookeeper {
     requires transitive io.pbft.client;
     requires transitive io.pbft.replica;
+    requires io.netty.buffer;
+    requires io.netty.codec;
+    requires io.netty.common;
+    requires io.netty.transport;
     requires jdk.management;
     requires org.slf4j;
     requires static com.google.errorprone.annotations;

@@ -145,7 +145,7 @@ final class Tidy {
             outside(
                     "netty",
                     "only the transport and the front ends use Netty",
-                    List.of("io.pbft.transport", "io.pbft.etcd.server", "io.pbft.guest.front"),
+                    List.of("io.pbft.transport", "io.pbft.etcd.server", "io.pbft.guest.front", "io.pbft.zookeeper"),
                     "\\bio\\.netty\\b[\\w.]*"),
             outside(
                     "lmdb",

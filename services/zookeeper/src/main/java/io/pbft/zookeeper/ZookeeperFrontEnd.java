@@ -1,6 +1,16 @@
 package io.pbft.zookeeper;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.util.concurrent.DefaultThreadFactory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -18,16 +28,10 @@ import io.pbft.zookeeper.core.ProcessInfo;
 import io.pbft.zookeeper.tree.Notice;
 import io.pbft.zookeeper.tree.Sessions;
 import io.pbft.zookeeper.tree.TreeRequest;
-import java.io.Closeable;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
-import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -38,7 +42,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -66,35 +71,40 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     /** The fraction of the heap that the tree may use. It is below one half because two copies exist during loading. */
     private static final double TREE_SHARE = 0.4;
 
-    private static final int READ_BYTES = 256 << 10;
+    /** Reading from a client stops while this many bytes are waiting to be sent to it. */
+    private static final int UNSENT_BYTES_MAX = 4 << 20;
 
+    @SuppressWarnings("deprecation") // The replacement does not exist in Netty 4.1, which an application may select.
+    private final EventLoopGroup group =
+            new io.netty.channel.nio.NioEventLoopGroup(1, new DefaultThreadFactory("pbft-zookeeper", true));
+
+    private final EventLoop loop = group.next();
     private final PbftClient client;
-    private final Selector selector;
-    private final ServerSocketChannel listener;
-    private final Acceptor acceptor;
+    private final Channel listener;
     private final FrontEnd core;
-    private final ConcurrentLinkedQueue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     private final Map<Long, ClientSocket> sockets = new HashMap<>();
 
-    /** Sockets that need a flush and an updated interest set at the end of this loop iteration. */
+    /** The sockets to flush in the next {@link #poll}. */
     private final Set<ClientSocket> dirty = new LinkedHashSet<>();
 
-    private final ByteBuffer buffer = ByteBuffer.allocateDirect(READ_BYTES);
     private final AtomicBoolean closed = new AtomicBoolean();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
-    private final Thread thread;
     private final long startedMillis = now();
     private long connections;
+    private boolean pollQueued;
+    private boolean stopped;
 
     private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen) throws IOException {
-        selector = Selector.open();
-        listener = ServerSocketChannel.open();
+        Channel bound = null;
         try {
-            acceptor = Acceptor.of(listener, listen, selector);
+            bound = Acceptor.bind(group, listen, channel -> run(() -> accept(channel)));
+            listener = bound;
             client = PbftClient.connect(config.withCallbacks(Runnable::run));
         } catch (IOException | RuntimeException e) {
-            listener.close();
-            selector.close();
+            if (bound != null) {
+                bound.close();
+            }
+            group.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly();
             throw e;
         }
         SecureRandom random = new SecureRandom();
@@ -104,8 +114,6 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 new FrontEnd.Settings(speaker, config.clientId(), treeBytesMax),
                 () -> password(random),
                 new CoreEffects());
-        thread = new Thread(this::run, "pbft-zookeeper");
-        thread.setDaemon(true);
     }
 
     /**
@@ -116,7 +124,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
      */
     public static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress listen) throws IOException {
         ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen);
-        frontEnd.thread.start();
+        frontEnd.loop.scheduleWithFixedDelay(frontEnd::requestPoll, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        frontEnd.listener.config().setAutoRead(true);
         frontEnd.follow();
         return frontEnd;
     }
@@ -127,8 +136,14 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     private void enqueue(Runnable work) {
-        tasks.add(work);
-        selector.wakeup();
+        try {
+            loop.execute(() -> {
+                run(work);
+                requestPoll();
+            });
+        } catch (RejectedExecutionException e) {
+            LOG.debug("Dropped an event because the front end has stopped");
+        }
     }
 
     private static Bytes password(SecureRandom random) {
@@ -139,45 +154,59 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
     /** Returns the address on which this front end listens. */
     public InetSocketAddress address() {
-        try {
-            return (InetSocketAddress) listener.getLocalAddress();
-        } catch (IOException e) {
-            throw new IllegalStateException("The front end is closed", e);
+        if (!listener.isOpen()) {
+            throw new IllegalStateException("The front end is closed");
         }
+        return (InetSocketAddress) listener.localAddress();
     }
 
     private static long now() {
         return System.nanoTime() / 1_000_000;
     }
 
-    private void run() {
+    /** Runs work on the event loop. Netty would only log an exception, and the core would continue in an unknown state. */
+    private void run(Runnable work) {
         try {
-            while (!closed.get()) {
-                selector.select(TICK_MILLIS);
-                for (SelectionKey key : selector.selectedKeys()) {
-                    selected(key);
-                }
-                selector.selectedKeys().clear();
-                for (Runnable answer = tasks.poll(); answer != null; answer = tasks.poll()) {
-                    answer.run();
-                }
-                acceptor.tick(now());
-                core.tick(now());
-                core.settle(now());
-                flush();
+            if (!stopped) {
+                work.run();
             }
         } catch (FrontEnd.TreeTooLarge e) {
             LOG.error("The ZooKeeper front end stopped: {}", e.getMessage());
-            ended.completeExceptionally(e);
-        } catch (IOException | RuntimeException e) {
+            stop(e);
+        } catch (RuntimeException | Error e) {
             LOG.error("The ZooKeeper front end stopped: {}", e.getMessage(), e);
-            ended.completeExceptionally(e);
-        } finally {
-            sockets.values().forEach(ClientSocket::close);
-            closeQuietly(listener);
-            closeQuietly(selector);
-            ended.complete(null);
+            stop(e);
         }
+    }
+
+    /** Closes the channels first, because an event loop that shuts down from one of its tasks leaves them open. */
+    private void stop(@Nullable Throwable failure) {
+        stopped = true;
+        listener.close();
+        sockets.values().forEach(socket -> socket.channel.close());
+        group.shutdownGracefully(0, 0, TimeUnit.SECONDS).addListener(terminated -> {
+            if (failure == null) {
+                ended.complete(null);
+            } else {
+                ended.completeExceptionally(failure);
+            }
+        });
+    }
+
+    /** Polls after the event loop has read all ready sockets, so that their writes share one operation. */
+    private void requestPoll() {
+        if (!pollQueued && !stopped) {
+            pollQueued = true;
+            loop.execute(() -> run(this::poll));
+        }
+    }
+
+    private void poll() {
+        pollQueued = false;
+        core.tick(now());
+        core.settle(now());
+        dirty.forEach(ClientSocket::flush);
+        dirty.clear();
     }
 
     /**
@@ -188,67 +217,22 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         return ended.copy();
     }
 
-    private static void closeQuietly(Closeable open) {
-        try {
-            open.close();
-        } catch (IOException e) {
-            LOG.debug("Failed to close a channel", e);
-        }
-    }
-
-    private void selected(SelectionKey key) throws IOException {
-        if (key.isValid() && key.isAcceptable()) {
-            acceptor.acceptAll(this::accept, now());
-        } else if (key.attachment() instanceof ClientSocket socket) {
-            dirty.add(socket);
-            if (key.isValid() && key.isReadable()) {
-                read(socket);
-            }
-        }
-    }
-
     private void accept(SocketChannel channel) {
-        try {
-            if (sockets.size() >= CONNECTIONS_MAX) {
-                LOG.warn(
-                        "Rejected a connection because the limit of {} is reached. Start another front end.",
-                        CONNECTIONS_MAX);
-                channel.close();
-            } else {
-                register(channel);
-            }
-        } catch (IOException e) {
-            LOG.debug("Failed to set up an accepted connection: {}", e.getMessage());
-            closeQuietly(channel);
+        if (sockets.size() >= CONNECTIONS_MAX) {
+            LOG.warn(
+                    "Rejected a connection because the limit of {} is reached. Start another front end.",
+                    CONNECTIONS_MAX);
+            channel.close();
+            return;
         }
-    }
-
-    private void register(SocketChannel channel) throws IOException {
-        channel.configureBlocking(false);
-        channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        InetSocketAddress from = (InetSocketAddress) channel.getRemoteAddress();
-        SelectionKey key = channel.register(selector, SelectionKey.OP_READ);
-        ClientSocket socket = new ClientSocket(++connections, channel, key);
-        key.attach(socket);
+        ClientSocket socket = new ClientSocket(++connections, channel);
         sockets.put(socket.number, socket);
+        channel.config()
+                .setTcpNoDelay(true)
+                .setWriteBufferWaterMark(new WriteBufferWaterMark(UNSENT_BYTES_MAX, UNSENT_BYTES_MAX));
+        channel.pipeline().addLast(new FrameDecoder(), socket);
+        InetSocketAddress from = channel.remoteAddress();
         core.connected(socket.number, from.getAddress().getHostAddress(), from.getPort(), now());
-    }
-
-    private void read(ClientSocket socket) {
-        try {
-            ClientSocket.Incoming incoming = socket.read(buffer);
-            for (byte[] frame : incoming.frames()) {
-                core.received(socket.number, frame, now());
-            }
-            if (!incoming.word().isEmpty()) {
-                String response = core.word(incoming.word(), processInfo(), now());
-                socket.send(ByteBuffer.wrap(response.getBytes(StandardCharsets.UTF_8)));
-                socket.end();
-            }
-        } catch (IOException e) {
-            LOG.debug("Closing connection {}: {}", socket.number, e.getMessage());
-            drop(socket);
-        }
     }
 
     private ProcessInfo processInfo() {
@@ -271,29 +255,77 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
     }
 
-    private void flush() {
-        for (ClientSocket socket : List.copyOf(dirty)) {
-            try {
-                if (!sockets.containsKey(socket.number)) {
-                    continue;
-                }
-                if (socket.flush()) {
-                    drop(socket);
+    /** A client's connection. The callbacks that a write or a close can trigger immediately do not modify the core. */
+    private final class ClientSocket extends ChannelInboundHandlerAdapter {
+        final long number;
+        final Channel channel;
+
+        /** Whether reading has stopped, and the connection closes after all queued data has been sent. */
+        boolean ending;
+
+        ClientSocket(long number, Channel channel) {
+            this.number = number;
+            this.channel = channel;
+        }
+
+        void send(ByteBuffer data) {
+            // A void promise reports a failure to exceptionCaught.
+            channel.write(Unpooled.wrappedBuffer(data), channel.voidPromise());
+        }
+
+        void flush() {
+            if (ending) {
+                channel.write(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
+            }
+            channel.flush();
+            updateReading();
+        }
+
+        private void updateReading() {
+            channel.config().setAutoRead(!ending && channel.isWritable() && !core.isFull(number));
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext context, Object message) {
+            run(() -> {
+                if (message instanceof String word) {
+                    send(StandardCharsets.UTF_8.encode(core.word(word, processInfo(), now())));
+                    ending = true;
                 } else {
-                    socket.listen(core.isFull(socket.number));
+                    core.received(number, (byte[]) message, now());
                 }
-            } catch (IOException e) {
-                LOG.debug("Closing connection {}: {}", socket.number, e.getMessage());
-                drop(socket);
+                updateReading();
+            });
+        }
+
+        /** Flushes the immediate replies, because Netty closes the channel next if it has read the end of the input. */
+        @Override
+        public void channelReadComplete(ChannelHandlerContext context) {
+            flush();
+            requestPoll();
+        }
+
+        @Override
+        public void channelWritabilityChanged(ChannelHandlerContext context) {
+            updateReading();
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            if (sockets.remove(number) != null) {
+                run(() -> core.disconnected(number, now()));
+                requestPoll();
             }
         }
-        dirty.clear();
-    }
 
-    private void drop(ClientSocket socket) {
-        if (sockets.remove(socket.number) != null) {
-            socket.close();
-            core.disconnected(socket.number, now());
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            if (cause instanceof IOException) {
+                LOG.debug("Closing connection {}: {}", number, cause.getMessage());
+            } else {
+                LOG.warn("Closing connection {}: {}", number, cause.getMessage(), cause);
+            }
+            channel.close();
         }
     }
 
@@ -312,7 +344,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         public void close(long connection) {
             ClientSocket socket = sockets.get(connection);
             if (socket != null) {
-                socket.end();
+                socket.ending = true;
                 dirty.add(socket);
             }
         }
@@ -321,7 +353,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         public void abort(long connection) {
             ClientSocket socket = sockets.remove(connection);
             if (socket != null) {
-                socket.close();
+                socket.channel.close();
             }
         }
 
@@ -389,12 +421,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     @Override
     public void close() {
         if (closed.compareAndSet(false, true)) {
-            selector.wakeup();
-            try {
-                thread.join();
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
+            enqueue(() -> stop(null));
+            ended.exceptionally(reported -> null).join();
             client.close(Duration.ofSeconds(1));
         }
     }

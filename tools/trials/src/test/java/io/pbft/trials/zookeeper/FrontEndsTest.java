@@ -1,6 +1,7 @@
 package io.pbft.trials.zookeeper;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import io.pbft.client.kv.FencedValue;
 import io.pbft.client.kv.KvClient;
@@ -14,6 +15,7 @@ import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.util.Collection;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -114,6 +116,37 @@ class FrontEndsTest {
                 assertThat(created.join()).isEqualTo(path);
                 assertThat(one.exists(path, false)).isNotNull();
             }
+        }
+    }
+
+    @Test
+    void halfClosedClientGetsItsAnswerAndCloseReleasesAllSockets() throws IOException {
+        ZookeeperFrontEnd first = frontEnd(0);
+        int port = first.address().getPort();
+        try (Socket idle = new Socket(InetAddress.getLoopbackAddress(), port);
+                Socket asking = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            asking.getOutputStream().write(Bytes.utf8("ruok\n").toByteArray());
+            asking.shutdownOutput();
+            assertThat(asking.getInputStream()).hasContent("imok");
+            first.close();
+            assertThatIllegalStateException().isThrownBy(first::address);
+            idle.setSoTimeout(SESSION_MILLIS);
+            assertThat(idle.getInputStream()).isEmpty();
+        } finally {
+            first.close();
+        }
+    }
+
+    @Test
+    void readingResumesAfterABurstOfRequestsAndLargeReplies() throws Exception {
+        try (ZooKeeper client = connect(address(second))) {
+            client.create("/large", new byte[10_000], ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
+            // The reads queue up behind the write.
+            client.setData("/large", new byte[10_000], -1, (code, path, context, stat) -> {}, null);
+            for (int i = 0; i < 3_000; i++) {
+                client.getData("/large", false, (code, path, context, data, stat) -> {}, null);
+            }
+            assertThat(client.exists("/large", false).getVersion()).isOne();
         }
     }
 
