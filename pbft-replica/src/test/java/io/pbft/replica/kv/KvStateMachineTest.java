@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Emitted;
@@ -17,7 +19,6 @@ import io.pbft.replica.Operation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class KvStateMachineTest {
@@ -26,43 +27,16 @@ class KvStateMachineTest {
     private static final Bytes TWO = Bytes.utf8("2");
 
     private final KvStateMachine machine = new KvStateMachine();
-    private final MapState state = new MapState();
+    private final List<String> events = new ArrayList<>();
 
-    private static final class MapState implements State {
-        final TreeMap<Bytes, Bytes> entries = new TreeMap<>();
-        final List<String> events = new ArrayList<>();
-
+    private final State state = new ForwardingState(new MemoryStateStore(new MemoryStateStore.Disk()).state()) {
         @Override
         public void emit(Bytes key, Bytes body) {
             KvEvent event = KvEvent.of(new Emitted(Place.START, 0, 0, key, body));
             events.add(key.toUtf8()
                     + event.value().map(value -> "=" + value.toUtf8()).orElse(" is gone"));
         }
-
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            return Optional.ofNullable(entries.get(key));
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            return entries.tailMap(from.compareTo(prefix) > 0 ? from : prefix, true).entrySet().stream()
-                    .filter(entry -> entry.getKey().startsWith(prefix))
-                    .limit(limit)
-                    .map(entry -> new Entry(entry.getKey(), entry.getValue()))
-                    .toList();
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            entries.put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            return entries.remove(key) != null;
-        }
-    }
+    };
 
     private static Operation operation(Bytes payload) {
         return new Operation(payload, 0, 1, 1, Digest.ZERO);
@@ -85,7 +59,7 @@ class KvStateMachineTest {
         apply(new KvOperation.Get(A));
         apply(new KvOperation.Delete(A));
         apply(new KvOperation.Delete(A));
-        assertThat(state.events).containsExactly("a=", "a=2", "a=7", "a is gone");
+        assertThat(events).containsExactly("a=", "a=2", "a=7", "a is gone");
     }
 
     @Test
@@ -107,14 +81,14 @@ class KvStateMachineTest {
                 .isEqualTo(new KvResult.Swapped(false));
         assertThat(apply(new KvOperation.CompareAndSet(A, Optional.of(ONE), TWO)))
                 .isEqualTo(new KvResult.Swapped(true));
-        assertThat(state.entries).containsEntry(A, TWO);
+        assertThat(state.get(A)).contains(TWO);
     }
 
     @Test
     void incrementUsesDecimalTextValues() {
         assertThat(apply(new KvOperation.Increment(A, 5))).isEqualTo(new KvResult.Incremented(5));
         assertThat(apply(new KvOperation.Increment(A, -12))).isEqualTo(new KvResult.Incremented(-7));
-        assertThat(state.entries).containsEntry(A, Bytes.utf8("-7"));
+        assertThat(state.get(A)).contains(Bytes.utf8("-7"));
         apply(new KvOperation.Put(A, Bytes.utf8(Long.toString(Long.MIN_VALUE))));
         assertThat(apply(new KvOperation.Increment(A, Long.MAX_VALUE))).isEqualTo(new KvResult.Incremented(-1));
     }
@@ -189,6 +163,6 @@ class KvStateMachineTest {
         assertThatThrownBy(() -> query(new KvOperation.Put(A, ONE))).hasMessageContaining("must be ordered");
         assertThatThrownBy(() -> machine.apply(operation(Bytes.utf8("?")), state))
                 .isInstanceOf(MalformedMessage.class);
-        assertThat(state.entries).isEmpty();
+        assertThat(state.scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
     }
 }

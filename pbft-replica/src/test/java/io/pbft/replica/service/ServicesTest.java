@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.testing.AccessCounter;
+import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Rights;
@@ -14,7 +16,6 @@ import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class ServicesTest {
@@ -58,27 +59,14 @@ class ServicesTest {
         for (int i = 0; i < 200; i++) {
             apply("a", "named" + i);
         }
-        int[] read = new int[1];
-        StateView counting = new StateView() {
-            @Override
-            public Optional<Bytes> get(Bytes key) {
-                return state.get(key);
-            }
-
-            @Override
-            public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-                List<Entry> entries = state.scan(prefix, from, limit);
-                read[0] += entries.size();
-                return entries;
-            }
-        };
-        StateView unnamed = OwnState.ofService(counting, Bytes.EMPTY, false);
+        AccessCounter counter = new AccessCounter();
+        StateView unnamed = OwnState.ofService(counter.wrap(state), Bytes.EMPTY, false);
         for (int own = 0; own < 40; own++) {
             for (int limit : new int[] {0, 1, 4, 5, 16, Integer.MAX_VALUE}) {
-                read[0] = 0;
+                counter.entriesScanned = 0;
                 assertThat(unnamed.scan(Bytes.EMPTY, Bytes.EMPTY, limit))
                         .isEqualTo(state.scan(Bytes.utf8("own"), Bytes.EMPTY, limit));
-                assertThat(read[0]).isLessThanOrEqualTo(2 * own + 4);
+                assertThat(counter.entriesScanned).isLessThanOrEqualTo(2L * own + 4);
             }
             apply("", "own" + own);
         }
@@ -87,27 +75,7 @@ class ServicesTest {
     @Test
     void eventKeysArePrefixedWithTheServiceName() {
         List<Bytes> emitted = new ArrayList<>();
-        State listening = new State() {
-            @Override
-            public Optional<Bytes> get(Bytes key) {
-                return state.get(key);
-            }
-
-            @Override
-            public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-                return state.scan(prefix, from, limit);
-            }
-
-            @Override
-            public void put(Bytes key, Bytes value) {
-                state.put(key, value);
-            }
-
-            @Override
-            public boolean delete(Bytes key) {
-                return state.delete(key);
-            }
-
+        State listening = new ForwardingState(state) {
             @Override
             public void emit(Bytes key, Bytes body) {
                 emitted.add(key);

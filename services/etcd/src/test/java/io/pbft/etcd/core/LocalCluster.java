@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
+import io.pbft.checkpoint.testing.AccessCounter;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
@@ -28,7 +29,6 @@ import io.pbft.testing.InMemoryState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -107,61 +107,26 @@ final class LocalCluster {
         commands++;
         Operation operation =
                 Operation.of(command.command()).withSeq(commands).withTimeMillis(nowMillis + agreedOffsetMillis);
-        long before = entries;
-        Bytes result = switch (command.mode()) {
-            case ORDERED -> state.apply(new Counting(), operation);
-            case FAST -> state.query(new Counting(), operation);
-            case STALE -> staleState.query(new Counting(), operation);
+        AccessCounter counter = new AccessCounter();
+        StateMachine counted = new StateMachine() {
+            @Override
+            public Bytes apply(Operation same, State target) {
+                return machine.apply(same, counter.wrap(target));
+            }
+
+            @Override
+            public Bytes query(Operation same, StateView target) {
+                return machine.query(same, counter.wrap((State) target));
+            }
         };
-        commandEntriesMax = Math.max(commandEntriesMax, entries - before);
+        Bytes result = switch (command.mode()) {
+            case ORDERED -> state.apply(counted, operation);
+            case FAST -> state.query(counted, operation);
+            case STALE -> staleState.query(counted, operation);
+        };
+        entries += counter.entries + counter.scans;
+        commandEntriesMax = Math.max(commandEntriesMax, counter.entries + counter.scans);
         return result;
-    }
-
-    /** Runs the machine and counts its accesses. */
-    private final class Counting implements StateMachine, State {
-        private StateView view;
-
-        @Override
-        public Bytes apply(Operation operation, State target) {
-            view = target;
-            return machine.apply(operation, this);
-        }
-
-        @Override
-        public Bytes query(Operation operation, StateView target) {
-            view = target;
-            return machine.query(operation, this);
-        }
-
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            entries++;
-            return view.get(key);
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            List<Entry> found = view.scan(prefix, from, limit);
-            entries += 1 + found.size();
-            return found;
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            entries++;
-            ((State) view).put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            entries++;
-            return ((State) view).delete(key);
-        }
-
-        @Override
-        public void emit(Bytes key, Bytes body) {
-            ((State) view).emit(key, body);
-        }
     }
 
     void advance(long millis) {

@@ -4,7 +4,7 @@ import static io.pbft.crypto.Bytes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.testing.AccessCounter;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.Kv.Compare;
@@ -26,8 +26,6 @@ import io.pbft.replica.Operation;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
-import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,8 +64,8 @@ class WorkLimitTest {
     /** Runs commands in one batch, and checks that they cost little more than one scan each, plus their size. */
     private void assertCheap(Bytes... commands) {
         for (Bytes command : commands) {
-            Counter counter = new Counter();
-            new EtcdMachine().apply(Operation.of(command).withSeq(1_000_000), counter);
+            AccessCounter counter = new AccessCounter();
+            new EtcdMachine().apply(Operation.of(command).withSeq(1_000_000), counter.wrap(cluster.state));
             assertThat(counter.entries).as("entries").isLessThan(SCAN_ENTRIES * 3 / 2 + command.size());
             assertThat(counter.bytes).as("bytes").isLessThan(SCAN_BYTES + 64L * command.size());
         }
@@ -172,8 +170,9 @@ class WorkLimitTest {
 
     @Test
     void heartbeatScansOnlyWhenSomethingIsDue() {
-        Counter counter = new Counter();
-        new EtcdMachine().apply(Operation.of(command(1, new Call.Beat(9, 0))).withSeq(1_000_000), counter);
+        AccessCounter counter = new AccessCounter();
+        new EtcdMachine()
+                .apply(Operation.of(command(1, new Call.Beat(9, 0))).withSeq(1_000_000), counter.wrap(cluster.state));
         assertThat(counter.scans).isZero();
         cluster.advance(59_000);
         assertThat(cluster.state.scan(utf8("s"), Bytes.EMPTY, 10)).hasSize(2);
@@ -186,10 +185,13 @@ class WorkLimitTest {
         for (int id = 1; id <= 2_000; id++) {
             cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.Grant(id, 5 + id % 10))));
         }
-        Counter counter = new Counter();
+        AccessCounter counter = new AccessCounter();
         for (long millis = 0; millis < 20_000; millis += 100) {
             Operation beat = Operation.of(command(1, new Call.Beat(9, millis)));
-            new EtcdMachine().apply(beat.withSeq(1_000_000 + millis).withTimeMillis(1_000_000 + millis), counter);
+            new EtcdMachine()
+                    .apply(
+                            beat.withSeq(1_000_000 + millis).withTimeMillis(1_000_000 + millis),
+                            counter.wrap(cluster.state));
         }
         assertThat(cluster.state.scan(utf8("d"), Bytes.EMPTY, 1)).isEmpty();
         assertThat(counter.deletedEntriesScanned).isLessThan(2_000);
@@ -220,52 +222,5 @@ class WorkLimitTest {
         assertThat(((DeleteRangeResponse) delete.get(0)).deleted()).isEqualTo(5_000);
         assertThat(put).singleElement().isInstanceOf(PutResponse.class);
         assertThat(cluster.status().header().revision()).isEqualTo(revision + 2);
-    }
-
-    private final class Counter implements State {
-        long entries;
-        long bytes;
-        int scans;
-
-        /** The durable store visits a deleted entry until its checkpoint is on disk. */
-        long deletedEntriesScanned;
-
-        private final TreeSet<Bytes> deleted = new TreeSet<>();
-
-        private void count(Bytes key, Bytes value) {
-            entries++;
-            bytes += key.size() + value.size();
-        }
-
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            Optional<Bytes> value = cluster.state.get(key);
-            count(key, value.orElse(Bytes.EMPTY));
-            return value;
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            scans++;
-            deletedEntriesScanned += deleted.tailSet(from).stream()
-                    .takeWhile(key -> key.startsWith(prefix))
-                    .count();
-            List<Entry> found = cluster.state.scan(prefix, from, limit);
-            found.forEach(entry -> count(entry.key(), entry.value()));
-            return found;
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            count(key, value);
-            cluster.state.put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            count(key, Bytes.EMPTY);
-            deleted.add(key);
-            return cluster.state.delete(key);
-        }
     }
 }

@@ -5,7 +5,7 @@ import static io.pbft.guest.cpu.assembler.Assembler.T0;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.testing.AccessCounter;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.assembler.Assembler;
@@ -17,8 +17,6 @@ import io.pbft.guest.wire.Launch;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.replica.Operation;
 import java.util.List;
-import java.util.Optional;
-import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -27,9 +25,7 @@ class HostWorkTest {
     private static final String NAME = "guest";
 
     private final TestReplica replica = new TestReplica(SnapshotPolicy.DEFAULT);
-    private final TreeSet<Bytes> deleted = new TreeSet<>();
-    private long deletedKeysScanned;
-    private long bytesRead;
+    private final AccessCounter counter = new AccessCounter();
 
     @Test
     void scansDoNotPassOverKeysThatEarlierRequestsDeleted() {
@@ -46,8 +42,8 @@ class HostWorkTest {
         for (boolean more = true; more; ) {
             more = metered(new GuestRequest.Collect()).get(0) == 1;
         }
-        assertThat(deleted).hasSizeGreaterThan(250);
-        assertThat(deletedKeysScanned).isZero();
+        assertThat(counter.deleted).hasSizeGreaterThan(250);
+        assertThat(counter.deletedEntriesScanned).isZero();
     }
 
     @Test
@@ -56,7 +52,7 @@ class HostWorkTest {
                 NAME, TestGuests.executable(new Assembler().label("l").j("l").bytes(new byte[1 << 20])));
         long size = TestGuests.executable(new Assembler().bytes(new byte[1 << 20])).length;
         metered(new GuestRequest.ReadFile(NAME, TestGuests.PATH, size - 1));
-        assertThat(bytesRead).isBetween(1L, 20_000L);
+        assertThat(counter.bytesRead).isBetween(1L, 20_000L);
     }
 
     @Test
@@ -164,41 +160,6 @@ class HostWorkTest {
 
     private Bytes metered(GuestRequest request) {
         Operation operation = replica.operation(request.encode());
-        return replica.transact(true, state -> replica.machine.apply(operation, new Meter(state)));
-    }
-
-    /** Counts like the durable store, whose scans visit deleted keys until the next checkpoint is on disk. */
-    private final class Meter implements State {
-        private final State state;
-
-        Meter(State state) {
-            this.state = state;
-        }
-
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            Optional<Bytes> value = state.get(key);
-            bytesRead += value.map(Bytes::size).orElse(0);
-            return value;
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            deletedKeysScanned += deleted.tailSet(from).stream()
-                    .filter(key -> key.startsWith(prefix))
-                    .count();
-            return state.scan(prefix, from, limit);
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            state.put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            deleted.add(key);
-            return state.delete(key);
-        }
+        return replica.transact(true, state -> replica.machine.apply(operation, counter.wrap(state)));
     }
 }

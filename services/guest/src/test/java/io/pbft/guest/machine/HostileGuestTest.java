@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.assembler.Assembler;
@@ -249,12 +250,11 @@ class HostileGuestTest {
     }
 
     /** Throws when the emulator first loads a page. */
-    private static final class FailingOnce implements State {
-        private final State state;
+    private static final class FailingOnce extends ForwardingState {
         private boolean failed;
 
         FailingOnce(State state) {
-            this.state = state;
+            super(state);
         }
 
         @Override
@@ -263,22 +263,7 @@ class HostileGuestTest {
                 failed = true;
                 throw new ArithmeticException("injected");
             }
-            return state.get(key);
-        }
-
-        @Override
-        public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            return state.scan(prefix, from, limit);
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            state.put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            return state.delete(key);
+            return super.get(key);
         }
     }
 }

@@ -4,6 +4,7 @@ import io.pbft.checkpoint.SizeLimit;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.testing.ForwardingState;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -56,10 +57,9 @@ public final class TreeDriver {
     }
 
     /** Wraps the state to capture emitted notices. */
-    private final class CapturingState implements State {
-        @Override
-        public Optional<Bytes> get(Bytes key) {
-            return state.get(key);
+    private final class CapturingState extends ForwardingState {
+        CapturingState() {
+            super(state);
         }
 
         @Override
@@ -67,16 +67,6 @@ public final class TreeDriver {
             List<Entry> entries = state.scan(prefix, from, limit);
             entriesScanned += entries.size();
             return entries;
-        }
-
-        @Override
-        public void put(Bytes key, Bytes value) {
-            state.put(key, value);
-        }
-
-        @Override
-        public boolean delete(Bytes key) {
-            return state.delete(key);
         }
 
         @Override
