@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.cluster.ClusterFolder;
@@ -44,11 +45,6 @@ class AwayClientTest {
                     ReplicaServer.start(first, id, folder.replica(id), new KvStateMachine(), ServerOptions.DEFAULT));
         }
         return first;
-    }
-
-    private static void run(Object... words) {
-        CommandRun run = CommandRun.of(words);
-        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
     }
 
     /** A client whose configuration has the new key rejects a plan signed with the old key. */

@@ -7,7 +7,6 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
-import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,8 +37,7 @@ class MissedBorderTest {
 
     @Test
     void replicaStartsWithItsOldKeyAndSwitchesToTheNewKey() {
-        ClusterConfig before =
-                new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        ClusterConfig before = ClusterFixture.create(dir, 1);
         for (int id = 0; id < 4; id++) {
             start(before, id);
         }

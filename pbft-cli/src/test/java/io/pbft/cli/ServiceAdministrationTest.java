@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.cluster.ClusterFolder;
@@ -54,12 +55,6 @@ class ServiceAdministrationTest {
     @AfterAll
     static void stop() {
         SERVERS.forEach(ReplicaServer::close);
-    }
-
-    private static String run(Object... words) {
-        CommandRun run = CommandRun.of(words);
-        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
-        return run.out().strip();
     }
 
     @Test

@@ -2,9 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.Exit;
-import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -23,11 +21,7 @@ class SupervisedReplicaTest {
 
     @BeforeEach
     void createCluster() {
-        port = new ClusterFolder(dir)
-                .create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1))
-                .replicas()
-                .get(0)
-                .port();
+        port = ClusterFixture.create(dir, 1).replicas().get(0).port();
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.pbft.cli;
 
+import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -84,12 +85,6 @@ class UpgradeTest {
 
     private static void copy(Path file, Path folder) throws IOException {
         Files.copy(file, folder.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
-    }
-
-    private String run(Object... words) {
-        CommandRun run = CommandRun.of(words);
-        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
-        return run.out().strip();
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Backs up and exports a running cluster, and restores the backup to a new cluster. */
+@SuppressWarnings("try") // The tests reach the cluster through its directory.
 class BackupIT {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Bytes NO_TEXT = Bytes.fromHex("00ff10");
@@ -34,9 +36,8 @@ class BackupIT {
     @Test
     void restoredClusterHasTheStateOfTheOriginal() throws Exception {
         Path dir = temp.resolve("former");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
-        try (PbftProcess up = PbftProcess.start("up", "--dir", dir)) {
-            up.awaitErr(line -> line.startsWith("4 replicas are up"));
+        ClusterFixture.create(dir, 1);
+        try (PbftProcess up = ClusterFixture.up(dir)) {
             assertThat(ask(dir, "put", "greeting", "hello")).isEqualTo("ok\n");
             fill(dir);
             backsUp(dir);
@@ -143,8 +144,7 @@ class BackupIT {
         ports.forEach(port -> words.addAll(List.of("--replica", "127.0.0.1:" + port)));
         CommandRun restored = CommandRun.of(words.toArray());
         assertThat(restored.exit()).as(restored.err()).isZero();
-        try (PbftProcess up = PbftProcess.start("up", "--dir", dir)) {
-            up.awaitErr(line -> line.startsWith("4 replicas are up"));
+        try (PbftProcess up = ClusterFixture.up(dir)) {
             assertThat(ask(dir, "get", "greeting")).isEqualTo("hello\n");
             assertThat(ask(dir, "get", "--encoding", "hex", NO_TEXT.toHex())).isEqualTo(NO_TEXT.toHex() + "\n");
             assertThat(ask(dir, "incr", "visits")).isEqualTo("1\n");

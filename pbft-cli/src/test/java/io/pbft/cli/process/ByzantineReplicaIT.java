@@ -5,13 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -25,31 +24,22 @@ class ByzantineReplicaIT {
     @TempDir
     private Path temp;
 
-    private final List<PbftProcess> replicas = new ArrayList<>();
+    private ReplicaProcesses cluster;
     private Path dir;
 
     /** Starts four replicas, one of them with the given Byzantine behaviour. */
     private void startCluster(int faulty, String behaviour) throws Exception {
         dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
-        for (int id = 0; id < 4; id++) {
-            List<Object> words = new ArrayList<>(List.of("replica", "--dir", dir, "--id", id));
-            if (id == faulty) {
-                words.addAll(List.of("--byzantine", behaviour, "--i-know-this-is-a-test"));
-            }
-            replicas.add(PbftProcess.start(words.toArray()));
-        }
-        for (int id = 0; id < 4; id++) {
-            String serves = "replica " + id + " serves";
-            replicas.get(id).awaitErr(line -> line.contains(serves));
-        }
-        replicas.get(faulty)
+        cluster = new ReplicaProcesses(dir, UnaryOperator.identity());
+        String[] byzantine = {"--byzantine", behaviour, "--i-know-this-is-a-test"};
+        cluster.start(id -> id == faulty ? byzantine : new String[0], 0, 1, 2, 3);
+        cluster.process(faulty)
                 .awaitErr(line -> line.contains("replica " + faulty + " is Byzantine on purpose: " + behaviour));
     }
 
     @AfterEach
     void stopCluster() {
-        replicas.forEach(PbftProcess::close);
+        cluster.close();
     }
 
     private static JsonNode json(PbftProcess.Result result) throws IOException {

@@ -4,9 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,8 +41,8 @@ class ClusterIT {
 
     @BeforeAll
     static void startSharedCluster() throws Exception {
-        sharedUp = start(sharedDir);
-        awaitUp(sharedUp);
+        ClusterFixture.create(sharedDir, 2);
+        sharedUp = ClusterFixture.up(sharedDir);
     }
 
     @AfterAll
@@ -60,18 +59,8 @@ class ClusterIT {
 
     private void useOwnCluster() throws Exception {
         dir = temp.resolve("cluster");
-        up = start(dir);
-        awaitUp(up);
-    }
-
-    private static PbftProcess start(Path dir) throws IOException {
-        // Create the cluster first, because the free ports need not be consecutive.
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
-        return PbftProcess.start("up", "--dir", dir);
-    }
-
-    private static void awaitUp(PbftProcess up) throws Exception {
-        up.awaitErr(line -> line.startsWith("4 replicas are up"));
+        ClusterFixture.create(dir, 2);
+        up = ClusterFixture.up(dir);
     }
 
     private PbftProcess.Result run(String command, Object... words) throws Exception {

@@ -1,5 +1,6 @@
 package io.pbft.cli.process;
 
+import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;

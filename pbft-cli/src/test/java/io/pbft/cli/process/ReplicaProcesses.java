@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.cluster.ClusterFolder;
@@ -14,7 +15,6 @@ import io.pbft.client.PbftClient;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,7 +22,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 
 /**
  * A cluster of replica processes that a test starts and kills individually. Clients and commands run in the test's JVM.
@@ -39,12 +41,17 @@ final class ReplicaProcesses implements AutoCloseable {
     private final Map<Integer, PbftProcess> running = new TreeMap<>();
 
     ReplicaProcesses(Path dir) throws IOException {
+        this(
+                dir,
+                made -> new ClusterConfig(
+                        made.clusterId(), made.replicas(), made.clients(), PARAMETERS, made.administrators()));
+    }
+
+    ReplicaProcesses(Path dir, UnaryOperator<ClusterConfig> change) throws IOException {
         this.dir = dir;
-        ClusterFolder folder = new ClusterFolder(dir);
-        ClusterConfig made = folder.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
-        new ClusterConfig(made.clusterId(), made.replicas(), made.clients(), PARAMETERS, made.administrators())
-                .write(folder.configFile());
-        this.config = ClusterConfig.read(folder.configFile(), new Ed25519());
+        Path file = new ClusterFolder(dir).configFile();
+        change.apply(ClusterFixture.create(dir, 2)).write(file);
+        this.config = ClusterConfig.read(file, new Ed25519());
     }
 
     Path folder(int id) {
@@ -60,8 +67,12 @@ final class ReplicaProcesses implements AutoCloseable {
 
     /** Starts the replicas concurrently and waits until all of them are serving. */
     void start(int... ids) throws Exception {
+        start(id -> new String[0], ids);
+    }
+
+    void start(IntFunction<String[]> options, int... ids) throws Exception {
         for (int id : ids) {
-            running.put(id, PbftProcess.start(words(id)));
+            running.put(id, PbftProcess.start(words(id, options.apply(id))));
         }
         for (int id : ids) {
             awaitServing(id);

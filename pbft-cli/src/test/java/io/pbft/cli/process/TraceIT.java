@@ -3,14 +3,12 @@ package io.pbft.cli.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
 import io.pbft.cli.support.Exit;
 import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,19 +19,10 @@ class TraceIT {
     private Path temp;
 
     private Path dir;
-    private final List<PbftProcess> replicas = new ArrayList<>();
+    private ReplicaProcesses cluster;
 
-    private PbftProcess launch(int id) throws Exception {
-        return PbftProcess.start("replica", "--dir", dir, "--id", id, "--trace", trace(id));
-    }
-
-    private PbftProcess start(int id) throws Exception {
-        return awaitServing(launch(id), id);
-    }
-
-    private static PbftProcess awaitServing(PbftProcess replica, int id) throws Exception {
-        replica.awaitErr(line -> line.contains("replica " + id + " serves"));
-        return replica;
+    private void start(int... ids) throws Exception {
+        cluster.start(id -> new String[] {"--trace", trace(id).toString()}, ids);
     }
 
     private Path trace(int id) {
@@ -46,14 +35,9 @@ class TraceIT {
         assertThat(bench.exit()).as(bench.err()).isZero();
     }
 
-    private static void kill(PbftProcess replica) throws Exception {
-        replica.handle().destroyForcibly();
-        replica.handle().onExit().get();
-    }
-
     @AfterEach
     void stop() {
-        replicas.forEach(PbftProcess::close);
+        cluster.close();
     }
 
     private static PbftProcess.Result check(Path... traces) throws Exception {
@@ -66,26 +50,21 @@ class TraceIT {
     @Test
     void killedAndReplacedReplicasConformToTheModel() throws Exception {
         dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 2));
-        for (int id = 0; id < 4; id++) {
-            replicas.add(launch(id));
-        }
-        for (int id = 0; id < 4; id++) {
-            awaitServing(replicas.get(id), id);
-        }
+        cluster = new ReplicaProcesses(dir, UnaryOperator.identity());
+        start(0, 1, 2, 3);
         load();
         for (int id : new int[] {0, 2}) {
-            kill(replicas.get(id));
+            cluster.kill(id);
             load();
-            replicas.set(id, start(id));
+            start(id);
         }
         int port = FreePorts.on("127.0.0.1", 1).get(0);
         PbftProcess.Result replaced = PbftProcess.run("member", "replace", "--dir", dir, 3, "--port", port);
         assertThat(replaced.exit()).as(replaced.err()).isZero();
-        replicas.add(start(4));
+        start(4);
         load();
-        replicas.get(4).awaitErr(line -> line.contains("NORMAL"));
-        replicas.forEach(PbftProcess::close);
+        cluster.process(4).awaitErr(line -> line.contains("NORMAL"));
+        cluster.close();
 
         PbftProcess.Result checked = check(trace(0), trace(1), trace(2), trace(3), trace(4));
         assertThat(checked.out()).startsWith("the model allows all ");

@@ -4,9 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,7 +49,7 @@ class TutorialIT {
     void firstClusterTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         Path dir = temp.resolve("cluster");
         // "pbft up" reuses an existing cluster, which lets the test choose free ports.
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        ClusterFixture.create(dir, 1);
 
         assertThat(follow("first-cluster.md", dir)).isEqualTo(4);
         assertThat(servers).hasSize(2);
@@ -66,7 +65,7 @@ class TutorialIT {
     @Timeout(600)
     void firstServiceTutorialWorksAsWritten(@TempDir Path temp) throws Exception {
         Path dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        ClusterFixture.create(dir, 1);
         for (String module : List.of("examples", "pbft-cli")) {
             Files.createSymbolicLink(temp.resolve(module), Path.of("..", module).toRealPath());
         }

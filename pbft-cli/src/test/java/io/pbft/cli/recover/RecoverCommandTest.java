@@ -1,5 +1,6 @@
 package io.pbft.cli.recover;
 
+import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -53,12 +54,6 @@ class RecoverCommandTest {
     @AfterEach
     void close() {
         servers.values().forEach(ReplicaServer::close);
-    }
-
-    private static String run(Object... words) {
-        CommandRun run = CommandRun.of(words);
-        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
-        return run.out().strip();
     }
 
     private Path data(int id) {

@@ -1,5 +1,6 @@
 package io.pbft.cli.released;
 
+import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -253,11 +254,5 @@ class ReleasedDataTest {
                     BuiltInServices.of(ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519())),
                     ServerOptions.DEFAULT));
         }
-    }
-
-    private static String run(Object... words) {
-        CommandRun run = CommandRun.of(words);
-        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
-        return run.out().strip();
     }
 }

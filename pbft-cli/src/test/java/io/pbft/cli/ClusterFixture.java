@@ -1,0 +1,39 @@
+package io.pbft.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.net.FreePorts;
+import java.nio.file.Path;
+import java.util.List;
+
+/** Creates, starts and administers the clusters of tests. */
+public final class ClusterFixture {
+    private ClusterFixture() {}
+
+    /** Creates a cluster of four replicas on free ports, which need not be consecutive. */
+    public static ClusterConfig create(Path dir, int clients) {
+        return new ClusterFolder(dir)
+                .create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), clients));
+    }
+
+    /** Starts {@code pbft up} and waits until its replicas are serving. */
+    public static PbftProcess up(Path dir) throws Exception {
+        PbftProcess up = PbftProcess.start("up", "--dir", dir);
+        try {
+            up.awaitErr(line -> line.startsWith("4 replicas are up"));
+            return up;
+        } catch (Exception | AssertionError e) {
+            up.close();
+            throw e;
+        }
+    }
+
+    /** Runs a command that must succeed, and returns its output without the surrounding white space. */
+    public static String run(Object... words) {
+        CommandRun run = CommandRun.of(words);
+        assertThat(run.exit()).as(List.of(words) + ": " + run.err()).isZero();
+        return run.out().strip();
+    }
+}
