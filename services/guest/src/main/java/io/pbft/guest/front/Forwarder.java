@@ -235,6 +235,8 @@ public final class Forwarder implements AutoCloseable {
         if (failure != null) {
             LOG.error("The forwarder stopped: {}", failure.getMessage(), failure);
         }
+        // An event loop that shuts down from one of its tasks leaves its channels open.
+        listener.close();
         List.copyOf(sockets.values()).forEach(this::drop);
         group.shutdownGracefully(0, 0, TimeUnit.SECONDS).addListener(terminated -> {
             if (failure == null) {

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
@@ -117,6 +118,15 @@ class ForwarderTest {
                 new RootFileSystem().addFile(TestGuests.PATH, 0755, Bytes.wrap(TestGuests.counterServer()));
         guests.start(name, new Launch(guests.upload(files), List.of(TestGuests.PATH), List.of(), 0));
         assertThat(guests.awaitListening(name, TIMEOUT).ports()).containsExactly(TestGuests.PORT);
+    }
+
+    @Test
+    void closeReleasesThePort() throws IOException {
+        InetSocketAddress address;
+        try (Forwarder forwarder = forward("absent", 0)) {
+            address = forwarder.address();
+        }
+        new ServerSocket(address.getPort(), 1, address.getAddress()).close();
     }
 
     private static Forwarder forward(String name, int client) throws IOException {
