@@ -219,7 +219,9 @@ final class Calls {
                 fail(call, unknown(closing ? "the client was closed" : "the deadline passed", operation.future()));
             }
             case SESSION_LOST -> fail(call, unknown("the replicas evicted the session", call));
-            case GIVEN_UP -> throw new IllegalStateException("given up without having been abandoned: " + ticket);
+            case GIVEN_UP ->
+                throw new IllegalStateException(
+                        "the core gave up an operation that the caller had not abandoned: " + ticket);
         }
     }
 

@@ -269,7 +269,7 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public void restore(StateNodes.Node node) {
-        throw new IllegalStateException("memory loses nothing");
+        throw new IllegalStateException("an in-memory state has no lost nodes to restore");
     }
 
     @Override
@@ -354,7 +354,8 @@ public final class MemoryStateStore implements StateStore {
             TreeNode mine = durable();
             TreeNode root = mine.digest().equals(complete.root()) ? mine : assemble(Bytes.EMPTY);
             if (!root.digest().equals(complete.root())) {
-                throw new IllegalStateException("the tree that was put together has another root than was certified");
+                throw new IllegalStateException(
+                        "the root of the transferred state tree differs from the certified root");
             }
             // Earlier checkpoints diverge from the certified history or are far behind it.
             disk.checkpoints.clear();

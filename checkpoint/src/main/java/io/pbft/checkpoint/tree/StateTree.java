@@ -67,7 +67,7 @@ public final class StateTree {
         }
         int leafBytesMax = LEAF_ENTRIES_MAX * (Limits.KEY_BYTES_MAX + 1 + INLINE_VALUE_BYTES_MAX + 6) + 2;
         if (Math.max(leafBytesMax, VALUE_BYTES_MAX) > Limits.STATE_NODE_BYTES_MAX) {
-            throw new IllegalStateException("a node of the state tree may exceed the bound of a message");
+            throw new IllegalStateException("a node of the state tree can exceed the message size limit");
         }
     }
 

@@ -368,7 +368,7 @@ public final class TreeInstall implements StateInstall {
         requirePhase(Phase.FETCHING);
         if (!complete()) {
             throw new IllegalStateException("the state of checkpoint " + seq + " lacks " + missing.size()
-                    + " nodes, or a checkpoint is on its way to the disk");
+                    + " nodes, or a checkpoint is still being written to disk");
         }
         phase = Phase.COMMITTING;
         onEnd = toldAtTheEnd;

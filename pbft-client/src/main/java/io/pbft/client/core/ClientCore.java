@@ -357,8 +357,8 @@ public final class ClientCore {
 
     private void checkInvariants() {
         outstanding.checkInvariants();
-        Invariants.check(reads.isWhole(), "a read without its ticket, or too many in flight");
+        Invariants.check(reads.isWhole(), "a read has no ticket, or too many reads are in flight");
         boolean asks = !outstanding.isEmpty() || reads.inFlight() > 0 || session.question() != null;
-        Invariants.check(asks || held.total() == 0, "bytes held for nobody");
+        Invariants.check(asks || held.total() == 0, "reply bytes are buffered although no operation is waiting");
     }
 }

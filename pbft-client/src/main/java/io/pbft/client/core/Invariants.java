@@ -6,7 +6,7 @@ final class Invariants {
 
     static void check(boolean holds, String what) {
         if (!holds) {
-            throw new IllegalStateException("the client's own state is wrong: " + what);
+            throw new IllegalStateException("the client's internal state is inconsistent: " + what);
         }
     }
 }

@@ -260,7 +260,7 @@ final class Outstanding {
     }
 
     void checkInvariants() {
-        Invariants.check(overLimits || room() >= 0, "more numbers outstanding than the window allows");
+        Invariants.check(overLimits || room() >= 0, "more operations are outstanding than the session window allows");
         Invariants.check(overLimits || requests.size() <= config.get().requestsMax(), "too many requests in flight");
         Invariants.check(operations.size() == numberOfTicket.size(), "a ticket without an operation");
         Invariants.check(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");

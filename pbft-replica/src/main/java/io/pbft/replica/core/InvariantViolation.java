@@ -13,17 +13,17 @@ public final class InvariantViolation extends RuntimeException {
         super(message);
     }
 
-    /** Returns {@code value}, or throws if it is null in violation of {@code invariant}. */
-    public static <T> T present(@Nullable T value, String invariant) {
+    /** Returns {@code value}, or throws if it is null. {@code failure} states what went wrong. */
+    public static <T> T present(@Nullable T value, String failure) {
         if (value == null) {
-            throw new InvariantViolation(invariant);
+            throw new InvariantViolation(failure);
         }
         return value;
     }
 
-    public static void check(boolean holds, String invariant) {
+    public static void check(boolean holds, String failure) {
         if (!holds) {
-            throw new InvariantViolation(invariant);
+            throw new InvariantViolation(failure);
         }
     }
 }

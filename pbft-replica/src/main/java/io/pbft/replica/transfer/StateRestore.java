@@ -114,7 +114,7 @@ public final class StateRestore {
         notes.note(
                 CoreEvent.STATE_SOURCE_BANNED,
                 lost.seq(),
-                "replica " + liar + " sent a node at path '" + path + "' that is not the one of this checkpoint");
+                "replica " + liar + " sent a node at path '" + path + "' that does not belong to this checkpoint");
         banned.add(liar);
         // At most f peers are faulty. If all appear to be, the error is local, so lift all bans.
         if (banned.size() == members.ids().size() - 1) {

@@ -341,7 +341,7 @@ public final class StateSync {
                         CoreEvent.STATE_SOURCE_BANNED,
                         current.seq(),
                         "replica " + source.replica + " sent a node at path '" + node.path()
-                                + "' that is not the certified one");
+                                + "' that does not match the certified state");
                 return;
             }
             missed.arrived(node.path());
@@ -355,7 +355,7 @@ public final class StateSync {
         }
         if (answer.nodes().isEmpty()) {
             forget(source);
-            slow(source, current, "has nothing of what it was asked for");
+            slow(source, current, "has none of the requested nodes");
             return;
         }
     }
@@ -436,7 +436,7 @@ public final class StateSync {
                 CoreEvent.STATE_PARTS_LOST,
                 current.seq(),
                 "no replica has " + (entries == 0 ? "any" : gap.entries() + " of the " + entries)
-                        + " entries of the certified state, neither in use nor put aside: "
+                        + " entries of the certified state, either in use or in quarantine: "
                         + String.join("; ", gap.places())
                         + ". Nothing was deleted, and nothing can be executed without them. Put another copy of a"
                         + " replica's state folder beside that of this one, as state.aside-9, and start it again");
@@ -476,7 +476,7 @@ public final class StateSync {
             // The source is alive and has already been reported as slow.
             rest(source);
         } else {
-            slow(source, current, "has not answered for " + patience + " ticks");
+            slow(source, current, "has not responded for " + patience + " ticks");
         }
     }
 
@@ -494,7 +494,7 @@ public final class StateSync {
         notes.note(
                 CoreEvent.STATE_SOURCE_SLOW,
                 current.seq(),
-                "replica " + source.replica + " " + how + "; it is left out for " + rest + " ticks");
+                "replica " + source.replica + " " + how + "; it is skipped for " + rest + " ticks");
     }
 
     /** Allows the nodes requested from this source to be requested from other sources. */

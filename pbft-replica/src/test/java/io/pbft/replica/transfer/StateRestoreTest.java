@@ -104,7 +104,7 @@ class StateRestoreTest {
         assertThat(store.restored).isEmpty();
         assertThat(notes)
                 .containsExactly(CoreEvent.STATE_SOURCE_BANNED
-                        + " replica 1 sent a node at path '0102' that is not the one of this checkpoint");
+                        + " replica 1 sent a node at path '0102' that does not belong to this checkpoint");
         assertThat(asked).containsExactly(1, 2);
         for (int i = 0; i < 2 * REPLICAS; i++) {
             pass();

@@ -259,7 +259,7 @@ class StateSyncTest extends StateSyncBench {
         for (int i = 0; i < patience; i++) {
             syncs.get(3).tick();
         }
-        assertThat(notes).anyMatch(note -> note.contains("has not answered for " + patience + " ticks"));
+        assertThat(notes).anyMatch(note -> note.contains("has not responded for " + patience + " ticks"));
     }
 
     /** Runs until replica 3 has the state, with a one-way delay of {@code ticks} to and from {@code far}. */

@@ -9,6 +9,7 @@ import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Promise;
@@ -65,7 +66,7 @@ public final class Checkpoints {
             return;
         }
         if (taken.seq() <= state.lowWaterMark() || transfer.isReplacingState()) {
-            state.ignore("checkpoint taken behind the stable one");
+            state.ignore(IgnoreReason.LOCAL_CHECKPOINT_OUTDATED);
             return;
         }
         state.localCheckpoints.add(taken.seq(), taken.root());
@@ -121,9 +122,9 @@ public final class Checkpoints {
     public void onCheckpoint(Signed<Checkpoint> vote, Effects out) {
         Checkpoint checkpoint = vote.statement();
         if (checkpoint.seq() <= state.lowWaterMark()) {
-            state.ignore("CHECKPOINT behind the stable one");
+            state.ignore(IgnoreReason.CHECKPOINT_OUTDATED);
         } else if (!DivergenceRecovery.mayHaveCheckpoint(state, checkpoint.seq())) {
-            state.ignore("CHECKPOINT at a number that has none");
+            state.ignore(IgnoreReason.CHECKPOINT_INVALID_SEQUENCE_NUMBER);
         } else {
             Signed<Checkpoint> earlier = votes.add(vote);
             if (earlier != null) {
@@ -140,7 +141,7 @@ public final class Checkpoints {
     /** Handles the proof that a checkpoint is stable. */
     public void onCertificate(CheckpointCertificate certificate, Effects out) {
         if (certificate.seq() <= state.lowWaterMark()) {
-            state.ignore("stable checkpoint is known");
+            state.ignore(IgnoreReason.CHECKPOINT_CERTIFICATE_OUTDATED);
             return;
         }
         state.learnStableCheckpoint(certificate);
@@ -162,7 +163,7 @@ public final class Checkpoints {
     }
 
     private void diverged(CheckpointCertificate certificate, Digest own, Effects out) {
-        state.note(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "own state is " + own);
+        state.note(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "the local state digest is " + own);
         transfer.request(certificate);
         if (certificate.seq() > state.lowWaterMark()) {
             moveWindowAhead(certificate, out);
@@ -260,7 +261,7 @@ public final class Checkpoints {
         if (target == null
                 || target.seq() != installed.seq()
                 || (target.seq() > 0 && !target.state().equals(installed.root()))) {
-            state.ignore("a state that is not wanted any more");
+            state.ignore(IgnoreReason.INSTALLED_STATE_OUTDATED);
             return;
         }
         state.finishStateTransfer(installed.seq());
@@ -299,7 +300,7 @@ public final class Checkpoints {
                     out,
                     CoreEvent.WENT_BACK,
                     state.lowWaterMark(),
-                    "its state may be of another version than the others'");
+                    "the local state may come from a different service version than the peers' state");
             fetchWithoutMovingWindow(state.stableCheckpoint(), out);
         } else if (behind) {
             CheckpointCertificate unproven = transfer.unprovenTarget(apart);
@@ -406,7 +407,8 @@ public final class Checkpoints {
         for (Signed<Checkpoint> vote : recovered.checkpoints()) {
             if (vote.statement().seq() > state.lowWaterMark()) {
                 Signed<Checkpoint> earlier = votes.add(vote);
-                InvariantViolation.check(earlier == null, "the journal holds one CHECKPOINT for each number");
+                InvariantViolation.check(
+                        earlier == null, "the journal contains two CHECKPOINTs for one sequence number");
                 vouched.put(vote.statement().seq(), vote.statement().state());
             }
         }

@@ -5,6 +5,7 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.state.ReplicaState;
 
 /** Ends the current era for this replica, which either moves to the next era or is removed. Not thread-safe. */
@@ -40,7 +41,7 @@ final class EraBoundary {
         if (link.plan().plan().era() == state.config.era().number() + 1) {
             cross(link, out);
         } else {
-            state.ignore("LINK to another era than the next");
+            state.ignore(IgnoreReason.LINK_NOT_NEXT_ERA);
         }
     }
 
@@ -51,7 +52,7 @@ final class EraBoundary {
             out.add(new Effect.Cross(link));
         } else if (!removed) {
             removed = true;
-            state.note(out, CoreEvent.REMOVED, link.border().seq(), "no member of era " + era);
+            state.note(out, CoreEvent.REMOVED, link.border().seq(), "this replica is not a member of era " + era);
         }
     }
 }

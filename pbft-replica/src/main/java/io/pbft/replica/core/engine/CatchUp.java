@@ -20,6 +20,7 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
@@ -219,7 +220,7 @@ final class CatchUp {
      * lacks. A sender in a later era receives this replica's STATUS, to which it responds with the proof.
      */
     void onOtherEra(int from, long era, Effects out) {
-        state.ignore("of another era");
+        state.ignore(IgnoreReason.DIFFERENT_ERA);
         Peer peer = peers[from];
         if (state.tick() - peer.linkSentTick < intervalTicks) {
             return;
@@ -276,12 +277,12 @@ final class CatchUp {
             peer.answersThisTick = 0;
         }
         if (peer.answersThisTick++ >= ANSWERS_PER_TICK) {
-            state.ignore("STATUS asks too often");
+            state.ignore(IgnoreReason.STATUS_RATE_LIMITED);
             return;
         }
         long seq = status.lastExecuted() + 1;
         if (seq <= peer.answeredSeq && state.tick() - peer.answeredSeqTick < intervalTicks / 2) {
-            state.ignore("STATUS asks for the same again");
+            state.ignore(IgnoreReason.STATUS_REPEATED);
             return;
         }
         for (int i = 0; i < DECISIONS_PER_ANSWER && quota.isLeft(from); i++, seq++) {
@@ -332,7 +333,7 @@ final class CatchUp {
     void onDecision(int from, Decision decision, Effects out) {
         CommitCertificate certificate = decision.certificate();
         if (certificate.seq() <= state.lastExecuted() || !state.inWindow(certificate.seq())) {
-            state.ignore("DECISION outside of what is open");
+            state.ignore(IgnoreReason.DECISION_NOT_NEEDED);
             return;
         }
         Slot slot = state.log.slot(certificate.seq());
@@ -421,7 +422,7 @@ final class CatchUp {
             peer.answersThisTick = 0;
         }
         if (peer.answersThisTick++ >= ANSWERS_PER_TICK) {
-            state.ignore("BATCH-FETCH asks too often");
+            state.ignore(IgnoreReason.BATCH_FETCH_RATE_LIMITED);
             return;
         }
         // A replica that did not receive a batch tries another peer first, and returns here after one interval at the
@@ -429,7 +430,7 @@ final class CatchUp {
         peer.batchesSent.values().removeIf(againTick -> state.tick() >= againTick);
         for (Digest digest : fetch.digests()) {
             if (peer.batchesSent.containsKey(digest)) {
-                state.ignore("BATCH-FETCH asks for the same again");
+                state.ignore(IgnoreReason.BATCH_FETCH_REPEATED);
                 continue;
             }
             Batch batch = quota.isLeft(from) ? batch(digest) : null;
@@ -469,7 +470,7 @@ final class CatchUp {
             }
         }
         if (!wanted) {
-            state.ignore("BATCH-BODY that nobody waits for");
+            state.ignore(IgnoreReason.BATCH_BODY_NOT_NEEDED);
         }
     }
 

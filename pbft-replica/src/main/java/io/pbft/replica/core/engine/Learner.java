@@ -14,6 +14,7 @@ import io.pbft.replica.core.Core;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
@@ -110,7 +111,7 @@ public final class Learner implements Core {
                 && link.plan().plan().era() == config.era().number() + 1) {
             out.add(new Effect.Cross(link));
         } else {
-            ignored.merge(message.type() + " to one that is to join", 1L, Long::sum);
+            ignored.merge(IgnoreReason.RECEIVER_IS_LEARNER.label(message.type()), 1L, Long::sum);
         }
     }
 

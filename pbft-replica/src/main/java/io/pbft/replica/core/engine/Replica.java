@@ -34,6 +34,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
@@ -274,7 +275,7 @@ public final class Replica implements Core {
             case PRE_PREPARE -> equivocation.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
             case LINK -> checkpoints.onLink(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
-                state.ignore(type + " is not for the core");
+                state.ignore(IgnoreReason.UNEXPECTED_TYPE, type);
         }
     }
 
@@ -285,7 +286,7 @@ public final class Replica implements Core {
         } else if (message.type() == MessageType.REQUEST) {
             onRequest(message, out);
         } else {
-            state.ignore(message.type() + " of no member");
+            state.ignore(IgnoreReason.SENDER_NOT_MEMBER, message.type());
         }
     }
 
@@ -302,7 +303,7 @@ public final class Replica implements Core {
         } else if (state.isPrimary()) {
             onRequest(message, out);
         } else {
-            state.ignore("SPREAD that is not held");
+            state.ignore(IgnoreReason.SPREAD_NOT_STORED);
             redundantRequests.add(request.client());
         }
     }
@@ -321,10 +322,10 @@ public final class Replica implements Core {
     private boolean isNew(Verified<?> message, Effects out) {
         Signed<Request> request = request(message);
         if (!state.registry.isCurrent(request.statement().client(), message.key())) {
-            state.ignore("REQUEST under a key that its client does not have now");
+            state.ignore(IgnoreReason.REQUEST_KEY_NOT_CURRENT);
         } else if (request.statement().client() >= Administrators.FIRST_ID
                 && !state.registry.acceptsAdminRequests(state.lastExecuted())) {
-            state.ignore("REQUEST of an administrator before there are any");
+            state.ignore(IgnoreReason.REQUEST_ADMINISTRATORS_INACTIVE);
         } else if (state.clients.expired(request.statement())) {
             agreement.refuse(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
         } else if (state.clients.settled(request.statement())) {

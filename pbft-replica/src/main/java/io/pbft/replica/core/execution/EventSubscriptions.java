@@ -15,6 +15,7 @@ import io.pbft.protocol.proof.EventChain;
 import io.pbft.protocol.service.Service;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.ArrayDeque;
@@ -118,25 +119,25 @@ public final class EventSubscriptions {
 
     public void onFollow(NodeId client, Follow question) {
         if (client.index() >= Administrators.FIRST_ID) {
-            state.ignore("FOLLOW of an administrator");
+            state.ignore(IgnoreReason.FOLLOW_FROM_ADMINISTRATOR);
             return;
         }
         if (question.upToDate() && state.isRejoining()) {
             // A rejoining replica does not know which COMMITs it promised.
-            state.ignore("FOLLOW while rejoining");
+            state.ignore(IgnoreReason.FOLLOW_WHILE_REJOINING);
             return;
         }
         if (question.upToDate()
                 && (state.isAtEraBoundary() || !state.registry.plans().mayRead(question.era()))) {
             // As with reads, a quorum of the members that the client knows may have missed this era's decisions.
-            state.ignore("FOLLOW across the border of an era");
+            state.ignore(IgnoreReason.FOLLOW_ACROSS_ERA_BOUNDARY);
             return;
         }
         int own = waits(client.index());
         Client known = clients.get(client.index());
         boolean isNew = known == null || !known.byId.containsKey(question.id());
         if (isNew && (own >= PER_CLIENT_MAX || (waitingCount >= WAITING_MAX && !makeRoom(own)))) {
-            state.ignore("FOLLOW while too many wait");
+            state.ignore(IgnoreReason.FOLLOW_QUEUE_FULL);
             return;
         }
         Client owner = clients.computeIfAbsent(client.index(), Client::new);

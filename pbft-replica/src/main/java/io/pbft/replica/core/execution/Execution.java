@@ -14,6 +14,7 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.ResultBudget;
@@ -97,7 +98,10 @@ public final class Execution {
         keyChanges.publish(out);
         if (state.registry.hasBegun(state.lastExecuted())) {
             state.note(
-                    out, CoreEvent.ADMINISTRATORS_BEGAN, state.lastExecuted(), "clients change while the cluster runs");
+                    out,
+                    CoreEvent.ADMINISTRATORS_BEGAN,
+                    state.lastExecuted(),
+                    "administrators can now change client registrations at run time");
         }
         if (running != null || state.isTransferringState()) {
             return;
@@ -149,7 +153,7 @@ public final class Execution {
             if (state.registry.admits(seq, batch, i)) {
                 admitted.add(batch.requests().get(i).statement());
             } else {
-                state.ignore("ordered under a key that its client does not have now");
+                state.ignore(IgnoreReason.ORDERED_REQUEST_KEY_NOT_CURRENT);
             }
         }
         return admitted;
@@ -186,8 +190,9 @@ public final class Execution {
     }
 
     public void onExecuted(Input.Executed executed, Effects out) {
-        Running done = InvariantViolation.present(running, "what was executed was running");
-        InvariantViolation.check(done.seq() == executed.seq(), "what was executed was to be executed");
+        Running done = InvariantViolation.present(running, "an execution result arrived while no batch was executing");
+        InvariantViolation.check(
+                done.seq() == executed.seq(), "an execution result is not for the batch that was executing");
         running = null;
         List<Effect.UnsignedReply> answers = new ArrayList<>(done.planned().size());
         int next = 0;
@@ -214,7 +219,9 @@ public final class Execution {
                 state.queue.served(served, state.tick());
             }
         }
-        InvariantViolation.check(next == executed.results().size(), "each call has one result");
+        InvariantViolation.check(
+                next == executed.results().size(),
+                "the number of results differs from the number of executed operations");
         // Administrative operations run last, because the other results were charged against a budget without them.
         for (ClientTable.Planned planned : administrators) {
             answers.add(replies.answer(planned, administer(done.seq(), planned)));
@@ -292,7 +299,7 @@ public final class Execution {
 
     /** Resets execution to the checkpoint at {@code seq}, regardless of what was executed before. */
     public void restart(long seq, Digest root, List<StateView.Entry> system) {
-        InvariantViolation.check(running == null, "nothing runs while the state is replaced");
+        InvariantViolation.check(running == null, "the state was replaced while a batch was executing");
         throttle.clear();
         state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
         state.clients.load(system);

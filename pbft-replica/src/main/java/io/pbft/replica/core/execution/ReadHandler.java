@@ -12,6 +12,7 @@ import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.Optional;
 
@@ -38,12 +39,12 @@ public final class ReadHandler {
      */
     public void onRead(NodeId client, ReadRequest request, Effects out) {
         if (state.isRejoining()) {
-            state.ignore("READ-REQUEST while rejoining");
+            state.ignore(IgnoreReason.READ_WHILE_REJOINING);
         } else if (client.index() >= Administrators.FIRST_ID) {
             answerEraQuery(client, request, out);
         } else if (state.isAtEraBoundary() || !state.registry.plans().mayRead(request.era())) {
             // The client would count replies from two eras and could miss decisions of the later era.
-            state.ignore("READ-REQUEST across the border of an era");
+            state.ignore(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
         } else if (!execution.isRunning()
                 && !state.isTransferringState()
                 && (!request.upToDate() || state.lastExecuted() >= state.log.highestCommitSent())) {
@@ -54,7 +55,7 @@ public final class ReadHandler {
             long installed = installing == null ? 0 : installing.seq();
             long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), promised));
             if (!reads.add(new WaitingReads.Waiting(afterSeq, client.index(), request))) {
-                state.ignore("READ-REQUEST while too many wait");
+                state.ignore(IgnoreReason.READ_QUEUE_FULL);
             }
         }
     }
@@ -67,7 +68,7 @@ public final class ReadHandler {
     private void answerEraQuery(NodeId administrator, ReadRequest request, Effects out) {
         if (!state.registry.serves(administrator.index())
                 || !request.operation().equals(STANDING)) {
-            state.ignore("READ-REQUEST of an administrator");
+            state.ignore(IgnoreReason.READ_FROM_ADMINISTRATOR);
             return;
         }
         Bytes result = state.registry.plans().standing().encode();
@@ -98,7 +99,7 @@ public final class ReadHandler {
     private void query(int reader, ReadRequest request, Effects out) {
         // The client may have been revoked while the read was waiting.
         if (!state.registry.serves(reader)) {
-            state.ignore("READ-REQUEST of a client that is not served");
+            state.ignore(IgnoreReason.READ_FROM_INACTIVE_CLIENT);
             return;
         }
         out.add(new Effect.Query(

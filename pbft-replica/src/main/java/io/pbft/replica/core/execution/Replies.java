@@ -5,6 +5,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.replicated.ClientTable;
 import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.ReplicaState;
@@ -55,7 +56,7 @@ public final class Replies {
         }
         if (answeredAgain.merge(request.client(), 1, Integer::sum) > ANSWERS_AGAIN_PER_TICK
                 || !quota.isLeft(request.client())) {
-            state.ignore("a settled request is repeated too often");
+            state.ignore(IgnoreReason.REQUEST_RETRANSMISSION_RATE_LIMITED);
             return;
         }
         if (state.clients.contradicts(request)) {
@@ -82,11 +83,11 @@ public final class Replies {
     public void onReplyFetch(NodeId client, long epoch, long number, Effects out) {
         ClientTable.Cached reply = state.clients.cached(client.index(), epoch, number);
         if (reply == null) {
-            state.ignore("REPLY-FETCH for what is not remembered");
+            state.ignore(IgnoreReason.REPLY_FETCH_NOT_CACHED);
             return;
         }
         if (!quota.isLeft(client.index())) {
-            state.ignore("REPLY-FETCH asks for too much");
+            state.ignore(IgnoreReason.REPLY_FETCH_RATE_LIMITED);
             return;
         }
         quota.draw(client.index(), SIGNATURE_BYTES + reply.result().size());

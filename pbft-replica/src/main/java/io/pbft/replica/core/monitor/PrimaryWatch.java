@@ -63,7 +63,7 @@ public final class PrimaryWatch {
     public @Nullable String tick() {
         if (judgesPrimary() && pace.tick()) {
             complaints.leaves();
-            return "the primary is slow to all";
+            return "the primary orders requests too slowly";
         }
         if (judgesPrimary() && complaints.areEnough()) {
             complaints.leaves();
@@ -104,16 +104,16 @@ public final class PrimaryWatch {
             long fairnessTicks = state.progress.timeoutTicks(state.parameters.fairnessTimeoutMillis());
             if (state.queue.passedOver(
                     state.tick(), late ? LATE_PATIENCE * fairnessTicks : fairnessTicks, state.clients)) {
-                return "a request is passed over";
+                return "the primary skipped a request until the fairness timeout expired";
             }
             // If the peers make progress without this replica, the fault lies with its own connection.
             if (!late
                     && state.connections.hasTimedOut(state.primary())
                     && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis())) {
-                return "disconnected";
+                return "the primary is disconnected";
             }
         }
-        return waitedTicks >= patienceTicks() ? "no request is executed" : null;
+        return waitedTicks >= patienceTicks() ? "no request was executed within the request timeout" : null;
     }
 
     /** Returns the tick at which the request timer started. */

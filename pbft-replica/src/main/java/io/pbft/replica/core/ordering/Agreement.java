@@ -16,6 +16,7 @@ import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.monitor.PrimaryPace;
@@ -77,7 +78,7 @@ public final class Agreement {
         int source = from.isReplica() ? from.index() : RequestQueue.CLIENT;
         RequestQueue.Offer offer = state.queue.offer(request, source, state.tick());
         switch (offer) {
-            case KNOWN -> state.ignore("the request waits already");
+            case KNOWN -> state.ignore(IgnoreReason.REQUEST_ALREADY_QUEUED);
             case CONTRADICTS -> state.reportConflictingRequest(statement, out);
             case REFUSED -> refuse(from, statement, Refusal.Reason.OVERLOADED, out);
             case TAKEN -> {
@@ -90,7 +91,11 @@ public final class Agreement {
     }
 
     public void refuse(NodeId from, Request request, Refusal.Reason reason, Effects out) {
-        state.ignore("request refused: " + reason);
+        state.ignore(
+                switch (reason) {
+                    case OVERLOADED -> IgnoreReason.REQUEST_QUEUE_FULL;
+                    case SESSION_EXPIRED -> IgnoreReason.REQUEST_SESSION_EXPIRED;
+                });
         if (from.isClient()) {
             out.add(new Effect.Send(from, new Refusal(request.epoch(), request.first(), reason)));
         }
@@ -98,7 +103,7 @@ public final class Agreement {
 
     /** Assigns {@code seq} to a batch, as the primary. */
     void sendPrePrepare(long seq, Batch batch, Effects out) {
-        InvariantViolation.check(state.isPrimary(), "only the primary sends a PRE-PREPARE");
+        InvariantViolation.check(state.isPrimary(), "a backup tried to send a PRE-PREPARE");
         PrePrepare prePrepare = new PrePrepare(state.view(), seq, Codec.digest(batch), state.self);
         state.log.slot(seq).recordPrePrepareSent(state.view());
         pending.add(seq, batch);
@@ -113,11 +118,11 @@ public final class Agreement {
         PrePrepare prePrepare = proposal.prePrepare().statement();
         pending.onDelivered(prePrepare);
         if (!state.isNormal() || prePrepare.view() != state.view()) {
-            state.ignore("PRE-PREPARE of another view");
+            state.ignore(IgnoreReason.PRE_PREPARE_VIEW_NOT_ACTIVE);
             return;
         }
         if (!state.inWindow(prePrepare.seq())) {
-            state.ignore("PRE-PREPARE outside of the window");
+            state.ignore(IgnoreReason.PRE_PREPARE_OUTSIDE_WINDOW);
             return;
         }
         Slot slot = state.log.slot(prePrepare.seq());
@@ -127,19 +132,19 @@ public final class Agreement {
         if (earlier != null && !earlier.statement().digest().equals(prePrepare.digest())) {
             state.reportEquivocation(earlier, proposal.prePrepare(), out);
         } else if (accepted != null) {
-            state.ignore("PRE-PREPARE is known");
+            state.ignore(IgnoreReason.PRE_PREPARE_DUPLICATE);
         } else if (inNewView != null) {
             // A re-proposed batch passed the remaining checks when it was first prepared.
             accept(slot, proposal, out);
         } else if (!state.log.size().hasRoom(proposal.batch())) {
-            state.ignore("PRE-PREPARE beyond what the log may hold");
+            state.ignore(IgnoreReason.PRE_PREPARE_LOG_FULL);
         } else if (deferred.isEarly(proposal)) {
             slot.storeUnaccepted(prePrepare.digest(), proposal.batch());
             deferred.add(proposal);
-            state.ignore("PRE-PREPARE in the last interval of its primary's window");
+            state.ignore(IgnoreReason.PRE_PREPARE_DEFERRED);
         } else if (!hasAcceptableTime(proposal)) {
             slot.storeUnaccepted(prePrepare.digest(), proposal.batch());
-            state.ignore("PRE-PREPARE with a time too far from this clock");
+            state.ignore(IgnoreReason.PRE_PREPARE_CLOCK_SKEW);
         } else {
             accept(slot, proposal, out);
         }
@@ -185,9 +190,9 @@ public final class Agreement {
     public void onPrepare(Signed<Prepare> vote, Effects out) {
         Prepare prepare = vote.statement();
         if (!state.inWindow(prepare.seq())) {
-            state.ignore("PREPARE outside of the window");
+            state.ignore(IgnoreReason.PREPARE_OUTSIDE_WINDOW);
         } else if (prepare.view() < state.view()) {
-            state.ignore("PREPARE of an earlier view");
+            state.ignore(IgnoreReason.PREPARE_EARLIER_VIEW);
         } else {
             Slot slot = state.log.slot(prepare.seq());
             Signed<Prepare> earlier = slot.addPrepare(vote);
@@ -228,7 +233,7 @@ public final class Agreement {
     public void onCommit(Signed<Commit> vote, Effects out) {
         Commit commit = vote.statement();
         if (!state.inWindow(commit.seq())) {
-            state.ignore("COMMIT outside of the window");
+            state.ignore(IgnoreReason.COMMIT_OUTSIDE_WINDOW);
             return;
         }
         Slot slot = state.log.slot(commit.seq());

@@ -5,6 +5,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.Vote;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.Slot;
 
@@ -52,7 +53,7 @@ public final class EquivocationDetector {
         if (logged != null && !logged.statement().digest().equals(prePrepare.digest())) {
             state.reportEquivocation(logged, received, out);
         } else {
-            state.ignore("PRE-PREPARE without its batch");
+            state.ignore(IgnoreReason.PRE_PREPARE_WITHOUT_BATCH);
         }
     }
 }

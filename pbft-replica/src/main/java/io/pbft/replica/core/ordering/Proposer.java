@@ -74,14 +74,19 @@ public final class Proposer {
             propose(Batch.NULL, out);
         }
         while (mayProposeInWindow() && idleCheckpoints.isDue(nextSeq)) {
-            state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "up to a checkpoint that a replica waits for");
+            state.note(
+                    out,
+                    CoreEvent.NULL_REQUEST_PROPOSED,
+                    nextSeq,
+                    "to reach a checkpoint that a replica is waiting for");
             propose(Batch.NULL, out);
         }
         if (state.statesDiffer()
                 && hasPipelineCapacity()
                 && state.inWindow(nextSeq)
                 && idleCheckpoints.isExtraCheckpoint(nextSeq)) {
-            state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "to find out whether all have one state again");
+            state.note(
+                    out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "to check whether the replicas' states match again");
             propose(Batch.NULL, out);
         }
     }

@@ -6,6 +6,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.monitor.PrimaryPace;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.RequestQueue;
@@ -118,7 +119,7 @@ public final class RequestForwarder {
                 || from != state.primary()
                 || sent.containsKey(request.statement().digest())
                 || noticed.remove(request.statement().digest()) == null) {
-            state.ignore("NOTICE that asks in vain");
+            state.ignore(IgnoreReason.NOTICE_NOT_SERVED);
             return;
         }
         send(request, out);

@@ -173,7 +173,9 @@ final class AdminExecutor {
             Registration founder = history.hasChanged(id) ? registrations.initial(id) : now;
             if (last != null) {
                 found.add(since(
-                        InvariantViolation.present(history.change(last), "a change is remembered")
+                        InvariantViolation.present(
+                                        history.change(last),
+                                        "an administrative change is missing from the registry's history")
                                 .next(),
                         last));
             } else if (founder != null) {

@@ -50,7 +50,8 @@ public final class ByteQueue {
             long at = from + copied;
             int offset = (int) (at % CHUNK_BYTES);
             int next = Math.min(count - copied, CHUNK_BYTES - offset);
-            byte[] chunk = InvariantViolation.present(chunks.get(at / CHUNK_BYTES), "what is read has not gone");
+            byte[] chunk = InvariantViolation.present(
+                    chunks.get(at / CHUNK_BYTES), "a read from a byte queue refers to discarded bytes");
             System.arraycopy(chunk, offset, copy, copied, next);
             copied += next;
         }

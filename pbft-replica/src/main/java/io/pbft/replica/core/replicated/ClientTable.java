@@ -218,7 +218,7 @@ public final class ClientTable {
             return planned;
         }
         Session session =
-                InvariantViolation.present(sessions.byEpoch.get(request.epoch()), "an admitted request has a session");
+                InvariantViolation.present(sessions.byEpoch.get(request.epoch()), "an admitted request has no session");
         session.lastUsedSeq = seq;
         session.lastUsedMillis = timeMillis;
         acknowledge(request, sessions, session);
@@ -319,7 +319,8 @@ public final class ClientTable {
     }
 
     private void forget(int client, Sessions sessions, long epoch) {
-        Session gone = InvariantViolation.present(sessions.byEpoch.remove(epoch), "what is forgotten was remembered");
+        Session gone = InvariantViolation.present(
+                sessions.byEpoch.remove(epoch), "the session to evict is not in the client table");
         release(client, sessions, gone.replies.values());
         SessionKey key = new SessionKey(client, epoch);
         changedSessions.remove(key);
@@ -354,8 +355,9 @@ public final class ClientTable {
     /** Caches the reply to an admitted operation. */
     public void executed(Planned planned, Cached reply) {
         Session session = InvariantViolation.present(
-                find(planned.request().client(), planned.request().epoch()), "what was executed has a session");
-        InvariantViolation.check(session.executing.remove(planned.number()), "what was executed was admitted");
+                find(planned.request().client(), planned.request().epoch()), "an executed operation has no session");
+        InvariantViolation.check(
+                session.executing.remove(planned.number()), "an executed operation was never admitted");
         session.replies.put(planned.number(), reply);
         results.add(planned.request().client(), reply.result().size());
     }
@@ -404,8 +406,8 @@ public final class ClientTable {
     }
 
     private void drainSession(SessionKey key, Map<Bytes, Optional<Bytes>> changes) {
-        Session session =
-                InvariantViolation.present(find(key.client(), key.epoch()), "a changed session is remembered");
+        Session session = InvariantViolation.present(
+                find(key.client(), key.epoch()), "a modified session is missing from the client table");
         changes.put(
                 sessionKey(key.client(), key.epoch()),
                 Optional.of(numbers(session.low, session.lastUsedSeq, session.lastUsedMillis)));

@@ -126,7 +126,8 @@ final class ConfigurationHistory {
         for (TreeSet<Long> numbers :
                 changesOf.tailMap(Administrators.FIRST_ID, true).values()) {
             for (long made : numbers) {
-                if (AdminOperation.decode(InvariantViolation.present(history.get(made), "a change is remembered"))
+                if (AdminOperation.decode(InvariantViolation.present(
+                                history.get(made), "an administrative change is missing from the registry's history"))
                         instanceof AdminOperation.Make make) {
                     found.put(made, new Succession(made, make.change()));
                 }

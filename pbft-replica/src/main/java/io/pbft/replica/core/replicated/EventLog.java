@@ -141,7 +141,8 @@ public final class EventLog {
         long start = (seq - 1) / numbers * numbers;
         if (openCount == 0 || openSeq != seq) {
             end();
-            InvariantViolation.check(batches.isEmpty() || batches.lastKey() < seq, "batches are executed one by one");
+            InvariantViolation.check(
+                    batches.isEmpty() || batches.lastKey() < seq, "the event log received a batch out of order");
             if (!blocks.containsKey(start)) {
                 // Trim now, because the next checkpoint may be far off and each batch can add megabytes.
                 trim();
@@ -156,7 +157,9 @@ public final class EventLog {
             EventChain.putEvent(open, openCount, client, event.key(), event.body());
             openCount++;
         }
-        count(InvariantViolation.present(blocks.get(start), "a batch has its block"), open.size() - before);
+        count(
+                InvariantViolation.present(blocks.get(start), "the event log has no block for the current batch"),
+                open.size() - before);
     }
 
     /** Closes the current batch. */
@@ -222,7 +225,8 @@ public final class EventLog {
         end();
         while (bytes + (long) BLOCK_BYTES * blocks.size() > bytesMax && blocks.size() > (isKept() ? 1 : 0)) {
             long start = blocks.firstKey();
-            Block block = InvariantViolation.present(blocks.remove(start), "the first block is one");
+            Block block =
+                    InvariantViolation.present(blocks.remove(start), "the oldest block of the event log is missing");
             for (int part = 0; part < block.parts; part++) {
                 removed.add(key(start, part));
             }
@@ -251,7 +255,7 @@ public final class EventLog {
             changes.put(key(start, part), Optional.of(Bytes.wrap(content)));
             part++;
         }
-        InvariantViolation.present(blocks.get(start), "what is written is a block").parts = part;
+        InvariantViolation.present(blocks.get(start), "the block to write is missing from the event log").parts = part;
     }
 
     private static Bytes key(long start, int part) {

@@ -47,8 +47,7 @@ public final class KeptResults {
         move(client, bytes);
         long now = kept(client);
         InvariantViolation.check(
-                bytes == 0 || now <= share || (now <= max && pooled <= pool),
-                "the results that are kept have their room");
+                bytes == 0 || now <= share || (now <= max && pooled <= pool), "the cached results exceed their budget");
     }
 
     /**
@@ -69,7 +68,7 @@ public final class KeptResults {
         }
         long before = kept(client);
         long after = before + bytes;
-        InvariantViolation.check(after >= 0, "no more results are let go than were kept");
+        InvariantViolation.check(after >= 0, "more result bytes were released than were cached");
         pooled += beyondShare(after) - beyondShare(before);
         total += bytes;
         if (after == 0) {

@@ -126,7 +126,8 @@ final class Registrations {
 
     void drain(Map<Bytes, Optional<Bytes>> changes) {
         for (int id : changed) {
-            Registration now = InvariantViolation.present(byId.get(id), "what changed is registered");
+            Registration now =
+                    InvariantViolation.present(byId.get(id), "a modified registration is missing from the registry");
             changes.put(registrationKey(id), Optional.of(encoded(now)));
             Registration founder = first.get(id);
             if (founder != null) {

@@ -183,7 +183,9 @@ public final class Registry {
         }
         List<PublicKey> keys = new ArrayList<>(requests.size());
         for (Signed<Request> request : requests) {
-            keys.add(InvariantViolation.present(key(request.statement().client()), "what waits is a client's"));
+            keys.add(InvariantViolation.present(
+                    key(request.statement().client()),
+                    "a queued request is from a client that has no key in the registry"));
         }
         return new Batch(timeMillis, requests, keys);
     }

@@ -32,7 +32,8 @@ public final class DecisionArchive {
         Codec.encode(decision, encodings::add);
         Entry entry = new Entry(decision.certificate().digest(), from, (int) (encodings.end() - from));
         InvariantViolation.check(
-                entries.putIfAbsent(decision.certificate().seq(), entry) == null, "a number is decided once");
+                entries.putIfAbsent(decision.certificate().seq(), entry) == null,
+                "a second decision was archived for one sequence number");
     }
 
     /**

@@ -122,7 +122,8 @@ public final class HeldRequests {
 
     private void remove(Kept kept) {
         int client = kept.request().client();
-        Share share = InvariantViolation.present(byClient.get(client), "what is held is in its client's share");
+        Share share = InvariantViolation.present(
+                byClient.get(client), "a stored request is missing from its client's share of the buffer");
         byDigest.remove(kept.request().digest());
         share.kept.removeIf(
                 other -> other.request().digest().equals(kept.request().digest()));

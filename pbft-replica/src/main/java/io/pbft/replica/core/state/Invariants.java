@@ -53,7 +53,7 @@ public final class Invariants {
                 : newView.statement().view();
         InvariantViolation.check(
                 state.status() == ReplicaReport.Status.VIEW_CHANGE ? state.view() > entered : state.view() == entered,
-                "the view is above that of the last NEW-VIEW exactly during a view change");
+                "the view and the status are inconsistent with the last NEW-VIEW");
     }
 
     private void checkExecution(boolean executing) {
@@ -62,11 +62,12 @@ public final class Invariants {
             // A requested state transfer starts only when the running batch has finished.
             InvariantViolation.check(
                     executing || state.lastExecuted() >= state.lowWaterMark(),
-                    "a replica behind its low water mark fetches the state");
+                    "the replica is behind its low water mark without a state transfer");
         } else {
-            InvariantViolation.check(!executing, "no batch executes during a state transfer");
+            InvariantViolation.check(!executing, "a batch is executing during a state transfer");
             InvariantViolation.check(
-                    target.seq() >= state.lowWaterMark(), "a state transfer reaches the low water mark");
+                    target.seq() >= state.lowWaterMark(),
+                    "the target of the state transfer is below the low water mark");
         }
     }
 
@@ -76,40 +77,44 @@ public final class Invariants {
             checkSlot(slot);
             bytes += slot.bytes();
         }
-        InvariantViolation.check(bytes == state.log.size().total(), "the log size is the sum of its slots");
+        InvariantViolation.check(bytes == state.log.size().total(), "the log size differs from the sum of its slots");
     }
 
     private void checkSlot(Slot slot) {
         InvariantViolation.check(
                 slot.seq > state.lowWaterMark() && slot.seq <= state.lowWaterMark() + state.parameters.window(),
-                "every slot lies between the water marks");
+                "the log contains a slot outside the water marks");
         Signed<PrePrepare> accepted = slot.accepted();
         InvariantViolation.check(
-                accepted == null || slot.has(accepted.statement().digest()), "an accepted batch is in the log");
+                accepted == null || slot.has(accepted.statement().digest()),
+                "an accepted batch is missing from the log");
         // The journal of a rejoining replica may have lost the NEW-VIEW of a view in which it voted.
         if (!state.isRejoining()) {
             InvariantViolation.check(
                     accepted == null || accepted.statement().view() <= state.view(),
-                    "no PRE-PREPARE of a future view is accepted");
+                    "a PRE-PREPARE of a future view was accepted");
             InvariantViolation.check(
                     slot.mayPrepareIn(state.view() + 1) && slot.commitView() <= state.view(),
-                    "the replica has not voted in a future view");
+                    "the replica has voted in a future view");
         }
         PreparedCertificate prepared = slot.prepared();
         if (prepared != null) {
             InvariantViolation.check(
-                    prepared.prepares().size() >= state.quorum.prepares(), "a prepared certificate is complete");
-            InvariantViolation.check(slot.has(prepared.digest()), "a prepared batch is in the log");
+                    prepared.prepares().size() >= state.quorum.prepares(),
+                    "a prepared certificate has too few PREPAREs");
+            InvariantViolation.check(slot.has(prepared.digest()), "a prepared batch is missing from the log");
         }
         if (slot.commitView() != Slot.NEVER) {
             InvariantViolation.check(
                     prepared != null && prepared.view() >= slot.commitView(),
-                    "the log has a prepared certificate for every COMMIT sent");
-            InvariantViolation.check(slot.seq <= state.log.highestCommitSent(), "reads wait for every COMMIT sent");
+                    "the log has no prepared certificate for a COMMIT that was sent");
+            InvariantViolation.check(
+                    slot.seq <= state.log.highestCommitSent(),
+                    "a COMMIT was sent above the sequence number that reads wait for");
         }
         CommitCertificate committed = slot.committed();
         InvariantViolation.check(
                 committed == null || committed.commits().size() >= state.quorum.quorum(),
-                "a commit certificate is complete");
+                "a commit certificate has too few COMMITs");
     }
 }

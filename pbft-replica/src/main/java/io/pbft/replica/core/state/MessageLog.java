@@ -36,7 +36,7 @@ public final class MessageLog {
 
     /** Returns the slot for a sequence number in the window, creating it if necessary. */
     public Slot slot(long seq) {
-        InvariantViolation.check(state.inWindow(seq), "a slot lies in the window");
+        InvariantViolation.check(state.inWindow(seq), "a slot outside the log window was requested");
         return slots.computeIfAbsent(seq, number -> {
             Slot slot = new Slot(number, size, archive);
             if (number <= reserved.upTo()) {
@@ -97,7 +97,8 @@ public final class MessageLog {
     /** Records that this replica sends a COMMIT for a batch that has prepared in the current view. */
     public void recordCommitSent(PreparedCertificate certificate) {
         InvariantViolation.check(
-                state.isNormal() && certificate.view() == state.view(), "a COMMIT is sent only in the current view");
+                state.isNormal() && certificate.view() == state.view(),
+                "the replica tried to send a COMMIT outside its active view");
         slot(certificate.seq()).recordCommitSent(certificate);
         highestCommitSent = Math.max(highestCommitSent, certificate.seq());
     }
@@ -125,7 +126,7 @@ public final class MessageLog {
 
     /** Rebuilds the log from the journal. The view and the stable checkpoint must be restored first. */
     public void restore(Recovered recovered) {
-        InvariantViolation.check(slots.isEmpty(), "only an empty log is restored");
+        InvariantViolation.check(slots.isEmpty(), "the journal was restored into a log that is not empty");
         for (Proposal proposal : recovered.proposals()) {
             long seq = proposal.prePrepare().statement().seq();
             if (!state.inWindow(seq)) {

@@ -17,6 +17,7 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
@@ -92,7 +93,8 @@ public final class ReplicaState {
     private final TreeMap<NodeId, EnumMap<MessageType, Long>> evidenceViews = new TreeMap<>();
 
     public ReplicaState(Config config, Recovered recovered) {
-        InvariantViolation.check(config.era().members().has(config.self()), "only a member runs the protocol");
+        InvariantViolation.check(
+                config.era().members().has(config.self()), "the replica is not a member of the era that it started in");
         this.config = config;
         this.self = config.self();
         this.quorum = config.quorum();
@@ -181,8 +183,8 @@ public final class ReplicaState {
 
     /** Leaves the current view and waits for the NEW-VIEW of {@code target}. */
     public void startViewChange(long target, String reason, Effects out) {
-        InvariantViolation.check(target > view, "a view change leads to a higher view");
-        InvariantViolation.check(!isRejoining(), "a rejoining replica starts no view change");
+        InvariantViolation.check(target > view, "the target of a view change is not above the current view");
+        InvariantViolation.check(!isRejoining(), "a rejoining replica tried to start a view change");
         setStatus(ReplicaReport.Status.VIEW_CHANGE, target, reason, out);
     }
 
@@ -190,7 +192,8 @@ public final class ReplicaState {
     public void enterView(Signed<NewView> message, Effects out) {
         long target = message.statement().view();
         InvariantViolation.check(
-                target != view || status == ReplicaReport.Status.VIEW_CHANGE, "a view is entered only once");
+                target != view || status == ReplicaReport.Status.VIEW_CHANGE,
+                "the replica tried to enter the same view twice");
         setStatus(isRejoining() ? status : ReplicaReport.Status.NORMAL, target, "NEW-VIEW", out);
         newView = message;
         viewsEntered++;
@@ -198,13 +201,13 @@ public final class ReplicaState {
 
     /** Returns to the view of the journaled NEW-VIEW at startup. */
     public void restoreView(Signed<NewView> message, String reason, Effects out) {
-        InvariantViolation.check(newView == null, "the view is restored before any view is entered");
+        InvariantViolation.check(newView == null, "the view was restored after a view had been entered");
         setStatus(status, message.statement().view(), reason, out);
         newView = message;
     }
 
     private void setStatus(ReplicaReport.Status next, long nextView, String reason, Effects out) {
-        InvariantViolation.check(nextView >= view, "the view never decreases");
+        InvariantViolation.check(nextView >= view, "the replica tried to move to an earlier view");
         if (nextView > view) {
             progress.onViewChanged();
             log.size().viewBegins();
@@ -227,7 +230,8 @@ public final class ReplicaState {
     }
 
     public void setRejoinBound(long bound) {
-        InvariantViolation.check(isRejoining() && rejoinBound < 0, "a rejoining replica sets its bound once");
+        InvariantViolation.check(
+                isRejoining() && rejoinBound < 0, "the rejoin bound was set twice, or while not rejoining");
         rejoinBound = bound;
     }
 
@@ -241,7 +245,8 @@ public final class ReplicaState {
     /** Resumes voting, either in the current view or in the view change to a higher {@code target}. */
     public void finishRejoining(long target, String reason, Effects out) {
         InvariantViolation.check(
-                isRejoining() && hasReachedRejoinBound(), "a rejoining replica votes only after it reaches its bound");
+                isRejoining() && hasReachedRejoinBound(),
+                "the replica tried to finish rejoining before its bound, or while not rejoining");
         setStatus(target > view ? ReplicaReport.Status.VIEW_CHANGE : ReplicaReport.Status.NORMAL, target, reason, out);
     }
 
@@ -276,7 +281,8 @@ public final class ReplicaState {
 
     /** Records that a checkpoint above the low water mark is stable, without moving the window. */
     public void learnStableCheckpoint(CheckpointCertificate certificate) {
-        InvariantViolation.check(certificate.seq() > stable.seq(), "the low water mark only rises");
+        InvariantViolation.check(
+                certificate.seq() > stable.seq(), "a new stable checkpoint is not above the low water mark");
         highestKnownStable = Math.max(highestKnownStable, certificate.seq());
     }
 
@@ -344,20 +350,20 @@ public final class ReplicaState {
 
     /** Applies the timestamp of the next batch. A null request or an earlier timestamp leaves the time unchanged. */
     public void advanceAgreedTime(long proposedMillis) {
-        InvariantViolation.check(!isTransferringState(), "no batch starts during a state transfer");
+        InvariantViolation.check(!isTransferringState(), "a batch started during a state transfer");
         agreedTimeMillis = Math.max(agreedTimeMillis, proposedMillis);
     }
 
     public void markExecuted(long seq) {
-        InvariantViolation.check(seq == lastExecuted + 1, "batches execute in sequence number order");
-        InvariantViolation.check(!isTransferringState(), "no batch finishes during a state transfer");
+        InvariantViolation.check(seq == lastExecuted + 1, "a batch was executed out of order");
+        InvariantViolation.check(!isTransferringState(), "a batch finished during a state transfer");
         lastExecuted = seq;
         log.archive(seq);
     }
 
     /** Continues execution from a checkpoint, which may be above or below the last executed batch. */
     public void resumeFromCheckpoint(long seq, long timeMillis) {
-        InvariantViolation.check(!isTransferringState(), "execution resumes only after the state transfer");
+        InvariantViolation.check(!isTransferringState(), "execution resumed during a state transfer");
         lastExecuted = seq;
         agreedTimeMillis = timeMillis;
         progress.restartTimer();
@@ -380,7 +386,8 @@ public final class ReplicaState {
 
     public void finishStateTransfer(long seq) {
         InvariantViolation.check(
-                transferTarget != null && transferTarget.seq() == seq, "a state transfer finishes at its target");
+                transferTarget != null && transferTarget.seq() == seq,
+                "a state transfer finished at a checkpoint that is not its target");
         transferTarget = null;
     }
 
@@ -420,8 +427,12 @@ public final class ReplicaState {
 
     // Reports
 
-    public void ignore(String reason) {
-        ignored.merge(reason, 1L, Long::sum);
+    public void ignore(IgnoreReason reason) {
+        ignored.merge(reason.label(), 1L, Long::sum);
+    }
+
+    public void ignore(IgnoreReason reason, MessageType type) {
+        ignored.merge(reason.label(type), 1L, Long::sum);
     }
 
     public Map<String, Long> ignored() {
@@ -437,7 +448,7 @@ public final class ReplicaState {
      * statement type and view, so that continuous equivocation cannot overload this replica.
      */
     public void reportEquivocation(Signed<? extends Statement> first, Signed<? extends Statement> second, Effects out) {
-        ignore("contradicts an earlier statement of its sender");
+        ignore(IgnoreReason.EQUIVOCATION);
         Long before = evidenceViews
                 .computeIfAbsent(second.statement().signer(), node -> new EnumMap<>(MessageType.class))
                 .put(second.type(), view);
@@ -454,7 +465,7 @@ public final class ReplicaState {
      * (rule: one request for a number).
      */
     public void reportConflictingRequest(Request request, Effects out) {
-        ignore("REQUEST that contradicts another one of its client");
+        ignore(IgnoreReason.REQUEST_CONFLICT);
         out.add(new Effect.Contradicts(request.client()));
     }
 

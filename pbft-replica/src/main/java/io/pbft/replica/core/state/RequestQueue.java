@@ -354,7 +354,7 @@ public final class RequestQueue {
     }
 
     private ClientQueue queue(int client) {
-        return InvariantViolation.present(clients.get(client), "a waiting request stands in its client's queue");
+        return InvariantViolation.present(clients.get(client), "the client of a queued request has no queue");
     }
 
     /**

@@ -86,7 +86,7 @@ public final class Slot {
     /** Combines an accepted PRE-PREPARE with its batch. */
     public Proposal proposal(Signed<PrePrepare> prePrepare) {
         Batch batch = batch(prePrepare.statement().digest());
-        return new Proposal(prePrepare, InvariantViolation.present(batch, "an accepted batch is in the log"));
+        return new Proposal(prePrepare, InvariantViolation.present(batch, "an accepted batch is missing from the log"));
     }
 
     /** Returns the PRE-PREPARE of {@code view} that was accepted or is in the prepared certificate, or null. */
@@ -128,7 +128,7 @@ public final class Slot {
     }
 
     private void checkSeq(long messageSeq) {
-        InvariantViolation.check(messageSeq == seq, "a slot holds only messages for its sequence number");
+        InvariantViolation.check(messageSeq == seq, "a slot received a message for a different sequence number");
     }
 
     /** Returns whether this replica cannot have sent a PRE-PREPARE or PREPARE in {@code view} or a later view. */
@@ -137,20 +137,21 @@ public final class Slot {
     }
 
     public void recordPrePrepareSent(long view) {
-        InvariantViolation.check(mayPrepareIn(view), "one PRE-PREPARE is sent per view and sequence number");
+        InvariantViolation.check(mayPrepareIn(view), "the primary tried to send a second PRE-PREPARE for a slot");
         prepareView = view;
     }
 
     public void recordPrepareSent(long view) {
-        InvariantViolation.check(acceptedIn(view) != null, "a PREPARE follows an accepted PRE-PREPARE");
-        InvariantViolation.check(mayPrepareIn(view), "one PREPARE is sent per view and sequence number");
+        InvariantViolation.check(acceptedIn(view) != null, "the replica tried to send a PREPARE without a PRE-PREPARE");
+        InvariantViolation.check(mayPrepareIn(view), "the replica tried to send a second PREPARE for a slot");
         prepareView = view;
     }
 
     /** Records that this backup sends no PREPARE for the accepted PRE-PREPARE, because it may have voted before. */
     public void abstain(long view) {
         InvariantViolation.check(
-                acceptedIn(view) != null && !mayPrepareIn(view), "a backup abstains only if it may have voted");
+                acceptedIn(view) != null && !mayPrepareIn(view),
+                "a backup abstained without a PRE-PREPARE, or although it could vote");
         abstained = true;
     }
 
@@ -166,8 +167,10 @@ public final class Slot {
 
     void recordCommitSent(PreparedCertificate certificate) {
         InvariantViolation.check(
-                certificate.prePrepare().equals(accepted), "a COMMIT is sent only for the accepted PRE-PREPARE");
-        InvariantViolation.check(commitView < certificate.view(), "one COMMIT is sent per view and sequence number");
+                certificate.prePrepare().equals(accepted),
+                "the replica tried to send a COMMIT for a PRE-PREPARE that it did not accept");
+        InvariantViolation.check(
+                commitView < certificate.view(), "the replica tried to send a second COMMIT for a slot");
         markPrepared(certificate);
         commitView = certificate.view();
     }
@@ -188,7 +191,7 @@ public final class Slot {
     }
 
     public void markNextRequestSettled() {
-        InvariantViolation.check(accepted != null, "only the requests of an accepted batch are counted");
+        InvariantViolation.check(accepted != null, "a request was counted in a slot without an accepted batch");
         settledRequests++;
     }
 
@@ -227,7 +230,7 @@ public final class Slot {
 
     public void markCommitted(CommitCertificate certificate) {
         checkSeq(certificate.seq());
-        InvariantViolation.check(committed == null, "a sequence number commits once");
+        InvariantViolation.check(committed == null, "a sequence number was committed twice");
         committed = certificate;
         dropUnreferencedBatches();
     }
@@ -236,7 +239,7 @@ public final class Slot {
     public @Nullable Batch batch(Digest digest) {
         if (isArchived(digest)) {
             return InvariantViolation.present(
-                            archive.decision(seq), "the archive has every decision above the low water mark")
+                            archive.decision(seq), "a decision above the low water mark is missing from the archive")
                     .batch();
         }
         return batches.get(digest);

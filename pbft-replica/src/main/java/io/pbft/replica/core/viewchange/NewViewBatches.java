@@ -67,7 +67,7 @@ final class NewViewBatches {
     Batch held(long seq, Digest digest) {
         Batch near = near(seq, digest);
         Batch batch = near != null ? near : state.log.batch(digest);
-        return InvariantViolation.present(batch, "a view is entered with all its batches");
+        return InvariantViolation.present(batch, "a batch of the new view is missing");
     }
 
     /**

@@ -51,7 +51,7 @@ final class NewViewTimer {
         if (gone) {
             return "the next primary is disconnected";
         }
-        return silent ? "no NEW-VIEW" : null;
+        return silent ? "no NEW-VIEW arrived in time" : null;
     }
 
     /** Returns the timer for monitoring, or empty if it is stopped. */

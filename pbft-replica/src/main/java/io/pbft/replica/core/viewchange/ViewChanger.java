@@ -13,6 +13,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.NewViewPlan;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
@@ -89,7 +90,7 @@ public final class ViewChanger {
         int sender = viewChange.replica();
         boolean current = viewChange.view() == state.view() && !state.isNormal();
         if (viewChange.view() <= state.view() && !current) {
-            state.ignore("VIEW-CHANGE for a view that is past");
+            state.ignore(IgnoreReason.VIEW_CHANGE_OUTDATED);
             return;
         }
         Signed<ViewChange> earlier = latest.get(sender);
@@ -98,7 +99,7 @@ public final class ViewChanger {
                     && !earlier.statement().equals(viewChange)) {
                 state.reportEquivocation(earlier, vote, out);
             } else {
-                state.ignore("VIEW-CHANGE is known");
+                state.ignore(IgnoreReason.VIEW_CHANGE_DUPLICATE);
             }
             return;
         }
@@ -119,7 +120,7 @@ public final class ViewChanger {
                 && vote != null
                 && vote.statement().view() == state.view() + 1) {
             out.add(new Effect.Broadcast(vote));
-            leaveView(vote.statement().view(), "its primary leaves it", out);
+            leaveView(vote.statement().view(), "the primary left the view", out);
         }
     }
 
@@ -138,7 +139,7 @@ public final class ViewChanger {
         }
         if (count >= state.quorum.weak() && !state.isRejoining()) {
             state.note(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted(), "view " + Era.text(smallest));
-            leaveView(smallest, "f + 1 replicas want a later view", out);
+            leaveView(smallest, "f + 1 replicas requested a later view", out);
         }
     }
 
@@ -148,7 +149,7 @@ public final class ViewChanger {
      */
     public void resign(long last, Effects out) {
         if (state.mayHaveProposedBeyond(last)) {
-            leaveView(state.view() + 1, "it started again, and may not know all that it proposed", out);
+            leaveView(state.view() + 1, "the primary restarted and may have lost some of its proposals", out);
         }
     }
 
@@ -158,7 +159,7 @@ public final class ViewChanger {
      */
     public void stopping(Effects out) {
         if (state.isNormal() && state.isPrimary()) {
-            leaveView(state.view() + 1, "it is told to stop", out);
+            leaveView(state.view() + 1, "the primary is shutting down", out);
         }
     }
 
@@ -251,7 +252,7 @@ public final class ViewChanger {
             proposals.add(new PrePrepare(state.view(), seq, digest, state.self));
             batches.add(newViewBatches.held(seq, digest));
             if (digest.equals(NewViewPlan.NULL_DIGEST)) {
-                state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, seq, "nothing prepared here");
+                state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, seq, "no batch was prepared at this sequence number");
             }
         }
         leading = true;
@@ -268,23 +269,23 @@ public final class ViewChanger {
             return;
         }
         if (!wanted) {
-            state.ignore("NEW-VIEW for a view that is past");
+            state.ignore(IgnoreReason.NEW_VIEW_OUTDATED);
             return;
         }
         if (waiting != null && waiting.newView().statement().view() >= newView.view()) {
-            state.ignore("NEW-VIEW is known");
+            state.ignore(IgnoreReason.NEW_VIEW_DUPLICATE);
             return;
         }
         NewViewPlan plan = NewViewPlan.of(newView.viewChanges(), NewViewPlan.NULL_DIGEST);
         if (!proposes(newView, plan)) {
-            state.ignore("NEW-VIEW that does not follow from its VIEW-CHANGEs");
+            state.ignore(IgnoreReason.NEW_VIEW_INVALID);
             state.note(
                     out,
                     CoreEvent.PRIMARY_SUSPECTED,
                     state.lastExecuted(),
-                    "wrong NEW-VIEW for view " + Era.text(newView.view()));
+                    "invalid NEW-VIEW for view " + Era.text(newView.view()));
             if (!state.isRejoining()) {
-                leaveView(newView.view() + 1, "the NEW-VIEW does not follow from its VIEW-CHANGEs", out);
+                leaveView(newView.view() + 1, "the NEW-VIEW does not match its VIEW-CHANGE messages", out);
             }
             return;
         }
@@ -441,7 +442,7 @@ public final class ViewChanger {
             state.note(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted(), reason);
             leaveView(state.view() + 1, reason, out);
         } else if (loneVotes.isFollowed()) {
-            leaveView(state.view() + 1, "a replica that left it alone gets its vote back", out);
+            leaveView(state.view() + 1, "following a replica that left the view alone, so that it can vote again", out);
         }
     }
 
@@ -485,14 +486,14 @@ public final class ViewChanger {
     public void recover(Recovered recovered, Effects out) {
         Signed<NewView> newView = recovered.newView().orElse(null);
         if (newView != null) {
-            state.restoreView(newView, "as the journal says", out);
+            state.restoreView(newView, "restored from the journal", out);
         }
         Signed<ViewChange> viewChange = recovered.viewChange().orElse(null);
         if (viewChange != null && viewChange.statement().view() > state.view()) {
             latest.put(state.self, viewChange);
             // If the journal may be incomplete, the replica must not vote, not even in a view change.
             if (!state.isRejoining()) {
-                state.startViewChange(viewChange.statement().view(), "as the journal says", out);
+                state.startViewChange(viewChange.statement().view(), "restored from the journal", out);
             }
         }
     }
@@ -502,7 +503,7 @@ public final class ViewChanger {
      * view.
      */
     public void voteAgain(Effects out) {
-        String reason = "beyond every number voted for before";
+        String reason = "caught up past every sequence number that it may have voted on";
         Signed<ViewChange> own = latest.get(state.self);
         if (own != null && own.statement().view() > state.view()) {
             long view = own.statement().view();

@@ -8,6 +8,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.RecoveryPolicy;
+import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.server.status.ClusterWatch;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
@@ -94,6 +95,7 @@ final class ClusterMetrics {
                 FunctionCounter.builder("pbft.messages.ignored", watch, w -> ignored(w, reason))
                         .description("Valid messages that had no effect")
                         .tag("reason", reason)
+                        .tag("description", IgnoreReason.describe(reason))
                         .register(registry);
             }
         }

@@ -76,7 +76,7 @@ class PrimaryPaceTest {
         }
         assertThat(world.node(1).notes(CoreEvent.REQUEST_TIMED_OUT))
                 .extracting(Effect.Note::detail)
-                .containsExactly("the primary is slow to all");
+                .containsExactly("the primary orders requests too slowly");
         // The next primary is fast and keeps its view.
         assertThat(ask(2_000, 46)).isEqualTo(2_000);
     }

@@ -265,7 +265,7 @@ class ClientTableTest {
         assertThatThrownBy(() -> table.executed(
                         planned.get(0), new ClientTable.Cached(1, NOW, Digest.ZERO, Outcome.EXECUTED, result)))
                 .isInstanceOf(InvariantViolation.class)
-                .hasMessageContaining("room");
+                .hasMessageContaining("the cached results exceed their budget");
     }
 
     @Test

@@ -53,7 +53,7 @@ class DivergenceRecoveryTest {
     private long tries() {
         return world.nodes.stream()
                 .flatMap(node -> node.notes(CoreEvent.NULL_REQUEST_PROPOSED).stream())
-                .filter(note -> note.detail().contains("one state"))
+                .filter(note -> note.detail().contains("states match"))
                 .count();
     }
 

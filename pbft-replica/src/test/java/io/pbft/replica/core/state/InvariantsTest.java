@@ -52,12 +52,12 @@ class InvariantsTest {
     void rejectsWindowAheadOfExecutionWithoutSufficientTransfer() {
         state.advanceLowWaterMark(checkpoint);
         invariants.check(true);
-        assertViolates("fetches the state", false);
+        assertViolates("the replica is behind its low water mark without a state transfer", false);
         state.startStateTransfer(CheckpointCertificate.GENESIS);
-        assertViolates("reaches the low water mark", false);
+        assertViolates("the target of the state transfer is below the low water mark", false);
         state.startStateTransfer(checkpoint);
         invariants.check(false);
-        assertViolates("no batch executes", true);
+        assertViolates("a batch is executing during a state transfer", true);
     }
 
     @Test
@@ -75,19 +75,19 @@ class InvariantsTest {
     @Test
     void rejectsPreparedCertificateWithoutItsBatch() {
         slot.markPrepared(prepared);
-        assertViolates("prepared batch is in the log", false);
+        assertViolates("a prepared batch is missing from the log", false);
     }
 
     @Test
     void rejectsIncompletePreparedCertificate() {
         slot.markPrepared(new PreparedCertificate(prepared.prePrepare(), List.of()));
-        assertViolates("prepared certificate is complete", false);
+        assertViolates("a prepared certificate has too few PREPAREs", false);
     }
 
     @Test
     void rejectsIncompleteCommitCertificate() {
         slot.markCommitted(new CommitCertificate(0, 1, Batch.NULL.digest(), List.of()));
-        assertViolates("commit certificate is complete", false);
+        assertViolates("a commit certificate has too few COMMITs", false);
     }
 
     @Test
@@ -128,6 +128,6 @@ class InvariantsTest {
         assertThatThrownBy(() ->
                         Replica.withInvariantChecks(world.config(1), recovered).step(input, new Effects()))
                 .isInstanceOf(InvariantViolation.class)
-                .hasMessageContaining("prepared certificate for every COMMIT");
+                .hasMessageContaining("the log has no prepared certificate for a COMMIT that was sent");
     }
 }

@@ -40,12 +40,16 @@ class ReplicaStateTest {
 
     @Test
     void viewNeverDecreasesAndIsEnteredOnce() {
-        assertHalts("higher view", () -> state.startViewChange(0, "test", out));
+        assertHalts(
+                "the target of a view change is not above the current view",
+                () -> state.startViewChange(0, "test", out));
         state.startViewChange(2, "test", out);
-        assertHalts("never decreases", () -> state.enterView(newView(1), out));
+        assertHalts("the replica tried to move to an earlier view", () -> state.enterView(newView(1), out));
         state.enterView(newView(2), out);
-        assertHalts("only once", () -> state.enterView(newView(2), out));
-        assertHalts("before any view", () -> state.restoreView(newView(3), "test", out));
+        assertHalts("the replica tried to enter the same view twice", () -> state.enterView(newView(2), out));
+        assertHalts(
+                "the view was restored after a view had been entered",
+                () -> state.restoreView(newView(3), "test", out));
     }
 
     @Test
@@ -65,10 +69,13 @@ class ReplicaStateTest {
                 List.of(),
                 true);
         ReplicaState rejoining = new ReplicaState(world.config(1), lostDisk);
-        assertHalts("no view change", () -> rejoining.startViewChange(1, "test", out));
+        assertHalts(
+                "a rejoining replica tried to start a view change", () -> rejoining.startViewChange(1, "test", out));
         rejoining.setRejoinBound(checkpoint.seq());
-        assertHalts("bound once", () -> rejoining.setRejoinBound(0));
-        assertHalts("reaches its bound", () -> rejoining.finishRejoining(0, "test", out));
+        assertHalts("the rejoin bound was set twice, or while not rejoining", () -> rejoining.setRejoinBound(0));
+        assertHalts(
+                "the replica tried to finish rejoining before its bound, or while not rejoining",
+                () -> rejoining.finishRejoining(0, "test", out));
         rejoining.advanceLowWaterMark(checkpoint);
         rejoining.resumeFromCheckpoint(checkpoint.seq(), 0);
         rejoining.finishRejoining(0, "test", out);
@@ -80,45 +87,54 @@ class ReplicaStateTest {
         state.log.slot(1);
         state.advanceLowWaterMark(checkpoint);
         assertThat(state.log.slots()).isEmpty();
-        assertHalts("only rises", () -> state.advanceLowWaterMark(checkpoint));
-        assertHalts("in the window", () -> state.log.slot(1));
+        assertHalts(
+                "a new stable checkpoint is not above the low water mark", () -> state.advanceLowWaterMark(checkpoint));
+        assertHalts("a slot outside the log window was requested", () -> state.log.slot(1));
     }
 
     @Test
     void executionIsInOrderAndPausesDuringStateTransfer() {
         assertHalts("order", () -> state.markExecuted(2));
-        assertHalts("at its target", () -> state.finishStateTransfer(checkpoint.seq()));
+        assertHalts(
+                "a state transfer finished at a checkpoint that is not its target",
+                () -> state.finishStateTransfer(checkpoint.seq()));
         state.startStateTransfer(checkpoint);
-        assertHalts("no batch starts", () -> state.advanceAgreedTime(1));
-        assertHalts("no batch finishes", () -> state.markExecuted(1));
-        assertHalts("only after", () -> state.resumeFromCheckpoint(checkpoint.seq(), 0));
-        assertHalts("at its target", () -> state.finishStateTransfer(1));
+        assertHalts("a batch started during a state transfer", () -> state.advanceAgreedTime(1));
+        assertHalts("a batch finished during a state transfer", () -> state.markExecuted(1));
+        assertHalts("resumed during a state transfer", () -> state.resumeFromCheckpoint(checkpoint.seq(), 0));
+        assertHalts(
+                "a state transfer finished at a checkpoint that is not its target", () -> state.finishStateTransfer(1));
     }
 
     @Test
     void slotAllowsOnePrepareAfterThePrePrepare() {
         Slot slot = state.log.slot(1);
-        assertHalts("follows an accepted", () -> slot.recordPrepareSent(0));
-        assertHalts("its sequence number", () -> slot.accept(world.proposal(0, 2, Batch.NULL)));
+        assertHalts("the replica tried to send a PREPARE without a PRE-PREPARE", () -> slot.recordPrepareSent(0));
+        assertHalts(
+                "a slot received a message for a different sequence number",
+                () -> slot.accept(world.proposal(0, 2, Batch.NULL)));
         slot.accept(world.proposal(0, 1, Batch.NULL));
-        assertHalts("abstains only", () -> slot.abstain(0));
+        assertHalts("a backup abstained without a PRE-PREPARE, or although it could vote", () -> slot.abstain(0));
         slot.recordPrepareSent(0);
-        assertHalts("one PREPARE", () -> slot.recordPrepareSent(0));
-        assertHalts("one PRE-PREPARE", () -> slot.recordPrePrepareSent(0));
+        assertHalts("the replica tried to send a second PREPARE for a slot", () -> slot.recordPrepareSent(0));
+        assertHalts("the primary tried to send a second PRE-PREPARE for a slot", () -> slot.recordPrePrepareSent(0));
     }
 
     @Test
     void logAllowsOneCommitForTheAcceptedBatchInTheCurrentView() {
         PreparedCertificate prepared = world.preparedCertificate(0, 1, Batch.NULL);
-        assertHalts("accepted PRE-PREPARE", () -> state.log.recordCommitSent(prepared));
+        assertHalts("that it did not accept", () -> state.log.recordCommitSent(prepared));
         state.log.slot(1).accept(world.proposal(0, 1, Batch.NULL));
         state.log.recordCommitSent(prepared);
-        assertHalts("one COMMIT", () -> state.log.recordCommitSent(prepared));
+        assertHalts("the replica tried to send a second COMMIT for a slot", () -> state.log.recordCommitSent(prepared));
         state.startViewChange(1, "test", out);
-        assertHalts("current view", () -> state.log.recordCommitSent(prepared));
+        assertHalts(
+                "the replica tried to send a COMMIT outside its active view",
+                () -> state.log.recordCommitSent(prepared));
 
         CommitCertificate committed = world.decision(0, 1, Batch.NULL).certificate();
         state.log.slot(1).markCommitted(committed);
-        assertHalts("commits once", () -> state.log.slot(1).markCommitted(committed));
+        assertHalts(
+                "a sequence number was committed twice", () -> state.log.slot(1).markCommitted(committed));
     }
 }
