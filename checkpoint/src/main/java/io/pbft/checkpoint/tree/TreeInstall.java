@@ -510,7 +510,7 @@ public final class TreeInstall implements StateInstall {
         try {
             return TreeNode.decode(content);
         } catch (MalformedNode e) {
-            throw new IllegalStateException("a node that was well-formed is not any more", e);
+            throw new IllegalStateException("a state tree node that was validated earlier can no longer be decoded", e);
         }
     }
 }
