@@ -17,9 +17,9 @@ record Source(String path, String text, String code, String prose) {
         return new Source(path, text, blanking.code(), blanking.prose());
     }
 
-    /** Returns the module's directory, which contains {@code src}. */
+    /** Returns the module's directory, which contains {@code src}. Consumer projects count as part of their parent. */
     String module() {
-        return path.substring(0, Math.max(0, path.indexOf("/src/")));
+        return path.substring(0, Math.max(0, path.indexOf("/src/"))).replaceFirst("/consumers/.*", "");
     }
 
     String packageName() {

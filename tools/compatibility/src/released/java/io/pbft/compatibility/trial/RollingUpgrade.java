@@ -27,7 +27,8 @@ import java.util.spi.ToolProvider;
  * <p>Run it from the root of a clone that has the released commits in its history:
  *
  * <pre>
- *   java tools/compatibility/src/released/java/io/pbft/compatibility/trial/RollingUpgrade.java [RELEASE [OLD_JAR NEW_JAR]]
+ *   java tools/compatibility/src/released/java/io/pbft/compatibility/trial/RollingUpgrade.java \
+ *       [RELEASE [OLD_JAR NEW_JAR]]
  * </pre>
  *
  * <p>Without arguments, it upgrades from every release in turn. It builds the jars with git and Maven unless they are given. A
@@ -40,7 +41,8 @@ final class RollingUpgrade {
     /** This release has no status protocol and no administrators. */
     private static final String FIRST_RELEASE = "0.1.0";
 
-    private static final Path LOAD = Path.of("tools/compatibility/src/released/java/io/pbft/compatibility/trial/Load.java");
+    private static final Path LOAD =
+            Path.of("tools/compatibility/src/released/java/io/pbft/compatibility/trial/Load.java");
     private static final int REPLICAS = 4;
     private static final int BASE_PORT = 23_400;
     private static final int ROUNDS_A_STEP = 100;
