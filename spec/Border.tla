@@ -93,7 +93,7 @@ Install(r, n) ==
     /\ UNCHANGED <<liars, lost, era, votes, damaged>>
 
 (* After this step, the replica never votes in the old era, even after a restart. [Checkpoints.crossBorder, .onLink, *)
-(* KeptEras] *)
+(* EraStore] *)
 Cross(r) ==
     /\ r \in Members(1) \ liars /\ era[r] = 0 /\ Linked
     /\ r \in lost => Mistake = "border-gives-votes-back"

@@ -162,7 +162,7 @@ Propose(r, n, d) ==
     /\ step' = <<r, "PRE-PREPARE", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, prepares, commits, checkpoints, changes, newViews, restarts>>
 
-(* Sends a PREPARE for at most one PRE-PREPARE per view and sequence number. [Agreement.sendPrepare, Promise.AgreeTo] *)
+(* Sends a PREPARE for at most one PRE-PREPARE per view and sequence number. [Agreement.sendPrepare, Promise.SendPrepare] *)
 Prepare(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) /= r
     /\ InWindow(r, n)
@@ -173,7 +173,7 @@ Prepare(r, n, d) ==
     /\ step' = <<r, "PREPARE", view[r], n, d>>
     /\ UNCHANGED <<liars, replicaState, proposals, commits, checkpoints, changes, newViews, restarts>>
 
-(* Sends a COMMIT for a locally prepared batch. [Agreement.checkPrepared, Promise.CommitTo] *)
+(* Sends a COMMIT for a locally prepared batch. [Agreement.checkPrepared, Promise.SendCommit] *)
 Commit(r, n, d) ==
     /\ status[r] = "normal"
     /\ InWindow(r, n)
@@ -294,7 +294,7 @@ Own(r) ==
 (* A replica crashes and recovers from its disk. All messages are durable except PREPAREs and PRE-PREPAREs, which may *)
 (* be sent before they are written. The disk contains some of those (`kept') and a reserved range up to `u' that *)
 (* covers the rest [ReservedVotes, Replica.recover]. The recovered window (`s') may be an earlier one, but no *)
-(* journaled message lies beyond it [Effect.KeepProof]. The recovered state (`e') is a durable checkpoint that is at *)
+(* journaled message lies beyond it [Effect.PersistStableProof]. The recovered state (`e') is a durable checkpoint that is at *)
 (* least as recent as the last one that the replica signed. *)
 Restart(r, e, s, u, kept) ==
     /\ restarts < Restarts

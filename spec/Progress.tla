@@ -31,7 +31,7 @@ Follows(r, w, wanting) ==
     \/ /\ w = view[r] + 1 /\ status[r] = "normal" /\ Primary(view[r]) /= r
        /\ \E c \in changes : c.by = Primary(view[r]) /\ c.view = w
 
-(* Peers have executed more, or claim so. This extends the timeout, but not indefinitely. [PrimaryWatch] *)
+(* Peers have executed more, or claim so. This extends the timeout, but not indefinitely. [PrimaryMonitor] *)
 Late(r) == Cardinality({o \in Replicas \ {r} : o \in liars \/ executed[o] > executed[r]}) >= Weak
 
 (* A timer runs while a replica waits for its primary, or for a NEW-VIEW once a quorum requests that view or a later *)

@@ -31,7 +31,8 @@ public final class FailureLogs implements BeforeAllCallback, AfterEachCallback, 
     @Override
     public void afterEach(ExtensionContext context) {
         if (context.getExecutionException().isPresent() && buffer.size() > 0) {
-            out.println("Output of " + context.getRequiredTestClass().getSimpleName() + ", " + context.getDisplayName());
+            String className = context.getRequiredTestClass().getSimpleName();
+            out.println("Output of " + className + ", " + context.getDisplayName());
             out.println(buffer.toString(StandardCharsets.UTF_8));
         }
         buffer.reset();

@@ -17,7 +17,7 @@ public final class ChildProcess {
     private ChildProcess() {}
 
     /** The child's last reported number and its other output. */
-    public record Said(long last, List<String> otherLines) {}
+    public record Output(long last, List<String> otherLines) {}
 
     /** Returns the stream that the child reports to. */
     public static PrintStream reports() {
@@ -29,7 +29,7 @@ public final class ChildProcess {
      *
      * @param shell a shell command to run before the child starts, for example a ulimit
      */
-    public static Said run(String shell, Class<?> main, long killAt, Object... arguments)
+    public static Output run(String shell, Class<?> main, long killAt, Object... arguments)
             throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(List.of(
                 "/bin/sh",
@@ -66,7 +66,7 @@ public final class ChildProcess {
                 }
                 line = out.readLine();
             }
-            return new Said(last, otherLines);
+            return new Output(last, otherLines);
         } finally {
             child.destroyForcibly().waitFor();
         }

@@ -19,25 +19,25 @@ public final class Digest implements Comparable<Digest> {
 
     /** Hashes {@code content}. */
     public static Digest of(byte[] content) {
-        return new Digest(Sha256.forBytes(content.length).digest(content));
+        return new Digest(Sha256.engineFor(content.length).digest(content));
     }
 
     /** Hashes {@code length} bytes of {@code content}, starting at {@code offset}. */
     public static Digest of(byte[] content, int offset, int length) {
-        MessageDigest sha = Sha256.forBytes(length);
+        MessageDigest sha = Sha256.engineFor(length);
         sha.update(content, offset, length);
         return new Digest(sha.digest());
     }
 
     public static Digest of(Bytes content) {
-        MessageDigest sha = Sha256.forBytes(content.size());
+        MessageDigest sha = Sha256.engineFor(content.size());
         content.addTo(sha);
         return new Digest(sha.digest());
     }
 
     /** Hashes the concatenation of {@code head} and {@code tail} without copying them. */
     public static Digest ofBoth(Bytes head, Bytes tail) {
-        MessageDigest sha = Sha256.forBytes((long) head.size() + tail.size());
+        MessageDigest sha = Sha256.engineFor((long) head.size() + tail.size());
         head.addTo(sha);
         tail.addTo(sha);
         return new Digest(sha.digest());
@@ -45,14 +45,14 @@ public final class Digest implements Comparable<Digest> {
 
     /** Hashes a tag byte followed by {@code content}. The tag distinguishes leaves from inner nodes. */
     public static Digest ofTagged(byte tag, byte[] content) {
-        MessageDigest sha = Sha256.forBytes(content.length);
+        MessageDigest sha = Sha256.engineFor(content.length);
         sha.update(tag);
         sha.update(content);
         return new Digest(sha.digest());
     }
 
     public static Digest ofTagged(byte tag, Bytes content) {
-        MessageDigest sha = Sha256.forBytes(content.size());
+        MessageDigest sha = Sha256.engineFor(content.size());
         sha.update(tag);
         content.addTo(sha);
         return new Digest(sha.digest());
@@ -60,7 +60,7 @@ public final class Digest implements Comparable<Digest> {
 
     /** Hashes an inner tree node as a tag byte followed by {@code left} and {@code right}. */
     public static Digest ofNode(byte tag, Digest left, Digest right) {
-        MessageDigest sha = Sha256.forBytes(2 * SIZE);
+        MessageDigest sha = Sha256.engineFor(2 * SIZE);
         sha.update(tag);
         sha.update(left.bytes);
         sha.update(right.bytes);

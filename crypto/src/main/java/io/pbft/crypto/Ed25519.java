@@ -38,12 +38,12 @@ public final class Ed25519 implements SignatureScheme {
     public static final int PRIVATE_KEY_SIZE = 32;
 
     /** The capacity of the key cache, at about 250 bytes per entry. Further keys are decoded on every use. */
-    static final int POINTS_KEPT_MAX = 1 << 17;
+    static final int CACHED_KEYS_MAX = 1 << 17;
 
     /** A decoded and validated public key, with its native form if a native library is in use. */
-    private record Known(PublicPoint point, java.security.@Nullable PublicKey translated) {}
+    private record DecodedKey(PublicPoint point, java.security.@Nullable PublicKey nativeKey) {}
 
-    private final ConcurrentHashMap<PublicKey, Known> known = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<PublicKey, DecodedKey> keyCache = new ConcurrentHashMap<>();
     private final @Nullable NativeEd25519 accelerator;
 
     /** Creates the pure Java implementation. */
@@ -86,7 +86,7 @@ public final class Ed25519 implements SignatureScheme {
     @Override
     public PublicKey publicKey(Bytes encoded) {
         PublicKey key = new PublicKey(encoded);
-        if (known(key) == null) {
+        if (decodeKey(key) == null) {
             throw new IllegalArgumentException("not an Ed25519 public key that can be trusted: " + encoded.toHex()
                     + " is not the canonical encoding of a point of the prime-order subgroup");
         }
@@ -110,11 +110,11 @@ public final class Ed25519 implements SignatureScheme {
 
     @Override
     public boolean verify(PublicKey key, byte[] payload, Signature signature) {
-        Known signatory = known(key);
+        DecodedKey signatory = decodeKey(key);
         if (signatory == null) {
             return false;
         }
-        java.security.PublicKey translated = signatory.translated();
+        java.security.PublicKey translated = signatory.nativeKey();
         if (accelerator != null && translated != null && accelerator.accepts(translated, payload, signature)) {
             return true;
         }
@@ -123,8 +123,8 @@ public final class Ed25519 implements SignatureScheme {
     }
 
     /** Returns the decoded key, or null if it fails full validation. Invalid keys are never cached. */
-    private @Nullable Known known(PublicKey key) {
-        Known kept = known.get(key);
+    private @Nullable DecodedKey decodeKey(PublicKey key) {
+        DecodedKey kept = keyCache.get(key);
         if (kept != null) {
             return kept;
         }
@@ -133,9 +133,9 @@ public final class Ed25519 implements SignatureScheme {
         if (point == null) {
             return null;
         }
-        Known decoded = new Known(point, accelerator == null ? null : accelerator.translate(key));
-        if (known.size() < POINTS_KEPT_MAX) {
-            known.put(key, decoded);
+        DecodedKey decoded = new DecodedKey(point, accelerator == null ? null : accelerator.toNativeKey(key));
+        if (keyCache.size() < CACHED_KEYS_MAX) {
+            keyCache.put(key, decoded);
         }
         return decoded;
     }

@@ -106,7 +106,7 @@ public final class KeyFiles {
      * @throws KeyFileException if the file is missing, is accessible to other users, or contains no Ed25519 private key
      */
     public static Bytes readPrivate(Path file) {
-        refuseWhenOpenToOthers(file);
+        requireOwnerOnly(file);
         return privateFromPem(readBounded(file, "private"), file.toString());
     }
 
@@ -125,12 +125,12 @@ public final class KeyFiles {
             throw new IllegalArgumentException(
                     "an Ed25519 private key has " + Ed25519.PRIVATE_KEY_SIZE + " bytes, not " + privateKey.size());
         }
-        return pem(PRIVATE_LABEL, privateKeyDer(privateKey).toByteArray());
+        return encodePem(PRIVATE_LABEL, privateKeyDer(privateKey).toByteArray());
     }
 
     /** Encodes a public key as PEM. */
     public static String publicPem(PublicKey key) {
-        return pem(PUBLIC_LABEL, publicKeyDer(key).toByteArray());
+        return encodePem(PUBLIC_LABEL, publicKeyDer(key).toByteArray());
     }
 
     /** Encodes a private key as PKCS#8 (DER), the input format of a JCA key factory. */
@@ -145,7 +145,7 @@ public final class KeyFiles {
     }
 
     static Bytes privateFromPem(String pem, String where) {
-        byte[] der = unpem(pem, PRIVATE_LABEL, where);
+        byte[] der = decodePem(pem, PRIVATE_LABEL, where);
         try {
             PrivateKeyInfo info = PrivateKeyInfo.getInstance(ASN1Primitive.fromByteArray(der));
             requireEd25519(info.getPrivateKeyAlgorithm(), where);
@@ -173,7 +173,7 @@ public final class KeyFiles {
     }
 
     static PublicKey publicFromPem(String pem, String where, SignatureScheme scheme) {
-        byte[] der = unpem(pem, PUBLIC_LABEL, where);
+        byte[] der = decodePem(pem, PUBLIC_LABEL, where);
         try {
             SubjectPublicKeyInfo info = SubjectPublicKeyInfo.getInstance(ASN1Primitive.fromByteArray(der));
             requireEd25519(info.getAlgorithm(), where);
@@ -193,13 +193,13 @@ public final class KeyFiles {
         }
     }
 
-    private static String pem(String label, byte[] der) {
+    private static String encodePem(String label, byte[] der) {
         String base64 = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
         return "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
     }
 
     /** Decodes the only PEM block. Surrounding text is allowed (RFC 7468, section 2), but a second block is not. */
-    private static byte[] unpem(String pem, String label, String where) {
+    private static byte[] decodePem(String pem, String label, String where) {
         String begin = "-----BEGIN " + label + "-----";
         String end = "-----END " + label + "-----";
         int from = pem.indexOf(begin);
@@ -223,7 +223,7 @@ public final class KeyFiles {
                 where + ": " + why + "; restore the file from its backup or create a new key", cause);
     }
 
-    private static void refuseWhenOpenToOthers(Path file) {
+    private static void requireOwnerOnly(Path file) {
         Set<PosixFilePermission> mode;
         try {
             if (KeyFileAcl.appliesTo(file)) {

@@ -15,9 +15,9 @@ public final class MerklePaths {
     private record Node(Digest left, Digest right, Digest digest) {}
 
     /** Indexed by path step. Each step halves the tree size, which is an int. */
-    private final @Nullable Node[] hashed = new Node[Integer.SIZE];
+    private final @Nullable Node[] cachedNodes = new Node[Integer.SIZE];
 
-    private int hashes;
+    private int hashCount;
 
     /** Creates an instance with an empty cache. */
     public MerklePaths() {}
@@ -53,17 +53,17 @@ public final class MerklePaths {
     }
 
     private Digest parent(int step, Digest left, Digest right) {
-        Node node = hashed[step];
+        Node node = cachedNodes[step];
         if (node == null || !node.left().equals(left) || !node.right().equals(right)) {
             node = new Node(left, right, Digest.ofNode(MerkleTree.NODE_TAG, left, right));
-            hashed[step] = node;
-            hashes++;
+            cachedNodes[step] = node;
+            hashCount++;
         }
         return node.digest();
     }
 
     /** Returns the number of nodes hashed so far. */
-    int hashes() {
-        return hashes;
+    int hashCount() {
+        return hashCount;
     }
 }

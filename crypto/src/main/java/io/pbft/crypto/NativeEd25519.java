@@ -25,13 +25,13 @@ final class NativeEd25519 {
     private static final Bytes PRIVATE_PREFIX = Bytes.fromHex("302e020100300506032b657004220420");
 
     private final Provider provider;
-    private final KeyFactory keys;
+    private final KeyFactory keyFactory;
     private final ThreadLocal<java.security.Signature> engines;
 
     private NativeEd25519(Provider provider) throws NoSuchAlgorithmException {
         this.provider = provider;
-        this.keys = KeyFactory.getInstance(ALGORITHM, provider);
-        this.engines = ThreadLocal.withInitial(this::engine);
+        this.keyFactory = KeyFactory.getInstance(ALGORITHM, provider);
+        this.engines = ThreadLocal.withInitial(this::newEngine);
     }
 
     /** Returns empty if the library is unavailable or lacks Ed25519. */
@@ -52,9 +52,9 @@ final class NativeEd25519 {
     }
 
     /** Converts a validated key to the library's format, or returns null if the library rejects it. */
-    java.security.@Nullable PublicKey translate(PublicKey key) {
+    java.security.@Nullable PublicKey toNativeKey(PublicKey key) {
         try {
-            return keys.generatePublic(new X509EncodedKeySpec(der(PUBLIC_PREFIX, key.encoded())));
+            return keyFactory.generatePublic(new X509EncodedKeySpec(der(PUBLIC_PREFIX, key.encoded())));
         } catch (GeneralSecurityException | RuntimeException e) {
             return null;
         }
@@ -75,7 +75,7 @@ final class NativeEd25519 {
     /** Returns a native signer for the key, or {@code pure} if a trial signature fails or differs between the two. */
     Signer signer(Bytes privateKey, Signer pure) {
         try {
-            PrivateKey key = keys.generatePrivate(new PKCS8EncodedKeySpec(der(PRIVATE_PREFIX, privateKey)));
+            PrivateKey key = keyFactory.generatePrivate(new PKCS8EncodedKeySpec(der(PRIVATE_PREFIX, privateKey)));
             byte[] trial = pure.publicKey().encoded().toByteArray();
             Signer signer = new NativeSigner(key, pure);
             return signer.sign(trial).equals(pure.sign(trial)) ? signer : pure;
@@ -90,7 +90,7 @@ final class NativeEd25519 {
         return encoded;
     }
 
-    private java.security.Signature engine() {
+    private java.security.Signature newEngine() {
         try {
             return java.security.Signature.getInstance(ALGORITHM, provider);
         } catch (NoSuchAlgorithmException e) {
@@ -100,16 +100,16 @@ final class NativeEd25519 {
 
     private final class NativeSigner implements Signer {
         private final PrivateKey key;
-        private final Signer pure;
+        private final Signer fallback;
 
-        NativeSigner(PrivateKey key, Signer pure) {
+        NativeSigner(PrivateKey key, Signer fallback) {
             this.key = key;
-            this.pure = pure;
+            this.fallback = fallback;
         }
 
         @Override
         public PublicKey publicKey() {
-            return pure.publicKey();
+            return fallback.publicKey();
         }
 
         @Override
@@ -121,13 +121,13 @@ final class NativeEd25519 {
                 byte[] signature = engine.sign();
                 return Signature.copyOf(signature, 0, signature.length);
             } catch (GeneralSecurityException e) {
-                return pure.sign(payload);
+                return fallback.sign(payload);
             }
         }
 
         @Override
         public String toString() {
-            return pure.toString();
+            return fallback.toString();
         }
     }
 }

@@ -8,7 +8,7 @@ final class NativeLibrary {
     private static final String PROVIDER = "com.amazon.corretto.crypto.provider.AmazonCorrettoCryptoProvider";
 
     /** Without this property, the provider accepts only the JDK's key classes and converts them on every use. */
-    private static final String OWN_KEYS = "com.amazon.corretto.crypto.provider.registerEdKeyFactory";
+    private static final String KEY_FACTORY_PROPERTY = "com.amazon.corretto.crypto.provider.registerEdKeyFactory";
 
     private NativeLibrary() {}
 
@@ -20,8 +20,8 @@ final class NativeLibrary {
             return Optional.empty();
         }
         try {
-            if (System.getProperty(OWN_KEYS) == null) {
-                System.setProperty(OWN_KEYS, "true");
+            if (System.getProperty(KEY_FACTORY_PROPERTY) == null) {
+                System.setProperty(KEY_FACTORY_PROPERTY, "true");
             }
             Class<?> type = Class.forName(PROVIDER);
             Provider provider = (Provider) type.getField("INSTANCE").get(null);
@@ -33,7 +33,7 @@ final class NativeLibrary {
     }
 
     /** Returns whether {@code provider} is the native library, without loading the library. */
-    static boolean is(Provider provider) {
+    static boolean isNativeProvider(Provider provider) {
         return provider.getClass().getName().equals(PROVIDER);
     }
 }

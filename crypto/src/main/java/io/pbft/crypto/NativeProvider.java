@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 public final class NativeProvider extends Provider {
     private static final long serialVersionUID = 1;
     private static final String NAME = "PbftNative";
-    private static final Set<String> OFFERED = Set.of(
+    private static final Set<String> OFFERED_SERVICES = Set.of(
             "Cipher.AES/GCM/NOPADDING",
             "MessageDigest.SHA-256",
             "Signature.ED25519",
@@ -38,15 +38,15 @@ public final class NativeProvider extends Provider {
      * has all of JSSE's curves but no finite field groups, because every platform supports one of the curves and an
      * attacker would choose the most expensive field.
      */
-    private static final String GROUPS = "jdk.tls.namedGroups";
+    private static final String NAMED_GROUPS_PROPERTY = "jdk.tls.namedGroups";
 
-    private static final String FAST_FIRST = "secp256r1,x25519,secp384r1,secp521r1,x448";
+    private static final String PREFERRED_GROUPS = "secp256r1,x25519,secp384r1,secp521r1,x448";
 
-    private final transient Provider origin;
+    private final transient Provider delegate;
 
     private NativeProvider(Provider library) {
         super(NAME, "1", "SHA-256, AES-GCM, Ed25519 and ECDH of " + library.getName());
-        origin = library;
+        delegate = library;
     }
 
     /**
@@ -60,23 +60,23 @@ public final class NativeProvider extends Provider {
         Optional<Provider> library = NativeLibrary.find();
         library.ifPresent(found -> {
             Security.insertProviderAt(new NativeProvider(found), 1);
-            if (System.getProperty(GROUPS) == null) {
-                System.setProperty(GROUPS, FAST_FIRST);
+            if (System.getProperty(NAMED_GROUPS_PROPERTY) == null) {
+                System.setProperty(NAMED_GROUPS_PROPERTY, PREFERRED_GROUPS);
             }
         });
         return library.isPresent();
     }
 
     /** Returns whether the JCA selected {@code provider} because of {@link #register}. */
-    static boolean hasPutFirst(Provider provider) {
+    static boolean isSelectedByRegister(Provider provider) {
         // The order matters, because looking up a missing provider loads all installed providers.
-        return NativeLibrary.is(provider) && Security.getProvider(NAME) != null;
+        return NativeLibrary.isNativeProvider(provider) && Security.getProvider(NAME) != null;
     }
 
     @Override
     public @Nullable Service getService(String type, String algorithm) {
         // Return the library's own service. Its jar is signed, which some platforms require for ciphers.
-        boolean offered = OFFERED.contains(type + "." + algorithm.toUpperCase(Locale.ROOT));
-        return offered ? origin.getService(type, algorithm) : null;
+        boolean offered = OFFERED_SERVICES.contains(type + "." + algorithm.toUpperCase(Locale.ROOT));
+        return offered ? delegate.getService(type, algorithm) : null;
     }
 }

@@ -13,26 +13,28 @@ final class Sha256 {
     static final int SHORT_BYTES_MAX = 256;
 
     private static final String ALGORITHM = "SHA-256";
-    private static final ThreadLocal<Sha256> OF_THREAD = ThreadLocal.withInitial(Sha256::new);
+    private static final ThreadLocal<Sha256> PER_THREAD = ThreadLocal.withInitial(Sha256::new);
 
-    private final MessageDigest forLong;
-    private final MessageDigest forShort;
+    private final MessageDigest longInputEngine;
+    private final MessageDigest shortInputEngine;
 
     private Sha256() {
         try {
-            forLong = MessageDigest.getInstance(ALGORITHM);
+            longInputEngine = MessageDigest.getInstance(ALGORITHM);
             // If the application installed its own provider, use that for all sizes.
-            Provider platform = NativeProvider.hasPutFirst(forLong.getProvider()) ? Security.getProvider("SUN") : null;
+            Provider platform = NativeProvider.isSelectedByRegister(longInputEngine.getProvider())
+                    ? Security.getProvider("SUN")
+                    : null;
             boolean hasOne = platform != null && platform.getService("MessageDigest", ALGORITHM) != null;
-            forShort = hasOne ? MessageDigest.getInstance(ALGORITHM, platform) : forLong;
+            shortInputEngine = hasOne ? MessageDigest.getInstance(ALGORITHM, platform) : longInputEngine;
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java platform has SHA-256", e);
         }
     }
 
     /** Returns this thread's engine for an input of about this size. Finish the digest before calling this again. */
-    static MessageDigest forBytes(long bytes) {
-        Sha256 engines = OF_THREAD.get();
-        return bytes <= SHORT_BYTES_MAX ? engines.forShort : engines.forLong;
+    static MessageDigest engineFor(long bytes) {
+        Sha256 engines = PER_THREAD.get();
+        return bytes <= SHORT_BYTES_MAX ? engines.shortInputEngine : engines.longInputEngine;
     }
 }

@@ -26,7 +26,7 @@ class MerklePathsTest {
         for (int i = 0; i < tree.size(); i++) {
             assertThat(paths.rootOf(leaf(i), i, tree.size(), tree.path(i))).contains(tree.root());
         }
-        assertThat(paths.hashes()).isEqualTo(1_023);
+        assertThat(paths.hashCount()).isEqualTo(1_023);
     }
 
     /** A receipt contains the whole path, so the part above an already proven node must be checked too. */

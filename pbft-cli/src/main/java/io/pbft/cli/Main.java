@@ -8,10 +8,10 @@ import io.pbft.cli.support.Environment;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.StandardOutput;
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.cli.text.ExactWriter;
-import io.pbft.cli.text.Screen;
-import io.pbft.cli.text.Typed;
-import io.pbft.cli.text.Words;
+import io.pbft.cli.text.TerminalText;
+import io.pbft.cli.text.TypedArguments;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -28,7 +28,7 @@ public final class Main {
     public static void main(String[] args) {
         String[] typed;
         try {
-            typed = Typed.exactly(args);
+            typed = TypedArguments.exactly(args);
         } catch (IllegalArgumentException e) {
             System.err.println("pbft: " + e.getMessage());
             System.exit(Exit.USAGE);
@@ -56,7 +56,7 @@ public final class Main {
     }
 
     public static int run(PrintWriter out, PrintWriter err, String... args) {
-        int exit = commandLine().setOut(out).setErr(err).execute(Typed.withoutClusters(args));
+        int exit = commandLine().setOut(out).setErr(err).execute(TypedArguments.withoutClusters(args));
         Optional<IOException> failure = StandardOutput.failure(out).filter(e -> !StandardOutput.isClosedPipe(e));
         if (failure.isEmpty() || exit > Exit.DOES_NOT_HOLD) {
             return exit;
@@ -69,7 +69,9 @@ public final class Main {
     /** Keeps text from clients and replicas from controlling the terminal. Help is exempt, because it uses colors. */
     private static void protectTerminal(ParseResult parsed) {
         boolean help = parsed.asCommandLineList().stream().anyMatch(CommandLine::isUsageHelpRequested);
-        if (!help && parsed.commandSpec().commandLine().getOut() instanceof StandardOutput out && Screen.isTerminal()) {
+        if (!help
+                && parsed.commandSpec().commandLine().getOut() instanceof StandardOutput out
+                && TerminalText.isTerminal()) {
             out.escapeControlCharacters();
         }
     }
@@ -86,7 +88,7 @@ public final class Main {
         // The simulator parses its own options.
         Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);
         return command.setCaseInsensitiveEnumValuesAllowed(true)
-                .registerConverter(Path.class, word -> Path.of(Words.shown(word)))
+                .registerConverter(Path.class, word -> Path.of(ArgumentBytes.shown(word)))
                 // Keys and values may start with @, which picocli would otherwise treat as an argument file.
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {

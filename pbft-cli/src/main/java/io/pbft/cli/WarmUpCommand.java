@@ -1,6 +1,6 @@
 package io.pbft.cli;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.demo.DemoCluster;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
@@ -36,7 +36,7 @@ final class WarmUpCommand implements Callable<Integer> {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
 
     /** Limits the user's wait. On a slow disk, the archive omits the classes that only a checkpoint loads. */
-    private static final Duration WRITING_MAX = Duration.ofSeconds(8);
+    private static final Duration WRITE_TIME_MAX = Duration.ofSeconds(8);
 
     @Spec
     private CommandSpec spec;
@@ -63,7 +63,7 @@ final class WarmUpCommand implements Callable<Integer> {
         List<ReplicaServer> servers = new ArrayList<>();
         try (DemoCluster cluster = DemoCluster.temporary(Limits.REPLICAS_MIN, 1, List.of())) {
             try {
-                ClusterFolder folder = cluster.folder();
+                ClusterDirectory folder = cluster.clusterDirectory();
                 ClusterConfig config = folder.read();
                 for (int id : config.era().members().ids()) {
                     servers.add(ReplicaServer.start(
@@ -74,7 +74,7 @@ final class WarmUpCommand implements Callable<Integer> {
                         .withDeadline(DEADLINE);
                 try (PbftClient client = PbftClient.connect(identity)) {
                     Bytes put = new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value")).encode();
-                    long enough = System.nanoTime() + WRITING_MAX.toNanos();
+                    long enough = System.nanoTime() + WRITE_TIME_MAX.toNanos();
                     for (int i = 0;
                             i < config.parameters().checkpointInterval() && System.nanoTime() - enough < 0;
                             i++) {
@@ -86,7 +86,8 @@ final class WarmUpCommand implements Callable<Integer> {
                     // On a very slow machine, archive the classes that have been loaded so far.
                     sink.println(e.getMessage());
                 }
-                Json.print(sink, Json.object().put("status", cluster.ask().size()));
+                Json.print(
+                        sink, Json.object().put("status", cluster.queryStatus().size()));
             } finally {
                 servers.forEach(ReplicaServer::close);
             }

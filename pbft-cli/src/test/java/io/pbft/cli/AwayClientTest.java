@@ -3,7 +3,7 @@ package io.pbft.cli;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -38,8 +38,9 @@ class AwayClientTest {
         servers.forEach(ReplicaServer::close);
     }
 
-    private ClusterConfig start(ClusterFolder folder, int clients) {
-        ClusterConfig first = folder.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), clients));
+    private ClusterConfig start(ClusterDirectory folder, int clients) {
+        ClusterConfig first =
+                folder.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
         for (int id = 0; id < 4; id++) {
             servers.add(
                     ReplicaServer.start(first, id, folder.replica(id), new KvStateMachine(), ServerOptions.DEFAULT));
@@ -51,9 +52,9 @@ class AwayClientTest {
     @Test
     void keptPendingPlanIsSignedWithTheNewKey() {
         Path dir = temp.resolve("cluster");
-        ClusterFolder folder = new ClusterFolder(dir);
+        ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig old = start(folder, 1);
-        int port = FreePorts.on("127.0.0.1", 1).get(0);
+        int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
         run("member", "add", "--dir", dir, "--host", "127.0.0.1", "--port", port);
         String reviewed = Json.parse(
                         CommandRun.of("config", "--dir", dir, "--json").out())
@@ -79,7 +80,7 @@ class AwayClientTest {
     @Test
     void outdatedClientFindsTheClusterThroughOneKnownReplica() {
         Path dir = temp.resolve("cluster");
-        ClusterFolder folder = new ClusterFolder(dir);
+        ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig old = start(folder, 2);
         Path key0 = folder.client(0).resolve(ClientConfig.KEY_FILE);
         Path key1 = folder.client(1).resolve(ClientConfig.KEY_FILE);

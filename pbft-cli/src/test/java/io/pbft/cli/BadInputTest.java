@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.replica.server.net.FreePorts;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -24,7 +24,7 @@ class BadInputTest {
     @BeforeEach
     void makeCluster() {
         dir = temp.resolve("cluster");
-        int basePort = FreePorts.on("127.0.0.1", 1).get(0);
+        int basePort = FreePorts.reserveOn("127.0.0.1", 1).get(0);
         CommandRun run = CommandRun.of("init", "--dir", dir, "--base-port", basePort);
         assertThat(run.exit()).as(run.err()).isZero();
     }
@@ -123,7 +123,7 @@ class BadInputTest {
 
     @Test
     void reportsAPortInUse() throws Exception {
-        int port = new ClusterFolder(dir).read().replicas().get(0).port();
+        int port = new ClusterDirectory(dir).read().replicas().get(0).port();
         try (ServerSocket other = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
             refused(
                     CommandRun.of("replica", "--dir", dir, "--id", 0),

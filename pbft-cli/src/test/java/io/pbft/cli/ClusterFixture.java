@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.net.FreePorts;
 import java.nio.file.Path;
@@ -14,8 +14,8 @@ public final class ClusterFixture {
 
     /** Creates a cluster of four replicas on free ports, which need not be consecutive. */
     public static ClusterConfig create(Path dir, int clients) {
-        return new ClusterFolder(dir)
-                .create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), clients));
+        return new ClusterDirectory(dir)
+                .create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
     }
 
     /** Starts {@code pbft up} and waits until its replicas are serving. */

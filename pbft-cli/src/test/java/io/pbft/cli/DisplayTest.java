@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.HostPort;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.core.Concern;
@@ -30,8 +30,8 @@ class DisplayTest {
 
     @Test
     void replicaAddressCanBePassedBackAsAnOption() {
-        String shown = new ClusterFolder(dir)
-                .create(new ClusterFolder.Plan("::1", List.of(7000, 7001, 7002, 7003), 1))
+        String shown = new ClusterDirectory(dir)
+                .create(new ClusterDirectory.Plan("::1", List.of(7000, 7001, 7002, 7003), 1))
                 .replicas()
                 .get(0)
                 .address();

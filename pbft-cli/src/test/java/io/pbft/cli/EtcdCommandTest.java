@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -22,8 +22,8 @@ class EtcdCommandTest {
 
     @BeforeAll
     static void createCluster() throws IOException {
-        new ClusterFolder(temp.resolve("cluster"))
-                .create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        new ClusterDirectory(temp.resolve("cluster"))
+                .create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
     }
 
     /** The directory has no cluster, so the command cannot listen even if a check is missing. */

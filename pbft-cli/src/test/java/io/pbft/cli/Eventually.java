@@ -11,7 +11,7 @@ public final class Eventually {
     private Eventually() {}
 
     public static void holds(String description, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.TIMEOUT_SECONDS);
         while (!condition.getAsBoolean()) {
             assertThat(System.nanoTime() - deadline).as(description).isNegative();
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));

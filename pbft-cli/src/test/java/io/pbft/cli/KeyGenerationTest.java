@@ -3,7 +3,7 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.GeneratedKeys;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.support.Exit;
@@ -30,10 +30,11 @@ class KeyGenerationTest {
         assertThat(Files.readString(pack)).doesNotContain("PRIVATE");
         assertThat(folder("operator").replica(0)).doesNotExist();
 
-        assertThatThrownBy(() -> ReplicaPack.take(pack, folder("m1"))).hasMessageContaining("was not generated in");
+        assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(pack, folder("m1")))
+                .hasMessageContaining("was not generated in");
         assertThat(folder("m1").replica(0)).doesNotExist();
 
-        assertThat(ReplicaPack.take(pack, folder("m0"))).isZero();
+        assertThat(ReplicaPack.unpackIfAbsent(pack, folder("m0"))).isZero();
         Path replica = folder("m0").replica(0);
         assertThat(GeneratedKeys.publicKeyOf(replica.resolve("key.pem"))).hasToString(key);
         assertThat(replica.resolve("cluster.first.json")).exists();
@@ -41,7 +42,7 @@ class KeyGenerationTest {
 
         // A replica that has run must never look new again, or it could vote twice.
         Files.delete(replica.resolve("never-started"));
-        assertThat(ReplicaPack.take(pack, folder("m0"))).isZero();
+        assertThat(ReplicaPack.unpackIfAbsent(pack, folder("m0"))).isZero();
         assertThat(replica.resolve("never-started")).doesNotExist();
     }
 
@@ -76,8 +77,8 @@ class KeyGenerationTest {
         assertThat(temp.resolve("operator/new-keys/" + key + ".pem")).exists();
     }
 
-    private ClusterFolder folder(String machine) {
-        return new ClusterFolder(temp.resolve(machine));
+    private ClusterDirectory folder(String machine) {
+        return new ClusterDirectory(temp.resolve(machine));
     }
 
     private String generate(String machine, Object... more) {

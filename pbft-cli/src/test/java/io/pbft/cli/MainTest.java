@@ -60,9 +60,9 @@ class MainTest {
     void simulatorHelpListsEveryOptionAndBehaviour() {
         assertThat(run("sim", "--help")).isZero();
         assertThat(out.toString())
-                .contains(SimOptions.names())
-                .contains(BehaviourSpec.REPLICA)
-                .contains(BehaviourSpec.CLIENT);
+                .contains(SimOptions.optionNames())
+                .contains(BehaviourSpec.REPLICA_BEHAVIOURS)
+                .contains(BehaviourSpec.CLIENT_BEHAVIOURS);
     }
 
     @Test

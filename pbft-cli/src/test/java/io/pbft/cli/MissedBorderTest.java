@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
@@ -30,7 +30,7 @@ class MissedBorderTest {
 
     private ReplicaServer start(ClusterConfig cluster, int id) {
         ReplicaServer server = ReplicaServer.start(
-                cluster, id, new ClusterFolder(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
+                cluster, id, new ClusterDirectory(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
         servers.add(server);
         return server;
     }
@@ -46,7 +46,7 @@ class MissedBorderTest {
         CommandRun rotated = CommandRun.of("key", "rotate", "--dir", dir, "replica-1");
         assertThat(rotated.exit()).as(rotated.err()).isZero();
         ReplicaServer late = start(before, 1);
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.TIMEOUT_SECONDS);
         while (late.status().era() != 1 || !late.status().state().equals("NORMAL")) {
             assertThat(System.nanoTime()).as(() -> late.status().toString()).isLessThan(deadline);
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));

@@ -3,7 +3,7 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.support.Environment;
 import io.pbft.cli.support.HostPort;
@@ -24,7 +24,7 @@ class PackTest {
     @TempDir
     private Path temp;
 
-    private ClusterFolder cluster() {
+    private ClusterDirectory cluster() {
         Path dir = temp.resolve("all");
         CommandRun run = CommandRun.of(
                 "init",
@@ -39,7 +39,7 @@ class PackTest {
                 "--replica",
                 "d:4");
         assertThat(run.exit()).as(run.err()).isZero();
-        return new ClusterFolder(dir);
+        return new ClusterDirectory(dir);
     }
 
     @Test
@@ -57,23 +57,23 @@ class PackTest {
 
     @Test
     void packMarksItsReplicaAsNewOnlyOnce() throws Exception {
-        ClusterFolder all = cluster();
+        ClusterDirectory all = cluster();
         Path file = temp.resolve("2.pack");
         assertThat(CommandRun.of("pack", "--dir", all.path(), "--id", 2, "--file", file)
                         .exit())
                 .isZero();
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                 .isEqualTo("rw-------");
-        ClusterFolder host = new ClusterFolder(temp.resolve("host"));
-        assertThat(ReplicaPack.take(file, host)).isEqualTo(2);
+        ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
+        assertThat(ReplicaPack.unpackIfAbsent(file, host)).isEqualTo(2);
         assertThat(host.read()).isEqualTo(all.read());
         assertThat(host.replica(2).resolve("key.pem"))
                 .hasSameTextualContentAs(all.replica(2).resolve("key.pem"));
         assertThat(host.replica(2).resolve("never-started")).exists();
-        assertThat(ReplicaPack.take(file, host)).isEqualTo(2);
+        assertThat(ReplicaPack.unpackIfAbsent(file, host)).isEqualTo(2);
 
-        ClusterFolder newDisk = new ClusterFolder(temp.resolve("new-disk"));
-        assertThat(ReplicaPack.take(file, newDisk)).isEqualTo(2);
+        ClusterDirectory newDisk = new ClusterDirectory(temp.resolve("new-disk"));
+        assertThat(ReplicaPack.unpackIfAbsent(file, newDisk)).isEqualTo(2);
         assertThat(newDisk.replica(2).resolve("never-started")).doesNotExist();
         CommandRun start = CommandRun.of("replica", "--dir", newDisk.path(), "--pack", file);
         assertThat(start.exit()).isEqualTo(2);
@@ -88,7 +88,7 @@ class PackTest {
                 .contains("--pack: there is no " + file);
     }
 
-    private Path pack(ClusterFolder from, int id) {
+    private Path pack(ClusterDirectory from, int id) {
         Path file = temp.resolve(from.path().getFileName() + "-" + id + ".pack");
         CommandRun run = CommandRun.of("pack", "--dir", from.path(), "--id", id, "--file", file);
         assertThat(run.exit()).as(run.err()).isZero();
@@ -106,10 +106,10 @@ class PackTest {
 
     @Test
     void secondPackIsUnpackedNextToTheFirst() {
-        ClusterFolder all = cluster();
-        ClusterFolder host = new ClusterFolder(temp.resolve("host"));
+        ClusterDirectory all = cluster();
+        ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
         for (int id : List.of(0, 1)) {
-            assertThat(ReplicaPack.take(pack(all, id), host)).isEqualTo(id);
+            assertThat(ReplicaPack.unpackIfAbsent(pack(all, id), host)).isEqualTo(id);
             assertThat(host.replica(id).resolve("key.pem"))
                     .hasSameTextualContentAs(all.replica(id).resolve("key.pem"));
             assertThat(host.replica(id).resolve("never-started")).exists();
@@ -119,22 +119,22 @@ class PackTest {
 
     @Test
     void packOfAnotherClusterIsRejectedAndStaysUsable() {
-        ClusterFolder host = new ClusterFolder(temp.resolve("host"));
-        ReplicaPack.take(pack(cluster(), 0), host);
-        ClusterFolder other = new ClusterFolder(temp.resolve("other"));
+        ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
+        ReplicaPack.unpackIfAbsent(pack(cluster(), 0), host);
+        ClusterDirectory other = new ClusterDirectory(temp.resolve("other"));
         assertThat(CommandRun.of("init", "--dir", other.path()).exit()).isZero();
         Path foreign = pack(other, 1);
-        assertThatThrownBy(() -> ReplicaPack.take(foreign, host)).hasMessageContaining("a different cluster");
+        assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(foreign, host)).hasMessageContaining("a different cluster");
         assertThat(host.replica(1)).doesNotExist();
 
-        ClusterFolder separate = new ClusterFolder(temp.resolve("separate"));
-        ReplicaPack.take(foreign, separate);
+        ClusterDirectory separate = new ClusterDirectory(temp.resolve("separate"));
+        ReplicaPack.unpackIfAbsent(foreign, separate);
         assertThat(separate.replica(1).resolve("never-started")).exists();
     }
 
     @Test
     void packCreatedAfterAChangeIncludesTheInitialConfiguration() {
-        ClusterFolder all = cluster();
+        ClusterDirectory all = cluster();
         ClusterConfig made = all.read();
         ClusterConfig since = new ClusterConfig(
                 made.clusterId(),
@@ -153,8 +153,8 @@ class PackTest {
         assertThat(CommandRun.of("pack", "--dir", all.path(), "--id", 3, "--file", file)
                         .exit())
                 .isZero();
-        ClusterFolder host = new ClusterFolder(temp.resolve("host"));
-        ReplicaPack.take(file, host);
+        ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
+        ReplicaPack.unpackIfAbsent(file, host);
         assertThat(host.read()).isEqualTo(since);
         assertThat(ClusterConfig.read(host.replica(3).resolve("cluster.first.json"), new Ed25519()))
                 .isEqualTo(made);

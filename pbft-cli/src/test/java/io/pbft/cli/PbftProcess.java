@@ -17,7 +17,7 @@ import java.util.function.Predicate;
 /** Runs the executable jar in a separate process. Waiting for its output or result is bounded by a deadline. */
 public final class PbftProcess implements AutoCloseable {
     /** A generous timeout for heavily loaded machines. It is not a performance assertion. */
-    public static final long PATIENCE_SECONDS = 300;
+    public static final long TIMEOUT_SECONDS = 300;
 
     /** The exit code and output of a finished command. */
     public record Result(int exit, String out, String err) {}
@@ -67,9 +67,9 @@ public final class PbftProcess implements AutoCloseable {
     }
 
     public Result result() throws Exception {
-        int exit = process.onExit().get(PATIENCE_SECONDS, TimeUnit.SECONDS).exitValue();
+        int exit = process.onExit().get(TIMEOUT_SECONDS, TimeUnit.SECONDS).exitValue();
         errReader.join();
-        return new Result(exit, out.get(PATIENCE_SECONDS, TimeUnit.SECONDS), err());
+        return new Result(exit, out.get(TIMEOUT_SECONDS, TimeUnit.SECONDS), err());
     }
 
     public ProcessHandle handle() {
@@ -82,7 +82,7 @@ public final class PbftProcess implements AutoCloseable {
 
     /** Waits for a line on standard error. */
     public synchronized String awaitErr(Predicate<String> wanted) throws InterruptedException, TimeoutException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (true) {
             Optional<String> line = errLines.stream().filter(wanted).findFirst();
             if (line.isPresent()) {

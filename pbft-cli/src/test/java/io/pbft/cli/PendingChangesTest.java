@@ -8,13 +8,13 @@ import io.pbft.cli.admin.AdminOptions;
 import io.pbft.cli.admin.AdminSession;
 import io.pbft.cli.admin.KeyRotation;
 import io.pbft.cli.admin.PendingPlanReview;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.AdminClient;
 import io.pbft.client.admin.AdminException;
-import io.pbft.client.admin.internal.Configuration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.kv.KvStateMachine;
@@ -54,14 +54,14 @@ class PendingChangesTest {
     @BeforeAll
     static void startCluster() throws IOException {
         operator = temp.resolve("operator");
-        ports = FreePorts.on("127.0.0.1", 7);
-        ClusterFolder folder = new ClusterFolder(operator);
-        folder.create(new ClusterFolder.Plan("127.0.0.1", ports.subList(0, 5), 1));
+        ports = FreePorts.reserveOn("127.0.0.1", 7);
+        ClusterDirectory folder = new ClusterDirectory(operator);
+        folder.create(new ClusterDirectory.Plan("127.0.0.1", ports.subList(0, 5), 1));
         for (int id = 0; id < 5; id++) {
             Path pack = temp.resolve(id + ".pack");
             run(operator, "pack", "--id", id, "--file", pack);
             Path machine = temp.resolve("machine-" + id);
-            ReplicaPack.take(pack, new ClusterFolder(machine));
+            ReplicaPack.unpackIfAbsent(pack, new ClusterDirectory(machine));
             SERVERS.add(ReplicaServer.fromDirectory(machine, id, new KvStateMachine()));
         }
         run(operator, "put", "ready", "yes");
@@ -129,7 +129,7 @@ class PendingChangesTest {
         assertRejected("retired administrator key", "params", "set", "sessionWindow=8192");
         assertRejected("retired administrator key", "member", "replace", 1);
 
-        new PendingPlanReview(new ClusterFolder(operator), Optional.empty(), new PrintWriter(Writer.nullWriter()))
+        new PendingPlanReview(new ClusterDirectory(operator), Optional.empty(), new PrintWriter(Writer.nullWriter()))
                 .afterRotation(List.of());
         assertThat(config().has("pending")).isFalse();
     }
@@ -139,7 +139,8 @@ class PendingChangesTest {
         int pendingId = Integer.parseInt(add(operator, 6));
         rotateWithoutReview();
         JsonNode before = config();
-        ReplicaInfo joining = new ReplicaInfo(pendingId + 1, "127.0.0.1", ports.get(5), ClusterFolder.placeholderKey());
+        ReplicaInfo joining =
+                new ReplicaInfo(pendingId + 1, "127.0.0.1", ports.get(5), ClusterDirectory.placeholderKey());
         try (AdminClient admin = AdminClient.fromDirectory(operator)) {
             ProtocolParameters parameters = admin.config().parameters();
             int limit = parameters.resultBytesMax();
@@ -169,11 +170,11 @@ class PendingChangesTest {
 
     /** Rotates the administrator's key as if the pending plan had arrived just after the review. */
     private static void rotateWithoutReview() {
-        ClusterFolder folder = new ClusterFolder(operator);
+        ClusterDirectory folder = new ClusterDirectory(operator);
         try (AdminSession session = AdminOptions.connect(folder, List.of())) {
-            Configuration now = session.configuration();
+            RegistrySnapshot now = session.configuration();
             new KeyRotation(folder.admin(0).resolve("key.pem"), () -> session)
-                    .rotate(session, now, now.registered().get(now.clients().size()));
+                    .rotate(session, now, now.registrations().get(now.clients().size()));
         }
     }
 

@@ -3,14 +3,14 @@ package io.pbft.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.Loopback;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.LocalAdminClient;
 import io.pbft.cli.run.LocalReplicas;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
-import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.replica.server.net.FreePorts;
 import java.io.IOException;
@@ -42,7 +42,7 @@ class RemovedReplicaTest {
 
     private ReplicaServer start(ClusterConfig cluster, int id) {
         ReplicaServer server = ReplicaServer.start(
-                cluster, id, new ClusterFolder(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
+                cluster, id, new ClusterDirectory(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
         servers.add(server);
         return server;
     }
@@ -64,25 +64,25 @@ class RemovedReplicaTest {
     }
 
     private List<String> events(int id) throws IOException {
-        return Loopback.get(servers.get(id).adminPort(), "/activity", PATIENCE, JsonNode.class)
+        return LocalAdminClient.get(servers.get(id).adminPort(), "/activity", PATIENCE, JsonNode.class)
                 .findValuesAsText("text");
     }
 
     private void assertReportsRemoval(ReplicaServer server) throws IOException {
         await(() -> server.status().state().equals("REMOVED"));
-        ClusterPicture picture = Loopback.get(server.adminPort(), "/cluster", PATIENCE, ClusterPicture.class);
+        ClusterHealth picture = LocalAdminClient.get(server.adminPort(), "/cluster", PATIENCE, ClusterHealth.class);
         assertThat(picture.headline()).contains("removed from the cluster");
         assertThat(picture.findings()).extracting(Finding::code).containsExactly("REPLICA_REMOVED");
         assertThat(picture.replicas().get(0).news().notReady()).isEqualTo("it was removed from the cluster");
-        assertThat(Loopback.isWell(server.adminPort(), "/health/ready", PATIENCE))
+        assertThat(LocalAdminClient.isHealthy(server.adminPort(), "/health/ready", PATIENCE))
                 .isFalse();
     }
 
     /** Replica 0 dials no peer, so it can learn of its removal only by probing. */
     @Test
     void replicasRemovedOnlineAndOfflineReportTheirRemovalInsteadOfAnOutage() throws IOException {
-        ClusterConfig first =
-                new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 6), 1));
+        ClusterConfig first = new ClusterDirectory(dir)
+                .create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 6), 1));
         for (int id = 0; id < 6; id++) {
             start(first, id);
         }

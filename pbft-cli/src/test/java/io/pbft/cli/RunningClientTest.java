@@ -170,7 +170,7 @@ class RunningClientTest {
                     .seq();
         }
         List<Object> restore = new ArrayList<>(List.of("restore", "--dir", restored, backup));
-        FreePorts.on("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
+        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
         run(restore.toArray());
         start(restored);
         try (PbftClient client =

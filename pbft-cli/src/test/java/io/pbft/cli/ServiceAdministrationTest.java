@@ -3,7 +3,7 @@ package io.pbft.cli;
 import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
@@ -105,7 +105,8 @@ class ServiceAdministrationTest {
         run("params", "set", "--dir", dir, "resultBytesMax=1024");
         assertThat(CommandRun.of("config", "--dir", dir).err()).contains("pbft params set", "resultBytesMax=");
         run("params", "set", "--dir", dir, "resultBytesMax=67108864");
-        assertThat(new ClusterFolder(dir).read().parameters().resultBytesMax()).isEqualTo(67_108_864);
+        assertThat(new ClusterDirectory(dir).read().parameters().resultBytesMax())
+                .isEqualTo(67_108_864);
         run("config", "--dir", dir);
     }
 }

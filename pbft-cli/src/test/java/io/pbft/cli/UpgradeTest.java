@@ -4,7 +4,7 @@ import static io.pbft.cli.ClusterFixture.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.kv.KvStateMachine;
@@ -45,7 +45,7 @@ class UpgradeTest {
 
     @BeforeEach
     void unpack() throws IOException {
-        ports = FreePorts.on("127.0.0.1", 4);
+        ports = FreePorts.reserveOn("127.0.0.1", 4);
         dir = unpack("all");
     }
 
@@ -76,7 +76,7 @@ class UpgradeTest {
     }
 
     private ReplicaServer start(Path where, int id, ServerOptions options) {
-        ClusterFolder folder = new ClusterFolder(where);
+        ClusterDirectory folder = new ClusterDirectory(where);
         ClusterConfig cluster = folder.read();
         ReplicaServer server = ReplicaServer.start(cluster, id, folder.replica(id), new KvStateMachine(), options);
         servers.add(server);

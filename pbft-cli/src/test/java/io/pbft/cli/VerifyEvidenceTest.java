@@ -2,7 +2,7 @@ package io.pbft.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -46,7 +46,7 @@ class VerifyEvidenceTest {
 
     private Path cluster(String name) {
         Path dir = temp.resolve(name);
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir).create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
         return dir.resolve("cluster.json");
     }
 
@@ -90,9 +90,9 @@ class VerifyEvidenceTest {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>(first.replicas());
         replicas.set(2, new ClusterConfig.ReplicaInfo(2, "127.0.0.1", 7003, otherKey()));
         Plan plan = new Plan(1, replicas, first.parameters(), 0, Long.MAX_VALUE);
-        CheckpointCertificate border = new CheckpointCertificate(256, digest("state"), List.of());
-        new ClusterFolder(config.getParent())
-                .replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), border)));
+        CheckpointCertificate boundary = new CheckpointCertificate(256, digest("state"), List.of());
+        new ClusterDirectory(config.getParent())
+                .replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), boundary)));
         assertThat(verify(config, file(proof)).exit()).isZero();
         Files.delete(config.resolveSibling("cluster.era-0.json"));
         assertThat(verify(config, file(proof)).exit())

@@ -20,18 +20,18 @@ final class Call extends CompletableFuture<Reply> {
      * Whether the only dependent is a blocked application thread. Completing such a call runs no application code, so
      * it can bypass the callback executor.
      */
-    final boolean waitedFor;
+    final boolean synchronous;
 
     private final Consumer<Call> onCancel;
 
     /** Assigned and accessed only by the loop thread. */
     long ticket;
 
-    Call(Bytes operation, Kind kind, long deadlineNanos, boolean waitedFor, Consumer<Call> onCancel) {
+    Call(Bytes operation, Kind kind, long deadlineNanos, boolean synchronous, Consumer<Call> onCancel) {
         this.operation = operation;
         this.kind = kind;
         this.deadlineNanos = deadlineNanos;
-        this.waitedFor = waitedFor;
+        this.synchronous = synchronous;
         this.onCancel = onCancel;
     }
 

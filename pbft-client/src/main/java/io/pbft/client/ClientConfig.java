@@ -70,7 +70,7 @@ public record ClientConfig(
     private static final SignatureScheme SCHEME = new Ed25519();
 
     /** Lazily loads the native implementation, which all clients in the process share. */
-    private static final class Accelerated {
+    private static final class AcceleratedSchemeHolder {
         static final SignatureScheme SCHEME = Ed25519.accelerated();
     }
 
@@ -300,11 +300,11 @@ public record ClientConfig(
     }
 
     Signer signer() {
-        return Accelerated.SCHEME.signer(privateKey);
+        return AcceleratedSchemeHolder.SCHEME.signer(privateKey);
     }
 
     SignatureScheme scheme() {
-        return Accelerated.SCHEME;
+        return AcceleratedSchemeHolder.SCHEME;
     }
 
     /** Returns the client and cluster IDs. The private key is deliberately omitted. */

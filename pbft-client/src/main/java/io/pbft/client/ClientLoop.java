@@ -6,9 +6,9 @@ import io.pbft.client.core.Config;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
 import io.pbft.client.core.Input;
+import io.pbft.client.runtime.ClusterConfigTracker;
+import io.pbft.client.runtime.DeferredReplies;
 import io.pbft.client.runtime.FrameBacklog;
-import io.pbft.client.runtime.KnownCluster;
-import io.pbft.client.runtime.LaterReplies;
 import io.pbft.client.runtime.Network;
 import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.client.runtime.SessionEpochs;
@@ -24,9 +24,9 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
 import io.pbft.protocol.proof.EraProofChain;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -57,18 +57,18 @@ import org.slf4j.LoggerFactory;
  */
 final class ClientLoop implements Network.Listener, Following.Loop {
     /** The maximum number of inbox events in one pass. */
-    private static final int DRAIN_MAX = 1_024;
+    private static final int EVENTS_PER_PASS_MAX = 1_024;
 
     /**
      * The idle time after which the next operation starts a new session. Replicas evict the least recently used session
      * of a client that has too many, so other processes with the same key could otherwise expire an idle session.
      */
-    private static final long SESSION_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+    private static final long SESSION_IDLE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
     private static final Logger LOG = LoggerFactory.getLogger(ClientLoop.class);
 
     private sealed interface Event {
-        record Begin(Call call) implements Event {}
+        record NewCall(Call call) implements Event {}
 
         record Cancel(Call call) implements Event {}
 
@@ -80,11 +80,11 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
         record Close(long deadlineNanos) implements Event {}
 
-        /** Runs {@code work} on the loop thread, or {@code otherwise} if the loop has ended. */
-        record Work(Runnable work, Runnable otherwise) implements Event {}
+        /** Runs {@code work} on the loop thread, or {@code ifClosed} if the loop has ended. */
+        record LoopTask(Runnable action, Runnable ifClosed) implements Event {}
 
         /** Signals that the callback executor has reached the end of the completions submitted before it. */
-        record AnswersTaken() implements Event {}
+        record CallbacksFinished() implements Event {}
     }
 
     private final ClientConfig config;
@@ -93,51 +93,51 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private final SessionEpochs epochs;
     private final ClientCore core;
     private final Sealer sealer;
-    private final KnownCluster known;
-    private final Function<ClusterConfig, Verifier> verifiers;
+    private final ClusterConfigTracker clusterTracker;
+    private final Function<ClusterConfig, Verifier> verifierFactory;
     private Verifier verifier;
 
     private final ConcurrentLinkedQueue<Event> inbox = new ConcurrentLinkedQueue<>();
-    private final AtomicBoolean passAsked = new AtomicBoolean();
+    private final AtomicBoolean passScheduled = new AtomicBoolean();
     private final List<FrameBacklog> backlogs = new ArrayList<>();
     private final CompletableFuture<Integer> closed = new CompletableFuture<>();
     private volatile boolean ended;
 
     // The remaining fields are confined to the loop thread.
     private final Effects effects = new Effects();
-    private final Calls calls;
+    private final CallTracker calls;
     private final Map<Long, Signed<Request>> signedRequests = new HashMap<>();
-    /** Calls that have not been passed to the core yet. See {@link #mayGather}. */
-    private final List<Input> gathered = new ArrayList<>();
+    /** Calls that have not been passed to the core yet. See {@link #shouldBufferCalls}. */
+    private final List<Input> bufferedCalls = new ArrayList<>();
 
-    private final Followings followings = new Followings(this::step);
+    private final SubscriptionDispatcher subscriptions = new SubscriptionDispatcher(this::step);
 
-    /** The number of {@link Event.AnswersTaken} markers that are still in the callback executor. */
-    private int answersUntaken;
+    /** The number of {@link Event.CallbacksFinished} markers that are still in the callback executor. */
+    private int pendingCallbackMarkers;
 
-    private long tickets;
-    private boolean tickAsked;
+    private long lastTicket;
+    private boolean tickScheduled;
     private long idleSinceNanos = System.nanoTime();
-    private long badFrames;
-    private final LaterReplies later = new LaterReplies();
+    private long invalidFrameCount;
+    private final DeferredReplies laterEraReplies = new DeferredReplies();
 
-    /** Frames that arrived before {@link KnownCluster#isConfirmed}. */
-    private final LaterReplies unconfirmed = new LaterReplies();
+    /** Frames that arrived before {@link ClusterConfigTracker#isConfirmed}. */
+    private final DeferredReplies unconfirmedEraReplies = new DeferredReplies();
 
-    private long refusedSessions;
-    private Optional<Long> closeByNanos = Optional.empty();
+    private long rejectedSessionCount;
+    private Optional<Long> closeDeadlineNanos = Optional.empty();
 
-    /** @param verifiers creates the verifier for a cluster configuration */
+    /** @param verifierFactory creates the verifier for a cluster configuration */
     ClientLoop(
             ClientConfig config,
             Network network,
-            Function<ClusterConfig, Verifier> verifiers,
+            Function<ClusterConfig, Verifier> verifierFactory,
             OutstandingLimit outstanding) {
         this.config = config;
         this.network = network;
         this.outstanding = outstanding;
         this.epochs = new SessionEpochs();
-        this.calls = new Calls(config, outstanding, this::isKeyRejected);
+        this.calls = new CallTracker(config, outstanding, this::isKeyRejected);
         var cluster = config.cluster();
         NodeId self = NodeId.client(config.clientId());
         Config limits = Config.of(
@@ -148,109 +148,110 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 config.spreadBytes());
         this.core = new ClientCore(limits, epochs.next());
         this.sealer = new Sealer(cluster.clusterId(), self, config.signer());
-        this.known = new KnownCluster(cluster, config.scheme(), config.clientId());
-        this.verifiers = verifiers;
-        this.verifier = verifiers.apply(cluster);
+        this.clusterTracker = new ClusterConfigTracker(cluster, config.scheme(), config.clientId());
+        this.verifierFactory = verifierFactory;
+        this.verifier = verifierFactory.apply(cluster);
         for (int i = 0; i < Limits.REPLICAS_MAX; i++) {
             backlogs.add(new FrameBacklog(network, i));
         }
     }
 
     void start() {
-        for (int i = 0; i < config.cluster().era().members().end(); i++) {
+        for (int i = 0; i < config.cluster().era().members().idLimit(); i++) {
             core.step(new Input.Connection(i, false), effects);
         }
-        core.step(new Input.SessionBegan(epochs.next(), true), effects);
+        core.step(new Input.SessionStarted(epochs.next(), true), effects);
         network.start(this);
     }
 
     /** Enqueues a call that {@link OutstandingLimit} has admitted. */
     void begin(Call call) {
-        put(new Event.Begin(call));
+        enqueue(new Event.NewCall(call));
     }
 
     void cancel(Call call) {
-        put(new Event.Cancel(call));
+        enqueue(new Event.Cancel(call));
     }
 
-    void follow(Following following) {
-        put(new Event.Work(
-                () -> followings.begin(following, ++tickets),
+    void subscribe(Following following) {
+        enqueue(new Event.LoopTask(
+                () -> subscriptions.begin(following, ++lastTicket),
                 () -> following.end(new ClosedException("the client is closed"))));
     }
 
     @Override
-    public void taken(Following following, long bytes) {
-        put(new Event.Work(() -> followings.taken(following, bytes), () -> {}));
+    public void acknowledge(Following following, long bytes) {
+        enqueue(new Event.LoopTask(() -> subscriptions.acknowledge(following, bytes), () -> {}));
     }
 
     @Override
     public void sync(Following following, CompletableFuture<Place> seen) {
-        put(new Event.Work(
-                () -> followings.sync(following, seen, ++tickets),
+        enqueue(new Event.LoopTask(
+                () -> subscriptions.sync(following, seen, ++lastTicket),
                 () -> seen.completeExceptionally(new ClosedException("the client is closed"))));
     }
 
     @Override
-    public void unfollow(Following following) {
-        put(new Event.Work(() -> followings.end(following), () -> {}));
+    public void unsubscribe(Following following) {
+        enqueue(new Event.LoopTask(() -> subscriptions.end(following), () -> {}));
     }
 
     CompletableFuture<ClientReport> report() {
         CompletableFuture<ClientReport> report = new CompletableFuture<>();
-        put(new Event.Report(report));
+        enqueue(new Event.Report(report));
         return report;
     }
 
     /** Ends the loop when no call is open or the deadline passes. The future yields the number of unknown outcomes. */
     CompletableFuture<Integer> close(long deadlineNanos) {
-        put(new Event.Close(deadlineNanos));
+        enqueue(new Event.Close(deadlineNanos));
         return closed;
     }
 
-    boolean isOwnThread() {
+    boolean isOnLoopThread() {
         return network.isOnExecutor();
     }
 
     @Override
     public void onFrame(int replica, Bytes frame) {
-        backlogs.get(replica).put(frame);
-        put(new Event.Frame(replica, frame));
+        backlogs.get(replica).add(frame);
+        enqueue(new Event.Frame(replica, frame));
     }
 
     @Override
     public void onConnection(int replica, boolean up) {
-        put(new Event.Connection(replica, up));
+        enqueue(new Event.Connection(replica, up));
     }
 
     @Override
-    public void onEra(int replica, long era) {
+    public void onEraAnnounced(int replica, long era) {
         ClusterConfig then = cluster();
-        put(new Event.Work(() -> known.onEra(replica, era, then), () -> {}));
+        enqueue(new Event.LoopTask(() -> clusterTracker.onEraAnnounced(replica, era, then), () -> {}));
     }
 
     @Override
     public void onKeyRejected(int replica) {
-        put(new Event.Work(() -> step(new Input.KeyRejected(replica)), () -> {}));
+        enqueue(new Event.LoopTask(() -> step(new Input.KeyRejected(replica)), () -> {}));
     }
 
     @Override
     public void onDiscovered(ClusterConfig proven) {
-        put(new Event.Work(() -> known.discovered(proven).ifPresent(this::regroup), () -> {}));
+        enqueue(new Event.LoopTask(
+                () -> clusterTracker.adoptIfNewer(proven).ifPresent(this::switchMembership), () -> {}));
     }
 
-    private void put(Event event) {
+    private void enqueue(Event event) {
         inbox.add(event);
-        askForPass();
+        schedulePass();
         if (ended && inbox.remove(event)) {
             discard(event);
         }
     }
 
-    private void askForPass() {
-        if (passAsked.compareAndSet(false, true)) {
+    private void schedulePass() {
+        if (passScheduled.compareAndSet(false, true)) {
             try {
-                network.executor().execute(() -> guarded(this::pass));
+                network.executor().execute(() -> runGuarded(this::runPass));
             } catch (RejectedExecutionException e) {
                 // The executor shuts down only after the loop has ended, so put() discards the event.
                 LOG.debug("{}: no more passes, the client is closed", config);
@@ -261,7 +262,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     // ---- loop thread ----
 
     /** Runs work so that a bug stops only this client, because other clients may share the thread. */
-    private void guarded(Runnable work) {
+    private void runGuarded(Runnable work) {
         if (ended) {
             return;
         }
@@ -271,10 +272,10 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             if (wasBusy || !calls.isIdle()) {
                 idleSinceNanos = System.nanoTime();
             }
-            if (mayEnd()) {
+            if (isReadyToClose()) {
                 end(null);
             } else {
-                askForTick();
+                scheduleTick();
             }
         } catch (RuntimeException | Error e) {
             LOG.error("{}: stopping the client after an internal error", config, e);
@@ -282,18 +283,18 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
-    private void pass() {
+    private void runPass() {
         // Clear the flag first, so that any event added from now on schedules a new pass.
-        passAsked.set(false);
+        passScheduled.set(false);
         List<Event> events = new ArrayList<>();
         Event event = inbox.poll();
         while (event != null) {
             events.add(event);
-            event = events.size() < DRAIN_MAX ? inbox.poll() : null;
+            event = events.size() < EVENTS_PER_PASS_MAX ? inbox.poll() : null;
         }
-        take(events);
+        handleEvents(events);
         if (!inbox.isEmpty()) {
-            askForPass();
+            schedulePass();
         }
     }
 
@@ -301,20 +302,20 @@ final class ClientLoop implements Network.Listener, Following.Loop {
      * Schedules the next tick at a multiple of the tick length, so that clients on the same thread wake it together. A
      * late tick, for example after the process was suspended, counts as only one tick.
      */
-    private void askForTick() {
-        if (tickAsked || (calls.isIdle() && !core.follows() && closeByNanos.isEmpty())) {
+    private void scheduleTick() {
+        if (tickScheduled || (calls.isIdle() && !core.hasSubscriptions() && closeDeadlineNanos.isEmpty())) {
             return;
         }
-        tickAsked = true;
+        tickScheduled = true;
         long tickNanos = TimeUnit.MILLISECONDS.toNanos(cluster().parameters().tickMillis());
         long nanos = tickNanos - Math.floorMod(System.nanoTime(), tickNanos);
-        var unused = network.executor().schedule(() -> guarded(this::tick), nanos, TimeUnit.NANOSECONDS);
+        var unused = network.executor().schedule(() -> runGuarded(this::tick), nanos, TimeUnit.NANOSECONDS);
     }
 
     private void tick() {
-        tickAsked = false;
-        if (known.follows()) {
-            network.discover(known.discoveryStart());
+        tickScheduled = false;
+        if (clusterTracker.followsEras()) {
+            network.discover(clusterTracker.discoveryStart());
         }
         begin();
         step(new Input.Tick());
@@ -322,40 +323,40 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     }
 
     /** Handles the new calls first and together, so that they share a signature. */
-    private void take(List<Event> events) {
+    private void handleEvents(List<Event> events) {
         boolean wasIdle = calls.isIdle();
         for (Event event : events) {
-            if (event instanceof Event.Begin begin) {
-                calls.begin(begin.call(), ++tickets).ifPresent(gathered::add);
-            } else if (event instanceof Event.AnswersTaken) {
-                answersUntaken--;
+            if (event instanceof Event.NewCall begin) {
+                calls.begin(begin.call(), ++lastTicket).ifPresent(bufferedCalls::add);
+            } else if (event instanceof Event.CallbacksFinished) {
+                pendingCallbackMarkers--;
             }
         }
-        if (wasIdle && !gathered.isEmpty()) {
-            renewSessionAfterPause();
+        if (wasIdle && !bufferedCalls.isEmpty()) {
+            renewIdleSession();
         }
-        if (!mayGather()) {
+        if (!shouldBufferCalls()) {
             begin();
         }
         for (Event event : events) {
             onEvent(event);
         }
-        askForAnswersTaken();
+        enqueueCallbackMarker();
     }
 
     /**
      * Returns whether to hold new calls back. Callbacks often submit the next call, so collecting calls while a group
      * of callbacks runs lets them share one request. The next tick always ends the wait.
      */
-    private boolean mayGather() {
-        return answersUntaken > 0 && closeByNanos.isEmpty();
+    private boolean shouldBufferCalls() {
+        return pendingCallbackMarkers > 0 && closeDeadlineNanos.isEmpty();
     }
 
-    private void askForAnswersTaken() {
-        if (calls.takeAnswersGiven() > 1) {
+    private void enqueueCallbackMarker() {
+        if (calls.takeDispatchedCount() > 1) {
             try {
-                config.callbacks().execute(() -> put(new Event.AnswersTaken()));
-                answersUntaken++;
+                config.callbacks().execute(() -> enqueue(new Event.CallbacksFinished()));
+                pendingCallbackMarkers++;
             } catch (RejectedExecutionException e) {
                 LOG.debug("{}: the callback executor is shut down", config);
             }
@@ -364,36 +365,37 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     /** Passes the collected calls to the core. */
     private void begin() {
-        if (!gathered.isEmpty()) {
-            core.step(gathered, effects);
-            gathered.clear();
-            carryOut();
+        if (!bufferedCalls.isEmpty()) {
+            core.step(bufferedCalls, effects);
+            bufferedCalls.clear();
+            executeEffects();
         }
     }
 
-    private void renewSessionAfterPause() {
-        boolean paused = System.nanoTime() - idleSinceNanos > SESSION_PAUSE_NANOS_MAX;
+    private void renewIdleSession() {
+        boolean paused = System.nanoTime() - idleSinceNanos > SESSION_IDLE_NANOS_MAX;
         if (paused && core.report().pending() == 0) {
             long epoch = epochs.next();
             // A request that is rejected as being in the future could still be executed later. The core must therefore
             // probe a session before use if it may be in the future, or if it may already be expired because the local
             // clock was set back.
             long aheadMillisMax = 2L * cluster().parameters().clockSkewMillis();
-            boolean fits = epoch >>> Input.SessionBegan.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
-            step(new Input.SessionBegan(epoch, !fits || epochs.hasClockStepped()));
+            boolean fits = epoch >>> Input.SessionStarted.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
+            step(new Input.SessionStarted(epoch, !fits || epochs.hasClockStepped()));
         }
     }
 
     private void onEvent(Event event) {
         if (event instanceof Event.Frame frame) {
-            backlogs.get(frame.replica()).take(frame.frame());
-            onFrameTaken(frame.replica(), frame.frame());
+            backlogs.get(frame.replica()).release(frame.frame());
+            processFrame(frame.replica(), frame.frame());
         } else if (event instanceof Event.Connection connection) {
             LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "up" : "down");
             step(new Input.Connection(connection.replica(), connection.up()));
             if (connection.up()) {
                 replayIfConfirmed();
-                known.question(connection.replica())
+                clusterTracker
+                        .proofRequest(connection.replica())
                         .ifPresent(question -> network.send(connection.replica(), question));
             }
         } else if (event instanceof Event.Cancel cancel) {
@@ -403,21 +405,21 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             }
         } else if (event instanceof Event.Report report) {
             report.report().complete(core.report());
-        } else if (event instanceof Event.Work work) {
-            work.work().run();
+        } else if (event instanceof Event.LoopTask work) {
+            work.action().run();
         } else if (event instanceof Event.Close close) {
             begin();
-            closeByNanos = Optional.of(close.deadlineNanos());
-            calls.closing();
+            closeDeadlineNanos = Optional.of(close.deadlineNanos());
+            calls.markClosing();
         }
     }
 
     /** Skips verification of replies that add no information, because f + 1 signatures are enough. */
-    private void onFrameTaken(int replica, Bytes frame) {
-        if (EraProofChain.isAnswer(frame)) {
-            KnownCluster.Learned learned = known.learn(replica, frame);
-            learned.question().ifPresent(question -> network.send(replica, question));
-            learned.next().ifPresent(this::regroup);
+    private void processFrame(int replica, Bytes frame) {
+        if (EraProofChain.isResponse(frame)) {
+            ClusterConfigTracker.ProofOutcome learned = clusterTracker.onProofResponse(replica, frame);
+            learned.followUpRequest().ifPresent(question -> network.send(replica, question));
+            learned.newConfig().ifPresent(this::switchMembership);
             replayIfConfirmed();
             return;
         }
@@ -429,48 +431,48 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         try {
             message = Codec.decode(frame);
         } catch (MalformedMessage e) {
-            badFrame(replica, String.valueOf(e.getMessage()));
+            logInvalidFrame(replica, String.valueOf(e.getMessage()));
             return;
         }
-        known.questionAfter(replica, message).ifPresent(question -> network.send(replica, question));
-        if (message instanceof io.pbft.protocol.message.client.Reply reply && !core.wants(reply)) {
+        clusterTracker.proofRequestAfter(replica, message).ifPresent(question -> network.send(replica, question));
+        if (message instanceof io.pbft.protocol.message.client.Reply reply && !core.needsReply(reply)) {
             return;
         }
-        if (known.isExpired(replica, message, System.currentTimeMillis())) {
-            if (known.isLater(message)) {
-                later.add(replica, frame);
+        if (clusterTracker.usesExpiredKey(replica, message, System.currentTimeMillis())) {
+            if (clusterTracker.isFromLaterEra(message)) {
+                laterEraReplies.add(replica, frame);
             } else {
-                badFrame(replica, "its key has expired; check proactive recovery and this machine's clock");
+                logInvalidFrame(replica, "its key has expired; check proactive recovery and this machine's clock");
             }
             return;
         }
-        if (!known.isConfirmed() && !(message instanceof ReadReply)) {
+        if (!clusterTracker.isConfirmed() && !(message instanceof ReadReply)) {
             // Fast reads need a quorum anyway, and stale reads must work without one.
-            unconfirmed.add(replica, frame);
+            unconfirmedEraReplies.add(replica, frame);
             return;
         }
         Verdict verdict = verifier.verify(NodeId.replica(replica), message);
         if (verdict instanceof Verdict.Accepted accepted) {
             step(new Input.Received(accepted.message()));
-        } else if (known.isLater(message)) {
-            later.add(replica, frame);
+        } else if (clusterTracker.isFromLaterEra(message)) {
+            laterEraReplies.add(replica, frame);
         } else {
-            badFrame(replica, verdict.toString());
+            logInvalidFrame(replica, verdict.toString());
         }
     }
 
     private void replayIfConfirmed() {
-        if (known.isConfirmed()) {
-            unconfirmed.drain().forEach(kept -> onFrameTaken(kept.replica(), kept.frame()));
+        if (clusterTracker.isConfirmed()) {
+            unconfirmedEraReplies.drain().forEach(kept -> processFrame(kept.replica(), kept.frame()));
         }
     }
 
     /** Switches to a new membership. Outstanding operations continue with the same requests. */
-    private void regroup(ClusterConfig next) {
-        verifier = verifiers.apply(next);
-        step(new Input.Regrouped(next.era().members(), next.era().number(), next.parameters()));
-        network.regroup(next);
-        later.drain().forEach(kept -> onFrameTaken(kept.replica(), kept.frame()));
+    private void switchMembership(ClusterConfig next) {
+        verifier = verifierFactory.apply(next);
+        step(new Input.MembershipChanged(next.era().members(), next.era().number(), next.parameters()));
+        network.switchMembership(next);
+        laterEraReplies.drain().forEach(kept -> processFrame(kept.replica(), kept.frame()));
     }
 
     private boolean isKeyRejected() {
@@ -479,14 +481,14 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     /** Returns the latest known cluster configuration. Thread-safe. */
     ClusterConfig cluster() {
-        return known.now();
+        return clusterTracker.current();
     }
 
     /** Logs an invalid frame, but only at powers of two, so that a faulty replica cannot flood the log. */
-    private void badFrame(int replica, String why) {
-        badFrames++;
-        if (Long.bitCount(badFrames) == 1) {
-            LOG.warn("{}: replica {} sent an invalid message ({} so far): {}", config, replica, badFrames, why);
+    private void logInvalidFrame(int replica, String why) {
+        invalidFrameCount++;
+        if (Long.bitCount(invalidFrameCount) == 1) {
+            LOG.warn("{}: replica {} sent an invalid message ({} so far): {}", config, replica, invalidFrameCount, why);
         }
     }
 
@@ -498,49 +500,49 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     private void step(Input input) {
         core.step(input, effects);
-        carryOut();
+        executeEffects();
     }
 
     // ---- effects ----
 
-    private void carryOut() {
+    private void executeEffects() {
         List<Effect> drained = effects.drain();
         while (!drained.isEmpty()) {
             for (Effect effect : drained) {
-                carryOut(effect);
+                executeEffects(effect);
             }
             drained = effects.drain();
         }
     }
 
-    private void carryOut(Effect effect) {
+    private void executeEffects(Effect effect) {
         if (effect instanceof Effect.SendRequest send) {
-            send(send.to(), signed(send.request()));
-        } else if (effect instanceof Effect.SpreadRequest spread) {
-            send(spread.to(), new Spread(signed(spread.request())));
+            send(send.to(), signRequest(send.request()));
+        } else if (effect instanceof Effect.BroadcastLargeRequest spread) {
+            send(spread.to(), new BroadcastRequest(signRequest(spread.request())));
         } else if (effect instanceof Effect.Send send) {
             network.send(send.to(), Bytes.wrap(Codec.encode(send.message())));
-        } else if (effect instanceof Effect.ForgetRequest forget) {
+        } else if (effect instanceof Effect.ReleaseRequest forget) {
             signedRequests.remove(forget.first());
         } else if (effect instanceof Effect.Complete complete) {
-            calls.complete(complete.ticket(), complete.answer());
+            calls.complete(complete.ticket(), complete.reply());
         } else if (effect instanceof Effect.CompleteRead complete) {
-            calls.completeRead(complete.ticket(), complete.answer());
+            calls.completeRead(complete.ticket(), complete.reply());
         } else if (effect instanceof Effect.Fail fail) {
             calls.fail(fail.ticket(), fail.failure());
         } else if (effect instanceof Effect.BeginSession begin) {
-            refusedSessions++;
-            if (Long.bitCount(refusedSessions) == 1) {
+            rejectedSessionCount++;
+            if (Long.bitCount(rejectedSessionCount) == 1) {
                 LOG.warn(
                         "{}: the replicas rejected the session ({}, {} so far); starting a new one. Check the clocks"
                                 + " of all machines that use this client's key, and that few processes share the key",
                         config,
                         begin.reason(),
-                        refusedSessions);
+                        rejectedSessionCount);
             }
-            core.step(new Input.SessionBegan(epochs.at(begin.millis())), effects);
+            core.step(new Input.SessionStarted(epochs.nextAt(begin.millis())), effects);
         } else {
-            followings.carryOut(effect);
+            subscriptions.executeEffect(effect);
         }
     }
 
@@ -549,15 +551,16 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         replicas.forEach(replica -> network.send(replica, frame));
     }
 
-    private Signed<Request> signed(Request request) {
+    private Signed<Request> signRequest(Request request) {
         return signedRequests.computeIfAbsent(
-                request.first(), first -> sealer.seal(request).message());
+                request.firstNumber(), first -> sealer.seal(request).message());
     }
 
     // ---- shutdown ----
 
-    private boolean mayEnd() {
-        return closeByNanos.isPresent() && (calls.noneOpen() || System.nanoTime() - closeByNanos.get() >= 0);
+    private boolean isReadyToClose() {
+        return closeDeadlineNanos.isPresent()
+                && (calls.hasNoOpenCalls() || System.nanoTime() - closeDeadlineNanos.get() >= 0);
     }
 
     private void end(@Nullable Throwable cause) {
@@ -568,9 +571,9 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 step(new Input.Abandon(ticket));
             }
         }
-        closeByNanos = Optional.of(System.nanoTime());
-        int unknown = calls.endAll(cause);
-        followings.endAll(
+        closeDeadlineNanos = Optional.of(System.nanoTime());
+        int unknown = calls.failAll(cause);
+        subscriptions.failAll(
                 new ClosedException(cause == null ? "the client was closed" : "the client stopped: " + cause));
         closed.complete(unknown);
         ended = true;
@@ -581,11 +584,11 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     /** Rejects an event that arrived after the loop ended. Runs on the thread that removed it from the inbox. */
     private void discard(Event event) {
-        if (event instanceof Event.Begin begin) {
-            outstanding.leave(begin.call().operation.size());
+        if (event instanceof Event.NewCall begin) {
+            outstanding.release(begin.call().operation.size());
             calls.fail(begin.call(), new ClosedException("the client is closed"));
-        } else if (event instanceof Event.Work work) {
-            work.otherwise().run();
+        } else if (event instanceof Event.LoopTask work) {
+            work.ifClosed().run();
         } else if (event instanceof Event.Report report) {
             report.report().completeExceptionally(new ClosedException("the client is closed"));
         }

@@ -27,14 +27,14 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class ClientThreads implements AutoCloseable {
     /** The capacity of each cluster's cache of verified signatures. An entry uses about 250 bytes. */
-    private static final int SIGNATURES_REMEMBERED = 16_384;
+    private static final int SIGNATURE_CACHE_ENTRIES = 16_384;
 
     private final TransportThreads transport;
     private final Set<PbftClient> clients = ConcurrentHashMap.newKeySet();
-    private final List<ForCluster> clusters = new ArrayList<>();
+    private final List<ClusterVerifier> clusterVerifiers = new ArrayList<>();
     private boolean closed;
 
-    private record ForCluster(ClusterConfig cluster, Verifier verifier) {}
+    private record ClusterVerifier(ClusterConfig cluster, Verifier verifier) {}
 
     private ClientThreads(int threads) {
         this.transport = new TransportThreads("pbft-clients", threads);
@@ -58,25 +58,25 @@ public final class ClientThreads implements AutoCloseable {
 
     synchronized Verifier verifier(ClientConfig config, ClusterConfig cluster) {
         NodeId self = NodeId.client(config.clientId());
-        for (ForCluster known : clusters) {
+        for (ClusterVerifier known : clusterVerifiers) {
             if (known.cluster().equals(cluster)) {
                 return known.verifier().withSelf(self);
             }
         }
         Verifier verifier =
-                new Verifier(VerifierContext.of(cluster).withSelf(self), config.scheme(), SIGNATURES_REMEMBERED);
-        clusters.add(new ForCluster(cluster, verifier));
+                new Verifier(VerifierContext.of(cluster).withSelf(self), config.scheme(), SIGNATURE_CACHE_ENTRIES);
+        clusterVerifiers.add(new ClusterVerifier(cluster, verifier));
         return verifier;
     }
 
-    synchronized void enter(PbftClient client) {
+    synchronized void register(PbftClient client) {
         if (closed) {
             throw new ClosedException("cannot create the client because its ClientThreads are closed");
         }
         clients.add(client);
     }
 
-    void leave(PbftClient client) {
+    void unregister(PbftClient client) {
         clients.remove(client);
     }
 
@@ -90,7 +90,7 @@ public final class ClientThreads implements AutoCloseable {
             closed = true;
         }
         List<PbftClient> left = List.copyOf(clients);
-        left.forEach(PbftClient::beginToClose);
+        left.forEach(PbftClient::startClosing);
         left.forEach(PbftClient::close);
         transport.close();
     }

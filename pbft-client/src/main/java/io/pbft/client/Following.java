@@ -18,38 +18,38 @@ import org.slf4j.LoggerFactory;
 /** An active subscription that delivers events to a {@link Follower}. Thread-safe. */
 public final class Following implements AutoCloseable {
     /** The number of bytes that the subscriber consumes before they are acknowledged to the client's thread. */
-    private static final long TAKEN_BYTES_TOLD = 256 << 10;
+    private static final long ACK_THRESHOLD_BYTES = 256 << 10;
 
     private static final Logger LOG = LoggerFactory.getLogger(Following.class);
 
     /** The operations of the client loop that a subscription uses. None of them blocks. */
     interface Loop {
-        void taken(Following following, long bytes);
+        void acknowledge(Following following, long bytes);
 
         void sync(Following following, CompletableFuture<Place> seen);
 
-        void unfollow(Following following);
+        void unsubscribe(Following following);
     }
 
     /** The key range and start position of a subscription. */
-    record Wanted(Bytes prefix, Bytes below, Place after) {}
+    record SubscriptionRange(Bytes prefix, Bytes upperBound, Place after) {}
 
-    private enum Kind {
+    private enum CallbackKind {
         EVENTS,
-        QUIET,
+        PROGRESS,
         SYNCED
     }
 
     /** A queued call to the subscriber, or the queued completion of a {@link #sync}. */
-    private record Told(Kind kind, Runnable call) {}
+    private record QueuedCallback(CallbackKind kind, Runnable call) {}
 
-    final Wanted wanted;
+    final SubscriptionRange range;
     private final Follower<Emitted> follower;
     private final Executor callbacks;
     private final Loop loop;
 
     @GuardedBy("queue")
-    private final ArrayDeque<Told> queue = new ArrayDeque<>();
+    private final ArrayDeque<QueuedCallback> queue = new ArrayDeque<>();
 
     @GuardedBy("queue")
     private boolean running;
@@ -57,10 +57,10 @@ public final class Following implements AutoCloseable {
     private volatile boolean closed;
 
     /** Accessed only from subscriber callbacks, which run one at a time. */
-    private long takenBytes;
+    private long unacknowledgedBytes;
 
-    Following(Wanted wanted, Follower<Emitted> follower, Executor callbacks, Loop loop) {
-        this.wanted = wanted;
+    Following(SubscriptionRange range, Follower<Emitted> follower, Executor callbacks, Loop loop) {
+        this.range = range;
         this.follower = follower;
         this.callbacks = callbacks;
         this.loop = loop;
@@ -83,28 +83,28 @@ public final class Following implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        loop.unfollow(this);
+        loop.unsubscribe(this);
     }
 
     // The following methods are called on the client's thread.
 
-    void events(List<Emitted> events) {
-        tell(Kind.EVENTS, () -> {
+    void deliverEvents(List<Emitted> events) {
+        enqueueCallback(CallbackKind.EVENTS, () -> {
             follower.onEvents(events);
-            takenBytes += EventChain.bytes(events);
-            if (takenBytes >= TAKEN_BYTES_TOLD) {
-                loop.taken(this, takenBytes);
-                takenBytes = 0;
+            unacknowledgedBytes += EventChain.bytes(events);
+            if (unacknowledgedBytes >= ACK_THRESHOLD_BYTES) {
+                loop.acknowledge(this, unacknowledgedBytes);
+                unacknowledgedBytes = 0;
             }
         });
     }
 
-    void quiet(Place place, Instant asOf) {
-        tell(Kind.QUIET, () -> follower.onQuiet(place, asOf));
+    void deliverProgress(Place place, Instant asOf) {
+        enqueueCallback(CallbackKind.PROGRESS, () -> follower.onQuiet(place, asOf));
     }
 
-    void synced(CompletableFuture<Place> seen, Place place) {
-        tell(Kind.SYNCED, () -> {
+    void completeSync(CompletableFuture<Place> seen, Place place) {
+        enqueueCallback(CallbackKind.SYNCED, () -> {
             if (closed) {
                 seen.completeExceptionally(new ClosedException("the subscription is closed"));
             } else {
@@ -114,37 +114,37 @@ public final class Following implements AutoCloseable {
     }
 
     void end(PbftException why) {
-        tell(Kind.EVENTS, () -> {
+        enqueueCallback(CallbackKind.EVENTS, () -> {
             closed = true;
             follower.onEnd(why);
         });
     }
 
-    private void tell(Kind kind, Runnable call) {
+    private void enqueueCallback(CallbackKind kind, Runnable call) {
         synchronized (queue) {
-            Told last = queue.peekLast();
-            if (kind == Kind.QUIET && last != null && last.kind() == Kind.QUIET) {
+            QueuedCallback last = queue.peekLast();
+            if (kind == CallbackKind.PROGRESS && last != null && last.kind() == CallbackKind.PROGRESS) {
                 // A slow subscriber needs only the latest progress notification.
                 queue.removeLast();
             }
-            queue.add(new Told(kind, call));
+            queue.add(new QueuedCallback(kind, call));
             if (running) {
                 return;
             }
             running = true;
         }
         try {
-            callbacks.execute(this::run);
+            callbacks.execute(this::runCallbacks);
         } catch (RejectedExecutionException e) {
             LOG.debug("closing the subscription because the callback executor is shut down");
             close();
-            run();
+            runCallbacks();
         }
     }
 
-    private void run() {
-        for (Told next = next(); next != null; next = next()) {
-            if (closed && next.kind() != Kind.SYNCED) {
+    private void runCallbacks() {
+        for (QueuedCallback next = pollCallback(); next != null; next = pollCallback()) {
+            if (closed && next.kind() != CallbackKind.SYNCED) {
                 continue;
             }
             try {
@@ -159,9 +159,9 @@ public final class Following implements AutoCloseable {
         }
     }
 
-    private @Nullable Told next() {
+    private @Nullable QueuedCallback pollCallback() {
         synchronized (queue) {
-            Told next = queue.poll();
+            QueuedCallback next = queue.poll();
             running = next != null;
             return next;
         }

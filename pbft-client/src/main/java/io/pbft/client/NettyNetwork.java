@@ -28,32 +28,33 @@ final class NettyNetwork implements Network, FrameHandler {
 
     private final ClientConfig config;
     private final TransportThreads threads;
-    private final boolean ownThreads;
+    private final boolean ownsThreads;
     private final Transport transport;
 
     /** The connection that delivered each replica's most recent frame. */
-    private final AtomicReferenceArray<@Nullable Inbound> heard = new AtomicReferenceArray<>(Limits.REPLICAS_MAX);
+    private final AtomicReferenceArray<@Nullable Inbound> latestConnections =
+            new AtomicReferenceArray<>(Limits.REPLICAS_MAX);
 
-    private volatile Listener listener = new Nobody();
+    private volatile Listener listener = new NoOpListener();
 
     private volatile boolean discovering;
-    private volatile @Nullable Thread discovery;
+    private volatile @Nullable Thread discoveryThread;
     private volatile long nextDiscoveryNanos = System.nanoTime();
 
     /** The number of unknown replica keys that the transport had counted when the last discovery ended. */
-    private volatile long refusedKeys;
+    private volatile long unknownKeyCount;
 
     /** @param shared the shared thread pool, or empty to create dedicated threads */
     NettyNetwork(ClientConfig config, Optional<ClientThreads> shared) {
         this.config = config;
-        TransportConfig wanted = wanted(config.cluster());
-        this.ownThreads = shared.isEmpty();
+        TransportConfig wanted = transportConfig(config.cluster());
+        this.ownsThreads = shared.isEmpty();
         this.threads = shared.map(ClientThreads::transport)
                 .orElseGet(() -> new TransportThreads("pbft-" + wanted.self(), wanted.threads()));
         this.transport = new Transport(wanted, this, threads);
     }
 
-    private TransportConfig wanted(ClusterConfig cluster) {
+    private TransportConfig transportConfig(ClusterConfig cluster) {
         NodeId self = NodeId.client(config.clientId());
         try {
             return TransportConfig.client(cluster, self, config.cluster().key(self), config.privateKey());
@@ -64,7 +65,7 @@ final class NettyNetwork implements Network, FrameHandler {
 
     @Override
     public void onFrame(Inbound from, Bytes frame) {
-        heard.lazySet(from.peer().index(), from);
+        latestConnections.lazySet(from.peer().index(), from);
         listener.onFrame(from.peer().index(), frame);
     }
 
@@ -75,7 +76,7 @@ final class NettyNetwork implements Network, FrameHandler {
 
     @Override
     public void onGreeting(NodeId peer, Bytes greeting) {
-        listener.onEra(peer.index(), AnnouncedEra.of(greeting));
+        listener.onEraAnnounced(peer.index(), AnnouncedEra.of(greeting));
     }
 
     @Override
@@ -90,10 +91,10 @@ final class NettyNetwork implements Network, FrameHandler {
     }
 
     @Override
-    public void regroup(ClusterConfig next) {
-        transport.goOn(wanted(next));
+    public void switchMembership(ClusterConfig next) {
+        transport.reconfigure(transportConfig(next));
         // Registering the handler again reports the replicas that are already connected.
-        transport.handle(this);
+        transport.setHandler(this);
     }
 
     @Override
@@ -104,7 +105,7 @@ final class NettyNetwork implements Network, FrameHandler {
         nextDiscoveryNanos = System.nanoTime() + CHECK_PAUSE_NANOS;
         TransportStats stats = transport.stats();
         // A connected quorum reports later eras by itself, so faulty replicas cannot cause these extra handshakes.
-        if (stats.count(Incident.REFUSED_KEY) == refusedKeys
+        if (stats.count(Incident.REFUSED_KEY) == unknownKeyCount
                 || stats.connections() >= known.quorum().quorum()) {
             return;
         }
@@ -112,16 +113,16 @@ final class NettyNetwork implements Network, FrameHandler {
         Thread thread = new Thread(
                 () -> {
                     try {
-                        listener.onDiscovered(EraDiscovery.newest(known, config.clientId(), config.privateKey()));
+                        listener.onDiscovered(EraDiscovery.newestConfig(known, config.clientId(), config.privateKey()));
                     } finally {
-                        refusedKeys = transport.stats().count(Incident.REFUSED_KEY);
+                        unknownKeyCount = transport.stats().count(Incident.REFUSED_KEY);
                         nextDiscoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
                         discovering = false;
                     }
                 },
                 "pbft-discovery");
         thread.setDaemon(true);
-        discovery = thread;
+        discoveryThread = thread;
         thread.start();
     }
 
@@ -132,7 +133,7 @@ final class NettyNetwork implements Network, FrameHandler {
 
     @Override
     public void pause(int replica) {
-        Inbound connection = heard.get(replica);
+        Inbound connection = latestConnections.get(replica);
         if (connection != null) {
             connection.pauseReading();
         }
@@ -140,7 +141,7 @@ final class NettyNetwork implements Network, FrameHandler {
 
     @Override
     public void resume(int replica) {
-        Inbound connection = heard.get(replica);
+        Inbound connection = latestConnections.get(replica);
         if (connection != null) {
             connection.resumeReading();
         }
@@ -158,16 +159,16 @@ final class NettyNetwork implements Network, FrameHandler {
 
     @Override
     public void close() {
-        listener = new Nobody();
-        Optional.ofNullable(discovery).ifPresent(Thread::interrupt);
+        listener = new NoOpListener();
+        Optional.ofNullable(discoveryThread).ifPresent(Thread::interrupt);
         transport.close();
-        if (ownThreads) {
+        if (ownsThreads) {
             threads.close();
         }
     }
 
     /** The no-op listener that is used before start and after close. */
-    private static final class Nobody implements Listener {
+    private static final class NoOpListener implements Listener {
         @Override
         public void onFrame(int replica, Bytes frame) {}
 

@@ -57,29 +57,29 @@ public final class PbftClient implements AutoCloseable {
      * The capacity of the cache of verified signatures, at about 250 bytes per entry. Retransmitted and fetched results
      * repeat earlier signatures.
      */
-    private static final int SIGNATURES_REMEMBERED = 4_096;
+    private static final int SIGNATURE_CACHE_ENTRIES = 4_096;
 
     private static final Logger LOG = LoggerFactory.getLogger(PbftClient.class);
 
-    private static final String INTERRUPTED = "interrupted while waiting for the outcome";
+    private static final String INTERRUPTED_MESSAGE = "interrupted while waiting for the outcome";
 
     private final ClientConfig config;
     private final OutstandingLimit outstanding;
     private final Network network;
-    private final Optional<ClientThreads> shared;
+    private final Optional<ClientThreads> sharedThreads;
     private final ClientLoop loop;
 
     private PbftClient(
             ClientConfig config,
             Network network,
             Function<ClusterConfig, Verifier> verifiers,
-            Optional<ClientThreads> shared) {
+            Optional<ClientThreads> sharedThreads) {
         this.config = config;
         this.network = network;
-        this.shared = shared;
+        this.sharedThreads = sharedThreads;
         this.outstanding = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
         this.loop = new ClientLoop(config, network, verifiers, outstanding);
-        shared.ifPresent(threads -> threads.enter(this));
+        sharedThreads.ifPresent(threads -> threads.register(this));
         loop.start();
     }
 
@@ -123,7 +123,7 @@ public final class PbftClient implements AutoCloseable {
                 config,
                 network,
                 cluster -> new Verifier(
-                        VerifierContext.of(cluster).withSelf(self), config.scheme(), SIGNATURES_REMEMBERED),
+                        VerifierContext.of(cluster).withSelf(self), config.scheme(), SIGNATURE_CACHE_ENTRIES),
                 Optional.empty());
     }
 
@@ -142,7 +142,7 @@ public final class PbftClient implements AutoCloseable {
      * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */
     public CompletableFuture<Reply> submit(Bytes operation, Duration deadline) {
-        return begin(operation, Call.Kind.OPERATION, deadline, false);
+        return startCall(operation, Call.Kind.OPERATION, deadline, false);
     }
 
     /** Submits a read with the default {@link ClientConfig#deadline()}. */
@@ -157,7 +157,7 @@ public final class PbftClient implements AutoCloseable {
      * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */
     public CompletableFuture<Reply> read(Bytes operation, ReadMode mode, Duration deadline) {
-        return begin(operation, kind(mode), deadline, false);
+        return startCall(operation, kind(mode), deadline, false);
     }
 
     private static Call.Kind kind(ReadMode mode) {
@@ -174,7 +174,7 @@ public final class PbftClient implements AutoCloseable {
      * @throws PbftException if the operation fails, or {@link OutcomeUnknownException} if the thread is interrupted
      */
     public Reply call(Bytes operation) {
-        return beginAndWait(operation, Call.Kind.OPERATION);
+        return callAndWait(operation, Call.Kind.OPERATION);
     }
 
     /**
@@ -183,19 +183,20 @@ public final class PbftClient implements AutoCloseable {
      * @throws PbftException if the read fails, or {@link OutcomeUnknownException} if the thread is interrupted
      */
     public Reply query(Bytes operation, ReadMode mode) {
-        return beginAndWait(operation, kind(mode));
+        return callAndWait(operation, kind(mode));
     }
 
-    private Reply beginAndWait(Bytes operation, Call.Kind kind) {
-        requireAnotherThread();
-        CompletableFuture<Reply> future = begin(operation, kind, config.deadline(), true);
+    private Reply callAndWait(Bytes operation, Call.Kind kind) {
+        requireNotOnLoopThread();
+        CompletableFuture<Reply> future = startCall(operation, kind, config.deadline(), true);
         try {
             return future.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new OutcomeUnknownException(INTERRUPTED, future.thenApplyAsync(reply -> reply, config.callbacks()));
+            throw new OutcomeUnknownException(
+                    INTERRUPTED_MESSAGE, future.thenApplyAsync(reply -> reply, config.callbacks()));
         } catch (ExecutionException e) {
-            throw unwrapped(e);
+            throw unwrapCause(e);
         }
     }
 
@@ -211,24 +212,24 @@ public final class PbftClient implements AutoCloseable {
             return future.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new OutcomeUnknownException(INTERRUPTED, future.thenApply(result -> {
+            throw new OutcomeUnknownException(INTERRUPTED_MESSAGE, future.thenApply(result -> {
                 if (result instanceof Reply reply) {
                     return reply;
                 }
                 throw new IllegalStateException("the outcome is not a Reply; get it from the original future");
             }));
         } catch (ExecutionException e) {
-            throw unwrapped(e);
+            throw unwrapCause(e);
         }
     }
 
-    private static RuntimeException unwrapped(ExecutionException e) {
+    private static RuntimeException unwrapCause(ExecutionException e) {
         return e.getCause() instanceof RuntimeException why
                 ? why
                 : new IllegalStateException("the operation's future failed", e);
     }
 
-    private CompletableFuture<Reply> begin(Bytes operation, Call.Kind kind, Duration deadline, boolean waitedFor) {
+    private CompletableFuture<Reply> startCall(Bytes operation, Call.Kind kind, Duration deadline, boolean waitedFor) {
         if (operation.size() > Limits.OPERATION_BYTES_MAX) {
             throw new IllegalArgumentException(
                     "an operation may have at most " + Limits.OPERATION_BYTES_MAX + " bytes, not " + operation.size());
@@ -242,13 +243,15 @@ public final class PbftClient implements AutoCloseable {
         CallListener.Ongoing ongoing =
                 config.listener().begins(new CallListener.Asked(config.clientId(), mode(kind), operation.size()));
         CompletableFuture<Reply> future = admit(ongoing.sent(operation), kind, deadline, waitedFor);
-        CompletableFuture<Reply> heard = future.whenComplete((reply, failure) -> tell(ongoing, reply, failure));
+        CompletableFuture<Reply> heard =
+                future.whenComplete((reply, failure) -> notifyListener(ongoing, reply, failure));
         // Blocking calls return only after the listener has run. Asynchronous callers get the original future, because
         // cancelling a dependent stage would not cancel the call.
         return waitedFor ? heard : future;
     }
 
-    private static void tell(CallListener.Ongoing ongoing, @Nullable Reply reply, @Nullable Throwable failure) {
+    private static void notifyListener(
+            CallListener.Ongoing ongoing, @Nullable Reply reply, @Nullable Throwable failure) {
         try {
             if (reply != null) {
                 ongoing.answered(reply);
@@ -271,9 +274,9 @@ public final class PbftClient implements AutoCloseable {
 
     private CompletableFuture<Reply> admit(Bytes operation, Call.Kind kind, Duration deadline, boolean waitedFor) {
         long now = System.nanoTime();
-        long waitNanos = nanos(deadline);
-        boolean waits = config.whenFull() == ClientConfig.WhenFull.WAIT && !loop.isOwnThread();
-        return switch (outstanding.enter(operation.size(), waits ? waitNanos : 0)) {
+        long waitNanos = toCappedNanos(deadline);
+        boolean waits = config.whenFull() == ClientConfig.WhenFull.WAIT && !loop.isOnLoopThread();
+        return switch (outstanding.acquire(operation.size(), waits ? waitNanos : 0)) {
             case ADMITTED -> {
                 Call call = new Call(operation, kind, now + waitNanos, waitedFor, loop::cancel);
                 loop.begin(call);
@@ -318,22 +321,22 @@ public final class PbftClient implements AutoCloseable {
             throw new IllegalArgumentException(
                     "the prefix and the upper bound may have at most " + Limits.KEY_BYTES_MAX + " bytes each");
         }
-        Following following =
-                new Following(new Following.Wanted(prefix, below, after), follower, config.callbacks(), loop);
-        loop.follow(following);
+        Following following = new Following(
+                new Following.SubscriptionRange(prefix, below, after), follower, config.callbacks(), loop);
+        loop.subscribe(following);
         return following;
     }
 
     /** Prevents the deadlock that would occur if a callback on the client's thread waited for the client. */
-    private void requireAnotherThread() {
-        if (loop.isOwnThread()) {
+    private void requireNotOnLoopThread() {
+        if (loop.isOnLoopThread()) {
             throw new IllegalStateException("a callback on the client's own thread cannot wait for the client;"
                     + " configure a callback executor, or use the asynchronous methods");
         }
     }
 
     /** Converts to nanoseconds, capped at half of the range of a long so that sums do not overflow. */
-    private static long nanos(Duration time) {
+    private static long toCappedNanos(Duration time) {
         return time.toSeconds() > 4_000_000_000L ? Long.MAX_VALUE / 2 : time.toNanos();
     }
 
@@ -371,23 +374,23 @@ public final class PbftClient implements AutoCloseable {
      *     this method, because that thread cannot wait
      */
     public int close(Duration timeout) {
-        CompletableFuture<Integer> unknown = beginToClose(timeout);
-        if (loop.isOwnThread()) {
+        CompletableFuture<Integer> unknown = startClosing(timeout);
+        if (loop.isOnLoopThread()) {
             return unknown.getNow(0);
         }
         int count = unknown.join();
         network.close();
-        shared.ifPresent(threads -> threads.leave(this));
+        sharedThreads.ifPresent(threads -> threads.unregister(this));
         return count;
     }
 
     /** Starts closing without waiting, so that many clients can be closed in parallel. */
-    void beginToClose() {
-        var unused = beginToClose(config.closeTimeout());
+    void startClosing() {
+        var unused = startClosing(config.closeTimeout());
     }
 
-    private CompletableFuture<Integer> beginToClose(Duration timeout) {
+    private CompletableFuture<Integer> startClosing(Duration timeout) {
         outstanding.close();
-        return loop.close(System.nanoTime() + nanos(timeout));
+        return loop.close(System.nanoTime() + toCappedNanos(timeout));
     }
 }

@@ -49,7 +49,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
 
     /** The result of {@link #verify}. The {@code reason} explains a failure and is empty for a valid receipt. */
     public record Verdict(boolean valid, String reason) {
-        private static Verdict not(String reason) {
+        private static Verdict invalid(String reason) {
             return new Verdict(false, reason);
         }
     }
@@ -76,14 +76,14 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
             Signed<ReplyRoot> root = attestation.root();
             Signatory signatory =
                     new Signatory(attestation.replica(), root.statement().view(), root.signature());
-            addTo(
+            mergeTree(
                     trees,
                     new Tree(root.statement().leaves(), attestation.index(), attestation.path(), List.of(signatory)));
         }
         return new Receipt(clusterId, answer.leaf(), operation, answer.result(), trees);
     }
 
-    private static void addTo(List<Tree> trees, Tree one) {
+    private static void mergeTree(List<Tree> trees, Tree one) {
         for (int i = 0; i < trees.size(); i++) {
             Tree tree = trees.get(i);
             if (tree.leaves() == one.leaves()
@@ -151,7 +151,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         try {
             receipt = decode(encoding);
         } catch (MalformedReceipt e) {
-            return Verdict.not(String.valueOf(e.getMessage()));
+            return Verdict.invalid(String.valueOf(e.getMessage()));
         }
         return receipt.verify(config, scheme);
     }
@@ -164,39 +164,39 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
     /** Verifies this receipt with the given signature scheme instead of the default Ed25519 implementation. */
     public Verdict verify(ClusterConfig config, SignatureScheme scheme) {
         if (!clusterId.equals(config.clusterId())) {
-            return Verdict.not("it belongs to cluster " + clusterId.toHex() + ", not to "
+            return Verdict.invalid("it belongs to cluster " + clusterId.toHex() + ", not to "
                     + config.clusterId().toHex());
         }
         if (!Digest.of(operation).equals(leaf.operation())) {
-            return Verdict.not("the operation's bytes do not have the digest in the leaf");
+            return Verdict.invalid("the operation's bytes do not have the digest in the leaf");
         }
         if (!Digest.of(result).equals(leaf.result())) {
-            return Verdict.not("the result's bytes do not have the digest in the leaf");
+            return Verdict.invalid("the result's bytes do not have the digest in the leaf");
         }
         Digest leafHash = MerkleTree.leafHash(Codec.leafBytes(leaf));
-        boolean[] signed = new boolean[config.era().members().end()];
+        boolean[] signed = new boolean[config.era().members().idLimit()];
         int signatures = 0;
         for (Tree tree : trees) {
             var root = MerkleTree.rootOf(leafHash, tree.index(), tree.leaves(), tree.path());
             if (root.isEmpty()) {
-                return Verdict.not("no tree of " + tree.leaves() + " leaves has a path of "
+                return Verdict.invalid("no tree of " + tree.leaves() + " leaves has a path of "
                         + tree.path().size() + " digests at leaf " + tree.index());
             }
             for (Signatory signatory : tree.signatories()) {
                 int replica = signatory.replica();
                 Optional<ClusterConfig.ReplicaInfo> signer = config.replica(replica);
                 if (signer.isEmpty()) {
-                    return Verdict.not(
-                            "the cluster has no replica " + replica + otherEra(config, Era.of(signatory.view())));
+                    return Verdict.invalid("the cluster has no replica " + replica
+                            + eraMismatchHint(config, Era.of(signatory.view())));
                 }
                 if (signed[replica]) {
-                    return Verdict.not("replica " + replica + " is listed twice");
+                    return Verdict.invalid("replica " + replica + " is listed twice");
                 }
                 ReplyRoot statement = new ReplyRoot(signatory.view(), root.get(), tree.leaves(), replica);
                 byte[] payload = SigningPayload.of(config.clusterId(), statement);
                 if (!scheme.verify(signer.get().publicKey(), payload, signatory.signature())) {
-                    return Verdict.not("the signature of replica " + replica + " is not valid"
-                            + otherEra(config, Era.of(signatory.view())));
+                    return Verdict.invalid("the signature of replica " + replica + " is not valid"
+                            + eraMismatchHint(config, Era.of(signatory.view())));
                 }
                 signed[replica] = true;
                 signatures++;
@@ -204,13 +204,13 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         }
         int needed = config.quorum().weak();
         return signatures < needed
-                ? Verdict.not(
-                        "it has " + signatures + " signatures; " + needed + " are needed" + otherEra(config, era()))
+                ? Verdict.invalid("it has " + signatures + " signatures; " + needed + " are needed"
+                        + eraMismatchHint(config, era()))
                 : new Verdict(true, "");
     }
 
     /** Returns a hint if the eras differ, because members and keys can change at an era boundary. */
-    private static String otherEra(ClusterConfig config, long era) {
+    private static String eraMismatchHint(ClusterConfig config, long era) {
         return era == config.era().number()
                 ? ""
                 : "; the receipt is from era " + era + ", but the configuration is from era "
@@ -220,7 +220,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
     /** Parses the portable format. Every length is validated before memory is allocated for it. */
     private record Reader(ByteBuffer in) {
         private Receipt receipt() {
-            byte[] magic = raw(MAGIC.length);
+            byte[] magic = readRawBytes(MAGIC.length);
             if (!Arrays.equals(magic, MAGIC)) {
                 throw new MalformedReceipt("not a receipt: it does not begin with PBFTRCPT");
             }
@@ -233,7 +233,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
             ReplyLeaf leaf = leaf();
             Bytes operation = bytes("operation", Limits.OPERATION_BYTES_MAX);
             Bytes result = bytes("result", Limits.RESULT_BYTES_MAX);
-            int count = count("trees", Limits.REPLICAS_MAX);
+            int count = readCount("trees", Limits.REPLICAS_MAX);
             List<Tree> trees = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
                 trees.add(tree());
@@ -245,7 +245,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         }
 
         private ReplyLeaf leaf() {
-            int client = number("client", 0, Administrators.LAST_ID);
+            int client = readBoundedInt("client", 0, Administrators.LAST_ID);
             long epoch = in.getLong();
             long number = in.getLong();
             long seq = in.getLong();
@@ -261,24 +261,25 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         }
 
         private Tree tree() {
-            int leaves = number("leaves", 1, Limits.REPLY_LEAVES_MAX);
-            int index = number("index", 0, leaves - 1);
-            int steps = count("path", Limits.MERKLE_PATH_MAX);
+            int leaves = readBoundedInt("leaves", 1, Limits.REPLY_LEAVES_MAX);
+            int index = readBoundedInt("index", 0, leaves - 1);
+            int steps = readCount("path", Limits.MERKLE_PATH_MAX);
             List<Digest> path = new ArrayList<>(steps);
             for (int i = 0; i < steps; i++) {
                 path.add(digest());
             }
-            int count = count("signatures", Limits.REPLICAS_MAX);
+            int count = readCount("signatures", Limits.REPLICAS_MAX);
             List<Signatory> signatories = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
                 int replica = in.get() & 0xff;
                 long view = in.getLong();
-                signatories.add(new Signatory(replica, view, Signature.copyOf(raw(Signature.SIZE), 0, Signature.SIZE)));
+                signatories.add(new Signatory(
+                        replica, view, Signature.copyOf(readRawBytes(Signature.SIZE), 0, Signature.SIZE)));
             }
             return new Tree(leaves, index, path, signatories);
         }
 
-        private int count(String field, int max) {
+        private int readCount(String field, int max) {
             int count = in.get() & 0xff;
             if (count > max) {
                 throw new MalformedReceipt(field + ": at most " + max + " are allowed, found " + count);
@@ -286,7 +287,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
             return count;
         }
 
-        private int number(String field, int min, int max) {
+        private int readBoundedInt(String field, int min, int max) {
             int number = in.getInt();
             if (number < min || number > max) {
                 throw new MalformedReceipt(field + ": expected a number from " + min + " to " + max + ", found "
@@ -296,14 +297,14 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         }
 
         private Bytes bytes(String field, int max) {
-            return Bytes.wrap(raw(number(field + " size", 0, max)));
+            return Bytes.wrap(readRawBytes(readBoundedInt(field + " size", 0, max)));
         }
 
         private Digest digest() {
-            return Digest.copyOf(raw(Digest.SIZE), 0, Digest.SIZE);
+            return Digest.copyOf(readRawBytes(Digest.SIZE), 0, Digest.SIZE);
         }
 
-        private byte[] raw(int size) {
+        private byte[] readRawBytes(int size) {
             if (size > in.remaining()) {
                 throw new BufferUnderflowException();
             }

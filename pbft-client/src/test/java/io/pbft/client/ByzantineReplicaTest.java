@@ -197,7 +197,7 @@ class ByzantineReplicaTest {
     void attackIsInvisibleToTheApplication(Attack attack) throws InterruptedException {
         AtomicInteger changed = new AtomicInteger();
         List<Message> before = new ArrayList<>();
-        RealReplicas.Mouth mouth = (frame, replicas) -> {
+        NetworkedReplicas.FrameInterceptor mouth = (frame, replicas) -> {
             Message honest = Codec.decode(frame);
             if (before.isEmpty()) {
                 before.add(honest);
@@ -206,7 +206,7 @@ class ByzantineReplicaTest {
             changed.addAndGet(sent.equals(List.of(honest)) ? 0 : 1);
             sent.forEach(message -> replicas.send(FAULTY, Bytes.wrap(Codec.encode(message))));
         };
-        try (RealReplicas replicas = new RealReplicas(new FakeNetwork(CLUSTER), FAULTY, mouth);
+        try (NetworkedReplicas replicas = new NetworkedReplicas(new FakeNetwork(CLUSTER), FAULTY, mouth);
                 PbftClient client = PbftClient.connect(replicas.client())) {
             replicas.awaitConnections();
             work(client);
@@ -236,7 +236,7 @@ class ByzantineReplicaTest {
         AtomicInteger accepted = new AtomicInteger();
         Thread stranger;
         try (ServerSocket socket = new ServerSocket(0, 16, InetAddress.getByName("127.0.0.1"));
-                RealReplicas replicas = RealReplicas.correct(new FakeNetwork(CLUSTER).withMute(FAULTY))) {
+                NetworkedReplicas replicas = NetworkedReplicas.correct(new FakeNetwork(CLUSTER).withMute(FAULTY))) {
             stranger = new Thread(() -> babble(socket, accepted), "stranger");
             stranger.start();
             List<ClusterConfig.ReplicaInfo> infos =

@@ -31,7 +31,7 @@ class ClientThreadsTest {
 
     @Test
     void clientsShareThreadsAndAreClosedWithThem() {
-        try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(cluster))) {
+        try (NetworkedReplicas replicas = NetworkedReplicas.correct(new FakeNetwork(cluster))) {
             ClientThreads threads = ClientThreads.of(1);
             PbftClient first = PbftClient.connect(replicas.client(), threads);
             PbftClient second = PbftClient.connect(replicas.client(), threads);
@@ -54,7 +54,7 @@ class ClientThreadsTest {
 
     @Test
     void callbackOnTheSharedThreadCannotBlockOnAnyClient() {
-        try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(cluster));
+        try (NetworkedReplicas replicas = NetworkedReplicas.correct(new FakeNetwork(cluster));
                 ClientThreads threads = ClientThreads.of(1)) {
             PbftClient direct = PbftClient.connect(replicas.client().withCallbacks(Runnable::run), threads);
             PbftClient other = PbftClient.connect(replicas.client(), threads);

@@ -32,14 +32,14 @@ import java.util.concurrent.ScheduledExecutorService;
  */
 final class FakeNetwork implements Network {
     @Override
-    public void regroup(ClusterConfig next) {
+    public void switchMembership(ClusterConfig next) {
         throw new IllegalStateException("these replicas do not change");
     }
 
     /** The operation number of a session probe. */
     private static final long ASKS = 1L << 40;
 
-    private final OneThread executor = new OneThread();
+    private final SingleThreadExecutor executor = new SingleThreadExecutor();
     final List<Bytes> requestFrames = new CopyOnWriteArrayList<>();
     final List<Request> requests = new CopyOnWriteArrayList<>();
     private final TestCluster cluster;
@@ -100,7 +100,7 @@ final class FakeNetwork implements Network {
     }
 
     void connect(int replica, long announcedEra) {
-        listener.onEra(replica, announcedEra);
+        listener.onEraAnnounced(replica, announcedEra);
         listener.onConnection(replica, true);
     }
 
@@ -109,12 +109,12 @@ final class FakeNetwork implements Network {
         if (closed) {
             return false;
         }
-        if (EraProofChain.readQuestion(frame).isPresent()) {
+        if (EraProofChain.decodeRequest(frame).isPresent()) {
             return true;
         }
         Message message = Codec.decode(frame);
         if (message instanceof Signed<?> signed
-                && signed.as(Request.class).statement().first() == ASKS) {
+                && signed.as(Request.class).statement().firstNumber() == ASKS) {
             onRequest(signed.as(Request.class).statement());
         } else if (message instanceof Signed<?> signed) {
             requestFrames.add(frame);
@@ -133,15 +133,15 @@ final class FakeNetwork implements Network {
     private void onRequest(Request request) {
         List<List<Long>> numbers = new ArrayList<>();
         for (int i = 0; i < request.operations().size(); i++) {
-            List<Long> number = List.of(request.epoch(), request.first() + i);
+            List<Long> number = List.of(request.epoch(), request.firstNumber() + i);
             numbers.add(number);
             if (!leaves.containsKey(number)) {
                 Bytes operation = request.operations().get(i);
                 boolean fails = operation.startsWith(Bytes.utf8("fail"));
                 Outcome outcome = fails ? Outcome.FAILED : outcomeNamedBy(operation);
-                outcome = request.first() == ASKS ? Outcome.OUT_OF_WINDOW : outcome;
+                outcome = request.firstNumber() == ASKS ? Outcome.OUT_OF_WINDOW : outcome;
                 Bytes result = fails ? Bytes.utf8("it cannot be") : TestCluster.reverse(operation);
-                seq += request.first() == ASKS ? 0 : 1;
+                seq += request.firstNumber() == ASKS ? 0 : 1;
                 leaves.put(number, TestCluster.leaf(request, i, Math.max(1, seq), outcome, result));
                 results.put(number, result);
             }
@@ -195,7 +195,7 @@ final class FakeNetwork implements Network {
                 TestCluster.TIME,
                 Outcome.EXECUTED,
                 Digest.of(result),
-                read.full() ? Optional.of(result) : Optional.empty());
+                read.fullResult() ? Optional.of(result) : Optional.empty());
         listener.onFrame(replica, Bytes.wrap(Codec.encode(reply)));
     }
 

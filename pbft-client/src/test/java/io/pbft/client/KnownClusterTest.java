@@ -3,7 +3,7 @@ package io.pbft.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.client.runtime.KnownCluster;
+import io.pbft.client.runtime.ClusterConfigTracker;
 import io.pbft.client.testing.TestCluster;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -41,7 +41,7 @@ class KnownClusterTest {
             paper.config().clients(),
             paper.config().parameters(),
             new Administrators(1, List.of(administrator(1).publicKey())));
-    private final KnownCluster known = new KnownCluster(first, TestCluster.SCHEME, 0);
+    private final ClusterConfigTracker known = new ClusterConfigTracker(first, TestCluster.SCHEME, 0);
 
     /** Returns the administrator's key as of configuration {@code number}. */
     private static Signer administrator(int number) {
@@ -70,12 +70,12 @@ class KnownClusterTest {
         Era era = before.era();
         long seq = era.base().seq() + 320;
         Plan plan = new Plan(era.number() + 1, first.replicas(), first.parameters(), 0, Long.MAX_VALUE);
-        Checkpoint.Border border = new Checkpoint.Border(seq, plan.digest());
+        Checkpoint.Boundary boundary = new Checkpoint.Boundary(seq, plan.digest());
         List<Signed<Checkpoint>> proof = new ArrayList<>();
         for (int id = 0; id < 3; id++) {
             proof.add(paper.sealer(id)
                     .in(era)
-                    .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), Optional.of(border)))
+                    .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), Optional.of(boundary)))
                     .message());
         }
         return new Link(
@@ -83,7 +83,7 @@ class KnownClusterTest {
     }
 
     private static Bytes answer(Link link, Succession... successions) {
-        return EraProofChain.answer(new EraProofChain.Known(0, 1), List.of(link), List.of(successions))
+        return EraProofChain.respond(new EraProofChain.KnownEra(0, 1), List.of(link), List.of(successions))
                 .orElseThrow();
     }
 
@@ -94,12 +94,14 @@ class KnownClusterTest {
 
     @Test
     void replyFromALaterEraTriggersAProofRequest() {
-        assertThat(known.isLater(reply(3))).isFalse();
-        assertThat(known.questionAfter(1, reply(3))).isEmpty();
-        assertThat(known.isLater(reply(SECOND_ERA))).isTrue();
-        assertThat(known.questionAfter(1, reply(SECOND_ERA))).isPresent();
-        assertThat(known.questionAfter(1, reply(SECOND_ERA))).as("asked before").isEmpty();
-        assertThat(known.questionAfter(2, reply(SECOND_ERA)))
+        assertThat(known.isFromLaterEra(reply(3))).isFalse();
+        assertThat(known.proofRequestAfter(1, reply(3))).isEmpty();
+        assertThat(known.isFromLaterEra(reply(SECOND_ERA))).isTrue();
+        assertThat(known.proofRequestAfter(1, reply(SECOND_ERA))).isPresent();
+        assertThat(known.proofRequestAfter(1, reply(SECOND_ERA)))
+                .as("asked before")
+                .isEmpty();
+        assertThat(known.proofRequestAfter(2, reply(SECOND_ERA)))
                 .as("the first replica may be faulty")
                 .isPresent();
     }
@@ -108,20 +110,23 @@ class KnownClusterTest {
     @Test
     void partialProofIsContinuedWithTheSameReplica() {
         Link link = link(administrator(4));
-        KnownCluster.Learned part = known.learn(1, answer(link, succession(2), succession(3)));
-        assertThat(part.next()).isEmpty();
-        assertThat(part.question().flatMap(EraProofChain::readQuestion)).contains(new EraProofChain.Known(0, 2));
-        assertThat(known.now()).as("a part alone proves nothing").isEqualTo(first);
-        assertThat(known.learn(1, answer(link, succession(3), succession(4))).next())
+        ClusterConfigTracker.ProofOutcome part = known.onProofResponse(1, answer(link, succession(2), succession(3)));
+        assertThat(part.newConfig()).isEmpty();
+        assertThat(part.followUpRequest().flatMap(EraProofChain::decodeRequest))
+                .contains(new EraProofChain.KnownEra(0, 2));
+        assertThat(known.current()).as("a part alone proves nothing").isEqualTo(first);
+        assertThat(known.onProofResponse(1, answer(link, succession(3), succession(4)))
+                        .newConfig())
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isOne());
     }
 
     @Test
     void repeatedPartialProofDoesNotBlockOtherReplicas() {
         Bytes part = answer(link(administrator(9)), succession(2), succession(3));
-        assertThat(known.learn(1, part).question()).isPresent();
-        assertThat(known.learn(1, part)).isEqualTo(KnownCluster.Learned.NOTHING);
-        assertThat(known.learn(2, answer(link(administrator(2)), succession(2))).next())
+        assertThat(known.onProofResponse(1, part).followUpRequest()).isPresent();
+        assertThat(known.onProofResponse(1, part)).isEqualTo(ClusterConfigTracker.ProofOutcome.NOTHING);
+        assertThat(known.onProofResponse(2, answer(link(administrator(2)), succession(2)))
+                        .newConfig())
                 .as("the first replica's partial proof does not affect its peers")
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isOne());
     }
@@ -143,30 +148,37 @@ class KnownClusterTest {
         List<Succession> all = List.of(leftOut, toSecond, toThird);
         Link link = link(two, administrator(3));
         List<Link> links = List.of(link, link(two.next(link), hidden));
-        KnownCluster client = new KnownCluster(two, TestCluster.SCHEME, 0);
-        assertThat(client.learn(1, answer(link, toSecond, toThird)).next()).isPresent();
-        assertThat(EraProofChain.follow(
-                                client.discoveryStart(), new EraProofChain.Answer(links, all), TestCluster.SCHEME)
+        ClusterConfigTracker client = new ClusterConfigTracker(two, TestCluster.SCHEME, 0);
+        assertThat(client.onProofResponse(1, answer(link, toSecond, toThird)).newConfig())
+                .isPresent();
+        assertThat(EraProofChain.verifyChain(
+                                client.discoveryStart(),
+                                new EraProofChain.ProofResponse(links, all),
+                                TestCluster.SCHEME)
                         .proven()
                         .era()
                         .number())
                 .as("the era that discovery reaches")
                 .isEqualTo(2);
 
-        EraProofChain.Known asked =
-                EraProofChain.readQuestion(client.question(2).orElseThrow()).orElseThrow();
-        Bytes rest = EraProofChain.answer(asked, links, all).orElseThrow();
-        EraProofChain.Known anew = client.learn(2, rest)
-                .question()
-                .flatMap(EraProofChain::readQuestion)
+        EraProofChain.KnownEra asked = EraProofChain.decodeRequest(
+                        client.proofRequest(2).orElseThrow())
                 .orElseThrow();
-        assertThat(anew).isEqualTo(new EraProofChain.Known(1, 1));
-        assertThat(client.learn(3, rest).question()).as("each is asked").isPresent();
-        assertThat(client.learn(3, rest)).as("once").isEqualTo(KnownCluster.Learned.NOTHING);
-        assertThat(client.learn(2, EraProofChain.answer(anew, links, all).orElseThrow())
-                        .next())
+        Bytes rest = EraProofChain.respond(asked, links, all).orElseThrow();
+        EraProofChain.KnownEra anew = client.onProofResponse(2, rest)
+                .followUpRequest()
+                .flatMap(EraProofChain::decodeRequest)
+                .orElseThrow();
+        assertThat(anew).isEqualTo(new EraProofChain.KnownEra(1, 1));
+        assertThat(client.onProofResponse(3, rest).followUpRequest())
+                .as("each is asked")
+                .isPresent();
+        assertThat(client.onProofResponse(3, rest)).as("once").isEqualTo(ClusterConfigTracker.ProofOutcome.NOTHING);
+        assertThat(client.onProofResponse(
+                                2, EraProofChain.respond(anew, links, all).orElseThrow())
+                        .newConfig())
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isEqualTo(2));
-        assertThat(client.now().administrators().keys()).contains(hidden.publicKey());
+        assertThat(client.current().administrators().keys()).contains(hidden.publicKey());
     }
 
     /** Replicas 0 and 1 represent an attacker who controls their retired keys and addresses. */
@@ -195,38 +207,39 @@ class KnownClusterTest {
                         new RecoveryPolicy.Agent(0, administrator(30).publicKey(), 5_000),
                         new RecoveryPolicy.Agent(1, administrator(31).publicKey(), 1_000)));
         Plan plan = new Plan(1, first.replicas(), first.parameters(), 0, 0, policy);
-        assertThat(known.isExpired(1, reply(0), Long.MAX_VALUE)).isFalse();
-        assertThat(known.discovered(first.next(new Link(
+        assertThat(known.usesExpiredKey(1, reply(0), Long.MAX_VALUE)).isFalse();
+        assertThat(known.adoptIfNewer(first.next(new Link(
                         new Plan.Approved(plan, List.of()),
                         link(administrator(1)).border()))))
                 .isPresent();
 
-        assertThat(known.isExpired(1, reply(0), 3_000)).isFalse();
-        assertThat(known.isExpired(1, reply(0), 3_001)).isTrue();
-        assertThat(known.isExpired(0, reply(0), 3_001))
+        assertThat(known.usesExpiredKey(1, reply(0), 3_000)).isFalse();
+        assertThat(known.usesExpiredKey(1, reply(0), 3_001)).isTrue();
+        assertThat(known.usesExpiredKey(0, reply(0), 3_001))
                 .as("replica 0 forwards a reply of replica 1")
                 .isTrue();
-        assertThat(known.isExpired(2, reply(0), 3_000))
+        assertThat(known.usesExpiredKey(2, reply(0), 3_000))
                 .as("no agent renews this key")
                 .isTrue();
     }
 
     @Test
     void announcedEraCountsOnceTheClientHasReachedIt() {
-        known.onEra(0, 0, first);
-        known.onEra(1, 0, first);
-        known.onEra(2, 1, first);
+        known.onEraAnnounced(0, 0, first);
+        known.onEraAnnounced(1, 0, first);
+        known.onEraAnnounced(2, 1, first);
         assertThat(known.isConfirmed()).isFalse();
-        assertThat(known.learn(2, answer(link(administrator(1)))).next()).isPresent();
+        assertThat(known.onProofResponse(2, answer(link(administrator(1)))).newConfig())
+                .isPresent();
         assertThat(known.isConfirmed()).isTrue();
     }
 
     @Test
     void eraThatCannotBeProvenDoesNotBlockTheClient() {
         for (int replica = 0; replica < 3; replica++) {
-            known.onEra(replica, 1, first);
+            known.onEraAnnounced(replica, 1, first);
             assertThat(known.isConfirmed()).isFalse();
-            known.learn(replica, answer(link(administrator(9))));
+            known.onProofResponse(replica, answer(link(administrator(9))));
         }
         assertThat(known.isConfirmed()).isTrue();
     }

@@ -38,12 +38,12 @@ class NettyNetworkTest {
 
     @Test
     void reconfigurationRetainsConnectionsToUnchangedReplicas() throws InterruptedException {
-        try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(new TestCluster(4)))) {
+        try (NetworkedReplicas replicas = NetworkedReplicas.correct(new FakeNetwork(new TestCluster(4)))) {
             NettyNetwork network = new NettyNetwork(replicas.client(), Optional.empty());
             try {
                 network.start(listener);
                 assertThat(four()).containsExactlyInAnyOrder("0 up", "1 up", "2 up", "3 up");
-                network.regroup(replicas.config());
+                network.switchMembership(replicas.config());
                 assertThat(network.send(2, Bytes.utf8("still there")))
                         .as("sent immediately on the existing connection")
                         .isTrue();

@@ -64,7 +64,7 @@ class PbftClientTest {
             network.executing(false);
             CompletableFuture<Reply> cancelled = client.submit(OP);
             assertThat(client.report().get().pending()).isEqualTo(1);
-            client.beginToClose();
+            client.startClosing();
             cancelled.cancel(true);
             assertThat(client.close(Duration.ofSeconds(30))).isZero();
         }
@@ -223,7 +223,7 @@ class PbftClientTest {
 
     @Test
     void timeoutBeforeSendingReportsNotSent() {
-        OneThread executor = new OneThread();
+        SingleThreadExecutor executor = new SingleThreadExecutor();
         Network nowhere = new Network() {
             @Override
             public ScheduledExecutorService executor() {
@@ -244,7 +244,7 @@ class PbftClientTest {
             }
 
             @Override
-            public void regroup(ClusterConfig next) {}
+            public void switchMembership(ClusterConfig next) {}
 
             @Override
             public void pause(int replica) {}

@@ -22,7 +22,7 @@ class RealTransportTest {
     void operationsAndReadsSucceedDespiteAFloodingByzantineReplica() throws InterruptedException {
         FakeNetwork replicas = new FakeNetwork(paper).withLiar(1);
         SplittableRandom random = new SplittableRandom(7);
-        try (RealReplicas real = RealReplicas.correct(replicas);
+        try (NetworkedReplicas real = NetworkedReplicas.correct(replicas);
                 PbftClient client = PbftClient.connect(real.client())) {
             real.awaitConnections();
             for (int i = 0; i < 50; i++) {
@@ -42,7 +42,7 @@ class RealTransportTest {
     @Test
     void toleratesAStoppedReplica() {
         FakeNetwork replicas = new FakeNetwork(paper);
-        try (RealReplicas real = RealReplicas.correct(replicas);
+        try (NetworkedReplicas real = NetworkedReplicas.correct(replicas);
                 PbftClient client = PbftClient.connect(real.client())) {
             Bytes operation = Bytes.utf8("operation");
             assertThat(client.call(operation).seq()).isEqualTo(1);
@@ -55,7 +55,7 @@ class RealTransportTest {
 
     @Test
     void nothingIsSentToReplicasWithUnexpectedKeys() {
-        try (RealReplicas replicas = RealReplicas.correct(new FakeNetwork(paper))) {
+        try (NetworkedReplicas replicas = NetworkedReplicas.correct(new FakeNetwork(paper))) {
             ClusterConfig real = replicas.config();
             List<ClusterConfig.ReplicaInfo> swapped = new ArrayList<>();
             for (int i = 0; i < 4; i++) {

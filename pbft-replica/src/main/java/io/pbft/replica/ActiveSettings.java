@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
-    private static final int STEP_ENTRIES = 1_024;
+    private static final int MEASURE_STEP_ENTRIES = 1_024;
 
-    private static final int STEP_BYTES = 4 << 20;
+    private static final int MEASURE_STEP_BYTES = 4 << 20;
 
     /** The entries per scan. It is small, because a scan loads the values. */
     private static final int SCAN_ENTRIES = 16;
@@ -72,27 +72,27 @@ final class ActiveSettings {
     }
 
     /** Applies a change that enough administrators have signed. */
-    AdminResult.Made change(SettingsChange change) {
+    AdminResult.ChangeResult change(SettingsChange change) {
         ClusterSettings old = get();
         if (change.revision() != old.revision()) {
-            return new AdminResult.Made(AdminResult.Verdict.OUTDATED, old.revision());
+            return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
         }
         StoredSettings next = new StoredSettings(
                 new ClusterSettings(
                         old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
                 current.cursor());
-        current = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.unmeasured();
-        return new AdminResult.Made(AdminResult.Verdict.DONE, get().revision());
+        current = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
+        return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
     }
 
     /** Measures the next part of the state, if any is left. Called once for each batch. */
-    void measure() {
+    void measureNextChunk() {
         if (!get().measuring()) {
             return;
         }
         long bytes = 0;
         Bytes next = current.cursor();
-        for (int entries = 0; entries < STEP_ENTRIES && bytes < STEP_BYTES; entries += SCAN_ENTRIES) {
+        for (int entries = 0; entries < MEASURE_STEP_ENTRIES && bytes < MEASURE_STEP_BYTES; entries += SCAN_ENTRIES) {
             // The additional entry supplies the next cursor.
             List<StateView.Entry> chunk = store.state().scan(Bytes.EMPTY, next, SCAN_ENTRIES + 1);
             for (StateView.Entry entry : chunk.subList(0, Math.min(SCAN_ENTRIES, chunk.size()))) {
@@ -114,8 +114,8 @@ final class ActiveSettings {
     }
 
     /** Adds the growth of an operation whose writes are kept. */
-    void keep(GrowthMeter meter) {
-        current = meter.result();
+    void applyGrowth(GrowthMeter meter) {
+        current = meter.updatedSettings();
     }
 
     /** Fails an operation or query for a disabled service, before any of that service's code runs. */

@@ -13,54 +13,54 @@ import java.util.Map;
 
 /** Receives events from a {@link ReplicaDriver}. Methods run on the driver's thread and must not throw. */
 public interface DriverListener {
-    void note(Effect.Note note);
+    void onCoreEvent(Effect.ReportEvent note);
 
     /** Reports two conflicting statements signed by the same replica. A pair may be reported more than once. */
-    void accuse(Signed<?> first, Signed<?> second);
+    void onEquivocation(Signed<?> first, Signed<?> second);
 
     /**
      * Reports that a client signed two different requests with the same number. May be called for each such request.
      */
-    default void contradicts(int client) {}
+    default void onClientEquivocation(int client) {}
 
     /**
      * Reports that a batch entered a stage, so that the listener can measure latency. A batch may skip stages, or
      * re-enter {@link Stage#PREPARE} in a new view. A batch that this replica did not vote on starts at {@link
      * Stage#EXECUTE}. {@link Stage#COMMIT} may be reported late if the peers' votes already formed a quorum.
      */
-    default void enters(long seq, Stage stage) {}
+    default void onStageEntered(long seq, Stage stage) {}
 
     /**
      * Reports that replies were sent, either for a batch or for a retransmitted request that was executed earlier. Runs
-     * on the {@link ReplicaDriver.Seams#replies} executor.
+     * on the {@link ReplicaDriver.Dependencies#replyExecutor} executor.
      */
-    default void answered(long seq, int operations) {}
+    default void onRepliesSent(long seq, int operations) {}
 
     /**
      * Delivers a proposal that was reconstructed from an outline sent by {@code from}. The listener must verify it as
      * if {@code from} had sent it in full, and pass it to the driver if it is valid.
      */
-    default void completes(NodeId from, Proposal proposal) {
+    default void onProposalReconstructed(NodeId from, Proposal proposal) {
         throw new IllegalStateException("this listener cannot verify reconstructed proposals");
     }
 
     /** Reports an exception that the application's state machine threw. */
-    default void failed(OperationFailure failure) {}
+    default void onOperationFailed(OperationFailure failure) {}
 
     /** Reports that a checkpoint is stable and that its state is durable on this replica. */
-    default void stable(CheckpointCertificate checkpoint) {}
+    default void onCheckpointStable(CheckpointCertificate checkpoint) {}
 
     /**
      * Reports the current client keys. Called only if the replicated state defines the set of clients.
      * @param successions the key rotations of administrators whose keys have changed
      */
-    default void serves(Map<Integer, PublicKey> clients, List<Succession> successions) {}
+    default void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {}
 
     /**
      * Reports that the era has ended and the driver has stopped. The listener must persist the link and then restart
      * the replica in the next era.
      */
-    default void crosses(Link link) {
+    default void onEraEnded(Link link) {
         throw new IllegalStateException("this listener does not support era changes");
     }
 
@@ -68,5 +68,5 @@ public interface DriverListener {
      * Reports that the driver halted because of a disk failure or an internal error. Called once. The replica sends no
      * further messages.
      */
-    void halted(Throwable cause);
+    void onHalted(Throwable cause);
 }

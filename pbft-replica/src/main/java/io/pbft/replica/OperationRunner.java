@@ -26,13 +26,13 @@ import java.util.function.Supplier;
  * <p>Not thread-safe; used only on the driver's thread.
  */
 final class OperationRunner {
-    private static final Input.Result NO_ROOM = new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY);
+    private static final Input.Result RESULTS_FULL = new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY);
     private static final Bytes ELLIPSIS = Bytes.utf8("...");
 
     private final StateMachine stateMachine;
     private final StateStore store;
     private final ActiveSettings settings;
-    private final Consumer<OperationFailure> failures;
+    private final Consumer<OperationFailure> onFailure;
 
     /** The sequence number of the current batch or query. */
     private long seq;
@@ -41,14 +41,17 @@ final class OperationRunner {
         this(stateMachine, store, failure -> {});
     }
 
-    OperationRunner(StateMachine stateMachine, StateStore store, Consumer<OperationFailure> failures) {
-        this(stateMachine, store, new ActiveSettings(store, Digest.ZERO), failures);
+    OperationRunner(StateMachine stateMachine, StateStore store, Consumer<OperationFailure> onFailure) {
+        this(stateMachine, store, new ActiveSettings(store, Digest.ZERO), onFailure);
     }
 
     OperationRunner(
-            StateMachine stateMachine, StateStore store, ActiveSettings settings, Consumer<OperationFailure> failures) {
+            StateMachine stateMachine,
+            StateStore store,
+            ActiveSettings settings,
+            Consumer<OperationFailure> onFailure) {
         this.settings = settings;
-        this.failures = failures;
+        this.onFailure = onFailure;
         this.stateMachine = stateMachine;
         this.store = store;
     }
@@ -56,13 +59,13 @@ final class OperationRunner {
     /** Runs the operations of a batch in order. */
     List<Input.Result> run(Effect.Execute batch) {
         seq = batch.seq();
-        settings.measure();
+        settings.measureNextChunk();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
-        ResultBudget.Meter room = batch.room().meter();
-        OperationView.EventRoom events = new OperationView.EventRoom();
-        for (Effect.Call call : batch.calls()) {
+        ResultBudget.Meter room = batch.budget().meter();
+        OperationView.EventBudget events = new OperationView.EventBudget();
+        for (Effect.OperationCall call : batch.calls()) {
             if (call.client() >= Administrators.FIRST_ID) {
-                results.add(administer(call, batch.room(), room, events));
+                results.add(runAdminOperation(call, batch.budget(), room, events));
                 continue;
             }
             Operation operation = new Operation(
@@ -71,17 +74,17 @@ final class OperationRunner {
                     batch.seq(),
                     batch.timeMillis(),
                     batch.seed(),
-                    call.rights(),
-                    room.available(call.client()));
+                    call.permissions(),
+                    room.availableBytes(call.client()));
             results.add(apply(operation, room, events));
         }
         return results;
     }
 
-    private Input.Result administer(
-            Effect.Call call, ResultBudget limits, ResultBudget.Meter room, OperationView.EventRoom events) {
+    private Input.Result runAdminOperation(
+            Effect.OperationCall call, ResultBudget limits, ResultBudget.Meter room, OperationView.EventBudget events) {
         AdminOperation asked = AdminOperation.decode(call.operation());
-        if (asked instanceof AdminOperation.Serve) {
+        if (asked instanceof AdminOperation.ActivateService) {
             return activate(call, room, events);
         }
         // The results of these two operations are too short to count against the result budget.
@@ -92,73 +95,75 @@ final class OperationRunner {
             return new Input.Result(
                     Outcome.EXECUTED, settings.change(change.change().change()).encode());
         }
-        OperationView view = begin(events);
+        OperationView view = openView(events);
         TimerAdministration timers = new TimerAdministration(stateMachine, view);
-        Input.Result result = outcome(OperationFailure.Kind.OPERATION, call.client(), () -> {
+        Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
             if (asked instanceof AdminOperation.CancelTimers cancel) {
                 int cancelled = timers.cancel(cancel.cancellation().cancellation());
-                return new AdminResult.Made(AdminResult.Verdict.DONE, cancelled).encode();
+                return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled).encode();
             }
-            long pageBytes = Math.min(AdminResult.Page.BYTES, limits.share() / 2);
+            long pageBytes = Math.min(AdminResult.RegistrationPage.BYTES_MAX, limits.shareBytes() / 2);
             return timers.list(((AdminOperation.ListTimers) asked).from(), pageBytes)
                     .encode();
         });
-        return ended(view, room.take(call.client(), result.content().size()) ? result : NO_ROOM);
+        return closeView(view, room.tryCharge(call.client(), result.content().size()) ? result : RESULTS_FULL);
     }
 
     /** Activates a version of a service for an administrator, or reads the active version. */
-    private Input.Result activate(Effect.Call call, ResultBudget.Meter room, OperationView.EventRoom events) {
-        OperationView view = begin(events);
-        Input.Result result = outcome(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
-            AdminOperation.Serve asked = (AdminOperation.Serve) AdminOperation.decode(call.operation());
+    private Input.Result activate(
+            Effect.OperationCall call, ResultBudget.Meter room, OperationView.EventBudget events) {
+        OperationView view = openView(events);
+        Input.Result result = runCatching(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
+            AdminOperation.ActivateService asked =
+                    (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
             ServiceChange change = asked.change().change();
-            if (change.from() == 0 && !(stateMachine instanceof Releases)) {
+            if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
-                throw VersionedService.unversioned();
+                throw VersionedService.unversionedException();
             }
             int inForce = VersionedService.find(stateMachine, change.service())
                     .activation()
-                    .activate(change.from(), change.to(), view);
-            return new AdminResult.Made(AdminResult.Verdict.DONE, inForce).encode();
+                    .activate(change.fromVersion(), change.toVersion(), view);
+            return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, inForce).encode();
         });
-        if (!room.take(call.client(), result.content().size())) {
+        if (!room.tryCharge(call.client(), result.content().size())) {
             // Only an error message can be this long. Its beginning is more useful than RESULTS_FULL.
-            result = new Input.Result(result.outcome(), shortened(result.content()));
+            result = new Input.Result(result.outcome(), truncateMessage(result.content()));
         }
-        return ended(view, result);
+        return closeView(view, result);
     }
 
     /** Cuts a message at a character boundary, to a length that always fits into the result budget. */
-    private static Bytes shortened(Bytes message) {
-        int end = ResultBudget.FREE_BYTES - ELLIPSIS.size();
+    private static Bytes truncateMessage(Bytes message) {
+        int end = ResultBudget.UNCOUNTED_BYTES_MAX - ELLIPSIS.size();
         while ((message.get(end) & 0xC0) == 0x80) {
             end--;
         }
         return message.slice(0, end).concat(ELLIPSIS);
     }
 
-    private Input.Result apply(Operation operation, ResultBudget.Meter room, OperationView.EventRoom events) {
-        OperationView view = begin(events);
-        Input.Result result = outcome(OperationFailure.Kind.OPERATION, operation.client(), () -> {
+    private Input.Result apply(Operation operation, ResultBudget.Meter room, OperationView.EventBudget events) {
+        OperationView view = openView(events);
+        Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             settings.requireEnabled(operation.payloadView());
             return view.sizeLimit().enforce(() -> stateMachine.apply(operation, view));
         });
-        if (!room.take(operation.client(), result.content().size())) {
-            result = NO_ROOM;
+        if (!room.tryCharge(operation.client(), result.content().size())) {
+            result = RESULTS_FULL;
         }
-        return ended(view, result);
+        return closeView(view, result);
     }
 
-    private OperationView begin(OperationView.EventRoom events) {
+    private OperationView openView(OperationView.EventBudget events) {
         return new OperationView(store, true, events, settings.meter());
     }
 
     /** Ends the view. The writes and events of a failed operation are discarded. */
-    private Input.Result ended(OperationView view, Input.Result result) {
+    private Input.Result closeView(OperationView view, Input.Result result) {
         boolean keep = result.outcome() == Outcome.EXECUTED;
         view.end(keep);
         if (keep && view.sizeLimit() instanceof GrowthMeter meter) {
-            settings.keep(meter);
+            settings.applyGrowth(meter);
         }
         return keep && !view.events().isEmpty()
                 ? new Input.Result(result.outcome(), result.content(), view.events())
@@ -166,12 +171,12 @@ final class OperationRunner {
     }
 
     /** Runs a query against the current state. */
-    Input.Result query(Effect.Query query) {
+    Input.Result query(Effect.RunQuery query) {
         seq = query.seq();
         Operation operation = new Operation(
-                query.operation(), query.client(), query.seq(), query.timeMillis(), Digest.ZERO, query.rights());
-        OperationView view = new OperationView(store, false, new OperationView.EventRoom());
-        Input.Result result = outcome(OperationFailure.Kind.QUERY, query.client(), () -> {
+                query.operation(), query.client(), query.seq(), query.timeMillis(), Digest.ZERO, query.permissions());
+        OperationView view = new OperationView(store, false, new OperationView.EventBudget());
+        Input.Result result = runCatching(OperationFailure.Kind.QUERY, query.client(), () -> {
             settings.requireEnabled(operation.payloadView());
             return stateMachine.query(operation, view);
         });
@@ -179,7 +184,7 @@ final class OperationRunner {
         return result;
     }
 
-    private Input.Result outcome(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
+    private Input.Result runCatching(OperationFailure.Kind kind, int client, Supplier<Bytes> application) {
         try {
             Bytes result = OperationView.requireResultWithinLimit(application.get());
             // Copy the result, because it is retained until the client acknowledges it and may outlive the batch.
@@ -190,7 +195,7 @@ final class OperationRunner {
         } catch (Exception e) {
             // A storage failure is not an application error. It halts the replica when the view ends.
             if (!(e instanceof StorageFailure)) {
-                failures.accept(new OperationFailure(kind, seq, client, e));
+                onFailure.accept(new OperationFailure(kind, seq, client, e));
             }
             return new Input.Result(Outcome.FAILED, Bytes.utf8(FailureText.describe(e)));
         }

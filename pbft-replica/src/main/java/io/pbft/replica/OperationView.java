@@ -27,30 +27,30 @@ public final class OperationView implements State {
     private final State state;
     private final boolean writable;
     private final List<Input.Event> events = new ArrayList<>(1);
-    private final EventRoom room;
+    private final EventBudget eventBudget;
     private final @Nullable GrowthMeter meter;
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
     private boolean ended;
 
     /** The remaining event budget of a batch. It bounds the memory that events use, regardless of the application. */
-    public static final class EventRoom {
-        private int left = Limits.EMITTED_BYTES_MAX;
+    public static final class EventBudget {
+        private int remainingBytes = Limits.EMITTED_BYTES_MAX;
 
-        public EventRoom() {}
+        public EventBudget() {}
     }
 
-    public OperationView(StateStore store, boolean writable, EventRoom room) {
-        this(store, writable, room, null);
+    public OperationView(StateStore store, boolean writable, EventBudget eventBudget) {
+        this(store, writable, eventBudget, null);
     }
 
     /** @param meter records every write; null if the state's size is not tracked */
-    OperationView(StateStore store, boolean writable, EventRoom room, @Nullable GrowthMeter meter) {
+    OperationView(StateStore store, boolean writable, EventBudget eventBudget, @Nullable GrowthMeter meter) {
         this.meter = meter;
         this.store = store;
         this.state = store.state();
         this.writable = writable;
-        this.room = room;
+        this.eventBudget = eventBudget;
         if (writable) {
             store.mark();
         }
@@ -58,16 +58,16 @@ public final class OperationView implements State {
 
     @Override
     public Optional<Bytes> get(Bytes key) {
-        requireAlive();
+        requireNotEnded();
         if (!WriteLimits.isValidKey(key)) {
             return Optional.empty();
         }
-        return ask(() -> state.get(key));
+        return accessStore(() -> state.get(key));
     }
 
     @Override
     public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-        requireAlive();
+        requireNotEnded();
         if (limit < 0) {
             throw new IllegalArgumentException("a scan has a limit of 0 or more, not " + limit);
         }
@@ -75,12 +75,12 @@ public final class OperationView implements State {
             return List.of();
         }
         if (from.size() <= Limits.KEY_BYTES_MAX) {
-            return ask(() -> state.scan(prefix, from, limit));
+            return accessStore(() -> state.scan(prefix, from, limit));
         }
         // "from" is longer than any key, so scan from its longest valid prefix. Only that prefix can be an extra match.
         Bytes beginning = from.slice(0, Limits.KEY_BYTES_MAX);
         int oneMore = limit == Integer.MAX_VALUE ? limit : limit + 1;
-        return ask(() -> state.scan(prefix, beginning, oneMore)).stream()
+        return accessStore(() -> state.scan(prefix, beginning, oneMore)).stream()
                 .filter(entry -> entry.key().compareTo(from) >= 0)
                 .limit(limit)
                 .toList();
@@ -93,7 +93,7 @@ public final class OperationView implements State {
         if (meter != null) {
             meter.record(key, get(key), Optional.of(value));
         }
-        ask(() -> {
+        accessStore(() -> {
             state.put(key, value);
             return true;
         });
@@ -105,7 +105,7 @@ public final class OperationView implements State {
         if (meter != null) {
             meter.record(key, get(key), Optional.empty());
         }
-        return ask(() -> state.delete(key));
+        return accessStore(() -> state.delete(key));
     }
 
     @Override
@@ -115,17 +115,17 @@ public final class OperationView implements State {
 
     @Override
     public void emit(Bytes key, Bytes body) {
-        requireAlive();
+        requireNotEnded();
         if (!writable) {
             throw new IllegalStateException("a query emits nothing");
         }
         WriteLimits.requireEvent(key, body);
         int bytes = Limits.EMITTED_EVENT_BYTES + key.size() + body.size();
-        if (bytes > room.left) {
+        if (bytes > eventBudget.remainingBytes) {
             throw new IllegalStateException(
                     "the operations of one batch emit at most " + Limits.EMITTED_BYTES_MAX + " bytes together");
         }
-        room.left -= bytes;
+        eventBudget.remainingBytes -= bytes;
         emittedBytes += bytes;
         events.add(new Input.Event(key, body));
     }
@@ -148,7 +148,7 @@ public final class OperationView implements State {
         if (keep) {
             return;
         }
-        room.left += emittedBytes;
+        eventBudget.remainingBytes += emittedBytes;
         if (writable) {
             store.undo();
         }
@@ -163,7 +163,7 @@ public final class OperationView implements State {
         return result;
     }
 
-    private <T> T ask(Supplier<T> store) {
+    private <T> T accessStore(Supplier<T> store) {
         try {
             return store.get();
         } catch (RuntimeException e) {
@@ -172,14 +172,14 @@ public final class OperationView implements State {
         }
     }
 
-    private void requireAlive() {
+    private void requireNotEnded() {
         if (ended) {
             throw new IllegalStateException("the state is valid only during the call that it was handed to");
         }
     }
 
     private void requireWritable(Bytes key) {
-        requireAlive();
+        requireNotEnded();
         if (!writable) {
             throw new IllegalStateException("a query changes nothing");
         }

@@ -37,76 +37,77 @@ final class PromiseSealer {
      *
      * @param message the message to send and to feed back to the core once the entries are durable, if there is one
      */
-    record Sealed(Optional<Verified<?>> message, List<JournalEntry> entries) {
-        Sealed {
+    record SealedPromise(Optional<Verified<?>> message, List<JournalEntry> entries) {
+        SealedPromise {
             entries = List.copyOf(entries);
         }
     }
 
     /** Signs {@code promise} and creates the journal entries for it and its evidence. */
-    Sealed seal(Promise promise) {
-        if (promise instanceof Promise.Propose p) {
+    SealedPromise seal(Promise promise) {
+        if (promise instanceof Promise.SendPrePrepare p) {
             Verified<Proposal> proposal = sealer.propose(p.prePrepare(), p.batch());
-            return new Sealed(Optional.of(proposal), List.of(entry(proposal.message())));
+            return new SealedPromise(Optional.of(proposal), List.of(proposalEntry(proposal.message())));
         }
-        if (promise instanceof Promise.AgreeTo p) {
-            return vote(
-                    p.prepare(), Kind.PREPARE, p.prepare().seq(), p.prepare().view(), entry(p.proposal()));
+        if (promise instanceof Promise.SendPrepare p) {
+            return sealVote(
+                    p.prepare(), Kind.PREPARE, p.prepare().seq(), p.prepare().view(), proposalEntry(p.proposal()));
         }
-        if (promise instanceof Promise.CommitTo p) {
+        if (promise instanceof Promise.SendCommit p) {
             JournalEntry evidence = new JournalEntry(
                     Kind.PREPARED,
                     p.certificate().seq(),
                     p.certificate().view(),
                     Bytes.wrap(Codec.encode(p.certificate())));
             JournalEntry[] all = p.proposal()
-                    .map(proposal -> new JournalEntry[] {entry(proposal), evidence})
+                    .map(proposal -> new JournalEntry[] {proposalEntry(proposal), evidence})
                     .orElse(new JournalEntry[] {evidence});
-            return vote(p.commit(), Kind.COMMIT, p.commit().seq(), p.commit().view(), all);
+            return sealVote(
+                    p.commit(), Kind.COMMIT, p.commit().seq(), p.commit().view(), all);
         }
-        if (promise instanceof Promise.Vouch p) {
-            return vote(p.checkpoint(), Kind.CHECKPOINT, p.checkpoint().seq(), 0);
+        if (promise instanceof Promise.SendCheckpoint p) {
+            return sealVote(p.checkpoint(), Kind.CHECKPOINT, p.checkpoint().seq(), 0);
         }
-        if (promise instanceof Promise.LeaveView p) {
-            return vote(p.viewChange(), Kind.VIEW_CHANGE, 0, 0);
+        if (promise instanceof Promise.SendViewChange p) {
+            return sealVote(p.viewChange(), Kind.VIEW_CHANGE, 0, 0);
         }
-        if (promise instanceof Promise.LeadView p) {
-            return lead(p);
+        if (promise instanceof Promise.SendNewView p) {
+            return sealNewView(p);
         }
         if (promise instanceof Promise.EnterView p) {
-            return new Sealed(Optional.empty(), List.of(newView(p.newView())));
+            return new SealedPromise(Optional.empty(), List.of(newViewEntry(p.newView())));
         }
         throw new IllegalStateException("unknown promise type: " + promise);
     }
 
     /** Returns the journal entry for the certificate of a stable checkpoint. */
-    static JournalEntry stable(CheckpointCertificate certificate) {
+    static JournalEntry stableCheckpointEntry(CheckpointCertificate certificate) {
         return new JournalEntry(Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(certificate)));
     }
 
-    private Sealed vote(Statement statement, Kind kind, long seq, long view, JournalEntry... evidence) {
+    private SealedPromise sealVote(Statement statement, Kind kind, long seq, long view, JournalEntry... evidence) {
         Verified<? extends Signed<?>> signed = sealer.seal(statement);
         List<JournalEntry> entries = new ArrayList<>(List.of(evidence));
         entries.add(new JournalEntry(kind, seq, view, Codec.frame(signed.message())));
-        return new Sealed(Optional.of(signed), entries);
+        return new SealedPromise(Optional.of(signed), entries);
     }
 
-    private Sealed lead(Promise.LeadView lead) {
+    private SealedPromise sealNewView(Promise.SendNewView lead) {
         Verified<Signed<NewView>> newView = sealer.newView(lead.view(), lead.viewChanges(), lead.proposals(), self);
         List<Signed<PrePrepare>> signed = newView.message().statement().proposals();
         List<JournalEntry> entries = new ArrayList<>(signed.size() + 1);
         for (int i = 0; i < signed.size(); i++) {
-            entries.add(entry(new Proposal(signed.get(i), lead.batches().get(i))));
+            entries.add(proposalEntry(new Proposal(signed.get(i), lead.batches().get(i))));
         }
-        entries.add(newView(newView.message()));
-        return new Sealed(Optional.of(newView), entries);
+        entries.add(newViewEntry(newView.message()));
+        return new SealedPromise(Optional.of(newView), entries);
     }
 
-    private static JournalEntry newView(Signed<NewView> newView) {
+    private static JournalEntry newViewEntry(Signed<NewView> newView) {
         return new JournalEntry(Kind.NEW_VIEW, 0, 0, Codec.frame(newView));
     }
 
-    private static JournalEntry entry(Proposal proposal) {
+    private static JournalEntry proposalEntry(Proposal proposal) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
         return new JournalEntry(Kind.PROPOSAL, prePrepare.seq(), prePrepare.view(), Codec.frame(proposal));
     }

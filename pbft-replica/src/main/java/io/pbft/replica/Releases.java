@@ -34,9 +34,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The active version is stored in the replicated state, under a key that is hidden from the state machines.
  */
 public final class Releases implements StateMachine {
-    private static final Bytes IN_FORCE = VersionedService.ACTIVE_VERSION_KEY;
+    private static final Bytes ACTIVE_VERSION_KEY = VersionedService.ACTIVE_VERSION_KEY;
 
-    private static final int FIRST = 1;
+    private static final int FIRST_VERSION = 1;
 
     private final String name;
     private final TreeMap<Integer, Release> releases;
@@ -69,8 +69,8 @@ public final class Releases implements StateMachine {
             throw new IllegalArgumentException(
                     "a service's name has 1 to 32 letters from a to z, digits and hyphens, not \"" + name + "\"");
         }
-        if (version < FIRST) {
-            throw new IllegalArgumentException("versions begin with " + FIRST + ", found " + version);
+        if (version < FIRST_VERSION) {
+            throw new IllegalArgumentException("versions begin with " + FIRST_VERSION + ", found " + version);
         }
         TreeMap<Integer, Release> releases = new TreeMap<>();
         releases.put(version, new Release(machine, state -> {}));
@@ -107,15 +107,15 @@ public final class Releases implements StateMachine {
     public Bytes apply(Operation operation, State state) {
         if (startsAtLaterVersion(state)) {
             // Even a read stores the version, and the size limit must not reject reads.
-            state.sizeLimit().exempt(() -> store(releases.firstKey(), state));
+            state.sizeLimit().exempt(() -> storeVersion(releases.firstKey(), state));
         }
-        return release(inForce(state)).machine().apply(operation, new Own(state, state));
+        return release(activeVersion(state)).machine().apply(operation, new ApplicationState(state, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        int version = startsAtLaterVersion(state) ? releases.firstKey() : inForce(state);
-        return release(version).machine().query(operation, new Own(state, null));
+        int version = startsAtLaterVersion(state) ? releases.firstKey() : activeVersion(state);
+        return release(version).machine().query(operation, new ApplicationState(state, null));
     }
 
     @Override
@@ -125,22 +125,22 @@ public final class Releases implements StateMachine {
 
     /** Whether this build lacks version 1 and the service is new, so that there is nothing to migrate. */
     private boolean startsAtLaterVersion(StateView state) {
-        return releases.firstKey() > FIRST
-                && state.get(IN_FORCE).isEmpty()
+        return releases.firstKey() > FIRST_VERSION
+                && state.get(ACTIVE_VERSION_KEY).isEmpty()
                 && state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).isEmpty();
     }
 
-    private static int store(int version, State state) {
+    private static int storeVersion(int version, State state) {
         state.put(
-                IN_FORCE,
+                ACTIVE_VERSION_KEY,
                 Bytes.wrap(ByteBuffer.allocate(Integer.BYTES).putInt(version).array()));
         return version;
     }
 
-    private static int inForce(StateView state) {
-        return state.get(IN_FORCE)
+    private static int activeVersion(StateView state) {
+        return state.get(ACTIVE_VERSION_KEY)
                 .map(value -> value.asReadOnlyBuffer().getInt())
-                .orElse(FIRST);
+                .orElse(FIRST_VERSION);
     }
 
     private Release release(int version) {
@@ -154,7 +154,7 @@ public final class Releases implements StateMachine {
     }
 
     private int activate(int from, int to, State state) {
-        int now = inForce(state);
+        int now = activeVersion(state);
         if (to == 0) {
             return now;
         }
@@ -163,27 +163,28 @@ public final class Releases implements StateMachine {
                     "version " + now + " is in force: nothing leads from " + from + " to " + to);
         }
         for (int next = from + 1; next <= to; next++) {
-            release(next).migration().accept(new Own(state, state));
+            release(next).migration().accept(new ApplicationState(state, state));
         }
-        return store(to, state);
+        return storeVersion(to, state);
     }
 
     /** A view of the state that hides the key of the active version. */
-    private record Own(StateView view, @Nullable State writable) implements State {
+    private record ApplicationState(
+            StateView view, @Nullable State writable) implements State {
         @Override
         public Optional<Bytes> get(Bytes key) {
-            return key.equals(IN_FORCE) ? Optional.empty() : view.get(key);
+            return key.equals(ACTIVE_VERSION_KEY) ? Optional.empty() : view.get(key);
         }
 
         @Override
         public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
             List<Entry> found = view.scan(prefix, from, limit);
-            if (found.stream().noneMatch(entry -> entry.key().equals(IN_FORCE))) {
+            if (found.stream().noneMatch(entry -> entry.key().equals(ACTIVE_VERSION_KEY))) {
                 return found;
             }
             int oneMore = limit == Integer.MAX_VALUE ? limit : limit + 1;
             return view.scan(prefix, from, oneMore).stream()
-                    .filter(entry -> !entry.key().equals(IN_FORCE))
+                    .filter(entry -> !entry.key().equals(ACTIVE_VERSION_KEY))
                     .toList();
         }
 
@@ -211,7 +212,7 @@ public final class Releases implements StateMachine {
             if (writable == null) {
                 throw new IllegalStateException("a query changes nothing");
             }
-            if (key.equals(IN_FORCE)) {
+            if (key.equals(ACTIVE_VERSION_KEY)) {
                 throw new IllegalArgumentException("the key FF 00 is not for the application");
             }
             return writable;

@@ -29,7 +29,7 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.Reservation;
-import io.pbft.replica.transfer.StateRestore;
+import io.pbft.replica.transfer.StateRepair;
 import io.pbft.replica.transfer.StateServer;
 import io.pbft.replica.transfer.StateSync;
 import java.util.ArrayDeque;
@@ -70,35 +70,35 @@ public final class ReplicaDriver {
      * The driver's dependencies, which are the only difference between a server and a simulation.
      *
      * @param sealer signs messages; also used on the journal's thread and by {@code replies}
-     * @param replies signs and sends replies, in any order. {@code Runnable::run} does so on the driver's thread
+     * @param replyExecutor signs and sends replies, in any order. {@code Runnable::run} does so on the driver's thread
      */
-    public record Seams(
+    public record Dependencies(
             Sealer sealer,
             Journal journal,
             StateStore store,
             StateMachine stateMachine,
             Outbox outbox,
             DriverListener listener,
-            Executor replies) {}
+            Executor replyExecutor) {}
 
     /** The limit on result bytes of unordered reads per tick, for all clients together. */
-    public static final long READ_BYTES_MAX = ReadRoom.BYTES_MAX;
+    public static final long READ_BYTES_MAX = ReadThrottle.BYTES_MAX;
 
     private final Core core;
-    private final Seams seams;
-    private final PromiseSealer promises;
-    private final ReplySealer replies;
-    private final Sealer learner;
+    private final Dependencies dependencies;
+    private final PromiseSealer promiseSealer;
+    private final ReplySealer replySealer;
+    private final Sealer learnerSealer;
     private final ActiveSettings settings;
-    private final OperationRunner operations;
+    private final OperationRunner operationRunner;
     private final QueryMeter queryMeter;
-    private final OperationRunner queries;
-    private final ReadRoom readRoom;
+    private final OperationRunner queryRunner;
+    private final ReadThrottle readThrottle;
     private final StateSync stateSync;
     private final StateServer stateServer;
-    private final StateRestore stateRestore;
-    private final SpentVotes spentVotes;
-    private final ReservedVotes reserved;
+    private final StateRepair stateRestore;
+    private final ObsoleteVoteFilter obsoleteVotes;
+    private final ReservedVotes reservedVotes;
 
     /** The sequence number of the current state. It is set by the first execution or query. */
     private long executedSeq;
@@ -106,7 +106,7 @@ public final class ReplicaDriver {
     private long executedMillis;
 
     private final Deque<Input> inputs = new ArrayDeque<>();
-    private final Deque<Effect> pending = new ArrayDeque<>();
+    private final Deque<Effect> pendingEffects = new ArrayDeque<>();
     private final Effects emitted = new Effects();
     private boolean running;
 
@@ -114,8 +114,8 @@ public final class ReplicaDriver {
     private volatile boolean halted;
 
     /** Creates a driver that runs state transfers at full speed. */
-    public ReplicaDriver(Config config, Core core, Reservation found, Seams seams) {
-        this(config, core, found, seams, FetchPace.FULL);
+    public ReplicaDriver(Config config, Core core, Reservation found, Dependencies dependencies) {
+        this(config, core, found, dependencies, TransferThrottle.UNTHROTTLED);
     }
 
     /**
@@ -124,41 +124,56 @@ public final class ReplicaDriver {
      * @param found the reservation that an earlier process left in the journal
      * @param pace throttles state transfers
      */
-    public ReplicaDriver(Config config, Core core, Reservation found, Seams seams, FetchPace pace) {
-        this(config, core, found, seams, pace, READ_BYTES_MAX);
+    public ReplicaDriver(
+            Config config, Core core, Reservation found, Dependencies dependencies, TransferThrottle pace) {
+        this(config, core, found, dependencies, pace, READ_BYTES_MAX);
     }
 
     /** Creates a driver with a read budget of {@code readBytes}; see {@link #READ_BYTES_MAX}. */
-    public ReplicaDriver(Config config, Core core, Reservation found, Seams seams, FetchPace pace, long readBytes) {
+    public ReplicaDriver(
+            Config config,
+            Core core,
+            Reservation found,
+            Dependencies dependencies,
+            TransferThrottle pace,
+            long readBytes) {
         this.core = core;
-        this.seams = seams;
-        this.promises = new PromiseSealer(config.self(), seams.sealer().in(config.era()));
-        this.replies = new ReplySealer(config.self(), seams.sealer());
-        this.learner = seams.sealer().asLearner();
-        this.settings = new ActiveSettings(seams.store(), seams.sealer().clusterId());
-        this.operations = new OperationRunner(seams.stateMachine(), seams.store(), settings, seams.listener()::failed);
-        this.queryMeter = new QueryMeter(seams.stateMachine());
-        this.queries = new OperationRunner(queryMeter, seams.store(), settings, seams.listener()::failed);
-        this.readRoom = new ReadRoom(config.parameters(), readBytes);
-        this.reserved = new ReservedVotes(found);
-        this.spentVotes = new SpentVotes(config.parameters().window());
-        spentVotes.stable(core.report().stableCheckpoint());
+        this.dependencies = dependencies;
+        this.promiseSealer =
+                new PromiseSealer(config.self(), dependencies.sealer().in(config.era()));
+        this.replySealer = new ReplySealer(config.self(), dependencies.sealer());
+        this.learnerSealer = dependencies.sealer().asLearner();
+        this.settings =
+                new ActiveSettings(dependencies.store(), dependencies.sealer().clusterId());
+        this.operationRunner = new OperationRunner(
+                dependencies.stateMachine(),
+                dependencies.store(),
+                settings,
+                dependencies.listener()::onOperationFailed);
+        this.queryMeter = new QueryMeter(dependencies.stateMachine());
+        this.queryRunner = new OperationRunner(
+                queryMeter, dependencies.store(), settings, dependencies.listener()::onOperationFailed);
+        this.readThrottle = new ReadThrottle(config.parameters(), readBytes);
+        this.reservedVotes = new ReservedVotes(found);
+        this.obsoleteVotes = new ObsoleteVoteFilter(config.parameters().window());
+        obsoleteVotes.onCheckpointStable(core.report().stableCheckpoint());
         int tickMillis = config.parameters().tickMillis();
-        StateSync.Notes notes = (event, seq, detail) ->
-                seams.listener().note(new Effect.Note(event, core.report().view(), seq, detail));
+        StateSync.EventListener notes = (event, seq, detail) -> dependencies
+                .listener()
+                .onCoreEvent(new Effect.ReportEvent(event, core.report().view(), seq, detail));
         this.stateSync = new StateSync(
                 config.self(),
                 config.era().members(),
                 tickMillis,
-                seams.store(),
-                seams.outbox(),
+                dependencies.store(),
+                dependencies.outbox(),
                 notes,
-                this::installed,
+                this::onStateInstalled,
                 pace);
-        seams.store().pauses(pace::await);
-        this.stateServer = new StateServer(seams.store(), seams.outbox(), tickMillis);
-        this.stateRestore = new StateRestore(
-                config.self(), config.era().members(), tickMillis, seams.store(), seams.outbox(), notes);
+        dependencies.store().setPauseHook(pace::awaitPermit);
+        this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
+        this.stateRestore = new StateRepair(
+                config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);
     }
 
     /** Processes an input and all of its immediate consequences. Does nothing if the driver has halted. */
@@ -172,7 +187,7 @@ public final class ReplicaDriver {
         }
         running = true;
         try {
-            work();
+            drainQueues();
         } catch (Throwable cause) {
             halt(cause);
         } finally {
@@ -183,22 +198,22 @@ public final class ReplicaDriver {
     /** Halts the driver permanently. Only the first cause is reported. Must be called on the driver's thread. */
     public void halt(Throwable cause) {
         inputs.clear();
-        pending.clear();
+        pendingEffects.clear();
         stateSync.stop();
         if (!halted) {
             halted = true;
-            seams.listener().halted(cause);
+            dependencies.listener().onHalted(cause);
         }
     }
 
     /** Returns whether the driver has halted. Thread-safe. */
-    public boolean halted() {
+    public boolean isHalted() {
         return halted;
     }
 
     /** Returns the filter for messages that need not be verified or passed to {@link #handle}. Thread-safe. */
-    public SpentVotes spentVotes() {
-        return spentVotes;
+    public ObsoleteVoteFilter obsoleteVotes() {
+        return obsoleteVotes;
     }
 
     public ReplicaReport report() {
@@ -206,17 +221,17 @@ public final class ReplicaDriver {
     }
 
     /** See {@link Core#waiting}. Must be called on the driver's thread, or after that thread has ended. */
-    public List<Signed<Request>> waiting() {
+    public List<Signed<Request>> pendingRequests() {
         return core.waiting();
     }
 
     /** Returns {@link Core#waitingOf} plus a charge for dropped reads. Must be called on the driver's thread. */
-    public int waitingOf(int client) {
-        return core.waitingOf(client) + readRoom.inVain(client);
+    public int pendingRequestCount(int client) {
+        return core.waitingOf(client) + readThrottle.droppedReadPenalty(client);
     }
 
     /** Returns the progress of the current state transfer, if any. Must be called on the driver's thread. */
-    public Optional<TransferReport> transfer() {
+    public Optional<TransferReport> transferReport() {
         return stateSync.report();
     }
 
@@ -225,35 +240,35 @@ public final class ReplicaDriver {
         return settings.get();
     }
 
-    private void installed(Input.StateInstalled state) {
-        settings.reload(state.system());
+    private void onStateInstalled(Input.StateInstalled state) {
+        settings.reload(state.systemEntries());
         handle(state);
     }
 
-    private void work() {
+    private void drainQueues() {
         while (!halted) {
-            Effect effect = pending.poll();
+            Effect effect = pendingEffects.poll();
             if (effect != null) {
-                carryOut(effect);
+                executeEffect(effect);
                 continue;
             }
             Input input = inputs.poll();
             if (input == null) {
                 return;
             }
-            if (!forStateSync(input)) {
+            if (!handleStateTransfer(input)) {
                 core.step(input, emitted);
-                pending.addAll(emitted.drain());
+                pendingEffects.addAll(emitted.drain());
             }
         }
     }
 
     /** Stops this driver at the era boundary. The next era's driver takes over. */
-    private void cross(Link link) {
+    private void endEra(Link link) {
         // If the listener cannot persist the link, it throws and the driver halts, as after any disk failure.
-        seams.listener().crosses(link);
+        dependencies.listener().onEraEnded(link);
         inputs.clear();
-        pending.clear();
+        pendingEffects.clear();
         stateSync.stop();
         halted = true;
     }
@@ -262,13 +277,14 @@ public final class ReplicaDriver {
      * Handles state transfer messages, which bypass the core. The core only starts a transfer and receives its result.
      * Returns whether the input was consumed.
      */
-    private boolean forStateSync(Input input) {
+    private boolean handleStateTransfer(Input input) {
         if (input instanceof Input.Tick) {
-            readRoom.tick(this::answerLate);
+            readThrottle.tick(this::runQueuedQuery);
             stateSync.tick();
-            spentVotes.farBehind(stateSync.isOvertaken() && core.report().status() == ReplicaReport.Status.REJOINING);
+            obsoleteVotes.setFarBehind(
+                    stateSync.isTargetOutdated() && core.report().status() == ReplicaReport.Status.REJOINING);
             stateServer.tick();
-            if (!stateSync.isAtWork()) {
+            if (!stateSync.isActive()) {
                 stateRestore.tick();
             }
             return false;
@@ -282,7 +298,7 @@ public final class ReplicaDriver {
         }
         if (received.message().message() instanceof StateNodes nodes) {
             int from = received.message().from().index();
-            if (stateSync.isAtWork()) {
+            if (stateSync.isActive()) {
                 stateSync.onNodes(from, nodes);
             } else {
                 stateRestore.onNodes(from, nodes);
@@ -292,88 +308,89 @@ public final class ReplicaDriver {
         return false;
     }
 
-    private void carryOut(Effect effect) {
-        if (effect instanceof Effect.Bind e) {
-            bind(e.promise());
+    private void executeEffect(Effect effect) {
+        if (effect instanceof Effect.JournalAndSend e) {
+            journalPromise(e.promise());
         } else if (effect instanceof Effect.Send e) {
-            seams.outbox().send(e.to(), e.message());
+            dependencies.outbox().send(e.to(), e.message());
         } else if (effect instanceof Effect.Broadcast e) {
-            seams.outbox().broadcast(e.message());
-        } else if (effect instanceof Effect.Verify e) {
-            seams.listener().completes(e.from(), e.proposal());
+            dependencies.outbox().broadcast(e.message());
+        } else if (effect instanceof Effect.VerifyProposal e) {
+            dependencies.listener().onProposalReconstructed(e.from(), e.proposal());
         } else if (effect instanceof Effect.Execute e) {
             execute(e);
-        } else if (effect instanceof Effect.Reply e) {
+        } else if (effect instanceof Effect.SendReplies e) {
             reply(e);
-        } else if (effect instanceof Effect.Ask e) {
-            seams.outbox().broadcast(learner.seal(e.request()).message());
-        } else if (effect instanceof Effect.Query e) {
+        } else if (effect instanceof Effect.SubmitRequest e) {
+            dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
+        } else if (effect instanceof Effect.RunQuery e) {
             query(e);
         } else if (effect instanceof Effect.TakeSnapshot e) {
-            seams.store()
+            dependencies
+                    .store()
                     .checkpoint(
                             e.seq(),
                             settings.addTo(e.systemChanges()),
                             root -> handle(new Input.SnapshotTaken(e.seq(), root)));
         } else if (effect instanceof Effect.InstallState e) {
-            readRoom.drop();
+            readThrottle.dropQueued();
             stateSync.start(e.checkpoint());
-        } else if (effect instanceof Effect.KeepProof e) {
-            keepProof(e.stable());
-        } else if (effect instanceof Effect.Truncate e) {
+        } else if (effect instanceof Effect.PersistStableProof e) {
+            journalCertificate(e.stable());
+        } else if (effect instanceof Effect.TruncateJournal e) {
             truncate(e.stable());
-        } else if (effect instanceof Effect.Accuse e) {
-            seams.listener().accuse(e.first(), e.second());
-        } else if (effect instanceof Effect.Contradicts e) {
-            seams.listener().contradicts(e.client());
-        } else if (effect instanceof Effect.Serve e) {
-            seams.listener().serves(e.keys(), e.successions());
-        } else if (effect instanceof Effect.Note e) {
-            seams.listener().note(e);
-        } else if (effect instanceof Effect.Cross e) {
-            cross(e.link());
+        } else if (effect instanceof Effect.StoreEvidence e) {
+            dependencies.listener().onEquivocation(e.first(), e.second());
+        } else if (effect instanceof Effect.ReportClientConflict e) {
+            dependencies.listener().onClientEquivocation(e.client());
+        } else if (effect instanceof Effect.PublishClientKeys e) {
+            dependencies.listener().onClientsChanged(e.keys(), e.successions());
+        } else if (effect instanceof Effect.ReportEvent e) {
+            dependencies.listener().onCoreEvent(e);
+        } else if (effect instanceof Effect.EnterNextEra e) {
+            endEra(e.proof());
         } else {
             throw new IllegalStateException("unknown effect type: " + effect);
         }
     }
 
     private void execute(Effect.Execute batch) {
-        spentVotes.executed(batch.seq(), batch.seed());
-        seams.listener().enters(batch.seq(), Stage.EXECUTE);
-        List<Input.Result> results = operations.run(batch);
+        obsoleteVotes.onExecuted(batch.seq(), batch.seed());
+        dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
+        List<Input.Result> results = operationRunner.run(batch);
         executedSeq = batch.seq();
         executedMillis = batch.timeMillis();
-        batch.calls().forEach(call -> readRoom.serves(call.client()));
-        seams.listener().enters(batch.seq(), Stage.REPLY);
+        batch.calls().forEach(call -> readThrottle.markActive(call.client()));
+        dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
         handle(new Input.Executed(batch.seq(), results));
     }
 
-    private void bind(Promise promise) {
-        if (promise instanceof Promise.CommitTo commit) {
-            spentVotes.prepared(commit.commit());
-            seams.listener().enters(commit.commit().seq(), Stage.JOURNAL);
-            bindVote(promise, commit.commit());
-        } else if (promise instanceof Promise.Propose propose) {
-            bindVote(promise, propose.prePrepare());
-        } else if (promise instanceof Promise.AgreeTo agree) {
-            bindVote(promise, agree.prepare());
+    private void journalPromise(Promise promise) {
+        if (promise instanceof Promise.SendCommit commit) {
+            obsoleteVotes.onPrepared(commit.commit());
+            dependencies.listener().onStageEntered(commit.commit().seq(), Stage.JOURNAL);
+            journalVote(promise, commit.commit());
+        } else if (promise instanceof Promise.SendPrePrepare propose) {
+            journalVote(promise, propose.prePrepare());
+        } else if (promise instanceof Promise.SendPrepare agree) {
+            journalVote(promise, agree.prepare());
         } else {
-            waitForDisk(new Bound(promise, Optional.empty()));
+            sendWhenDurable(new PendingPromise(promise, Optional.empty()));
         }
     }
 
-    private void bindVote(Promise promise, Vote vote) {
-        if (vote instanceof Commit || !reserved.cover(vote)) {
-            waitForDisk(new Bound(promise, reserved.with(vote)));
+    private void journalVote(Promise promise, Vote vote) {
+        if (vote instanceof Commit || !reservedVotes.covers(vote)) {
+            sendWhenDurable(new PendingPromise(promise, reservedVotes.extensionFor(vote)));
         } else {
-            Bound bound = new Bound(promise, Optional.empty());
-            seams.journal().appendReserved(bound.get());
+            PendingPromise bound = new PendingPromise(promise, Optional.empty());
+            dependencies.journal().appendReserved(bound.get());
             bound.run();
         }
     }
 
-    private void waitForDisk(Bound bound) {
-        seams.journal().append(bound, bound);
+    private void sendWhenDurable(PendingPromise bound) {
+        dependencies.journal().append(bound, bound);
     }
 
     /**
@@ -381,10 +398,12 @@ public final class ReplicaDriver {
      * The closed journal then contains every promise of this process, so the next process does not need the
      * reservation.
      */
-    public void rest() {
+    public void releaseReservation() {
         if (!halted) {
-            reserved.atRest()
-                    .ifPresent(left -> seams.journal().append(() -> List.of(ReservedVotes.entry(left)), () -> {}));
+            reservedVotes
+                    .shutdownReservation()
+                    .ifPresent(left ->
+                            dependencies.journal().append(() -> List.of(ReservedVotes.journalEntry(left)), () -> {}));
         }
     }
 
@@ -392,25 +411,25 @@ public final class ReplicaDriver {
      * A promise that is being journaled. The journal's thread signs it, and the driver's thread then sends it. A
      * promise that does not wait for the disk is signed on the driver's thread.
      */
-    private final class Bound implements Supplier<List<JournalEntry>>, Runnable {
+    private final class PendingPromise implements Supplier<List<JournalEntry>>, Runnable {
         private final Promise promise;
         private final Optional<Reservation> reservation;
         private Optional<Verified<?>> message = Optional.empty();
 
-        Bound(Promise promise, Optional<Reservation> reservation) {
+        PendingPromise(Promise promise, Optional<Reservation> reservation) {
             this.promise = promise;
             this.reservation = reservation;
         }
 
         @Override
         public List<JournalEntry> get() {
-            PromiseSealer.Sealed sealed = promises.seal(promise);
+            PromiseSealer.SealedPromise sealed = promiseSealer.seal(promise);
             message = sealed.message();
             if (reservation.isEmpty()) {
                 return sealed.entries();
             }
             List<JournalEntry> entries = new ArrayList<>(sealed.entries());
-            entries.add(ReservedVotes.entry(reservation.get()));
+            entries.add(ReservedVotes.journalEntry(reservation.get()));
             return entries;
         }
 
@@ -419,10 +438,10 @@ public final class ReplicaDriver {
             if (halted || message.isEmpty()) {
                 return;
             }
-            reservation.ifPresent(reserved::durable);
+            reservation.ifPresent(reservedVotes::markDurable);
             Verified<?> kept = message.get();
             try {
-                leaves(promise);
+                reportStage(promise);
                 send(promise, kept.message());
             } catch (Throwable cause) {
                 halt(cause);
@@ -432,54 +451,56 @@ public final class ReplicaDriver {
     }
 
     private void send(Promise promise, Message kept) {
-        if (promise instanceof Promise.Propose propose && !propose.held().isEmpty()) {
+        if (promise instanceof Promise.SendPrePrepare propose
+                && !propose.heldByBackup().isEmpty()) {
             Proposal proposal = (Proposal) kept;
             Map<Integer, Outline> outlines = new TreeMap<>();
-            propose.held().forEach((backup, held) -> outlines.put(backup, Outline.of(proposal, held)));
-            seams.outbox().propose(proposal, outlines);
+            propose.heldByBackup().forEach((backup, held) -> outlines.put(backup, Outline.of(proposal, held)));
+            dependencies.outbox().propose(proposal, outlines);
         } else {
-            seams.outbox().broadcast(kept);
+            dependencies.outbox().broadcast(kept);
         }
     }
 
-    private void leaves(Promise promise) {
-        if (promise instanceof Promise.Propose propose) {
-            seams.listener().enters(propose.prePrepare().seq(), Stage.PREPARE);
-        } else if (promise instanceof Promise.AgreeTo agree) {
-            seams.listener().enters(agree.prepare().seq(), Stage.PREPARE);
-        } else if (promise instanceof Promise.CommitTo commit) {
-            seams.listener().enters(commit.commit().seq(), Stage.COMMIT);
+    private void reportStage(Promise promise) {
+        if (promise instanceof Promise.SendPrePrepare propose) {
+            dependencies.listener().onStageEntered(propose.prePrepare().seq(), Stage.PREPARE);
+        } else if (promise instanceof Promise.SendPrepare agree) {
+            dependencies.listener().onStageEntered(agree.prepare().seq(), Stage.PREPARE);
+        } else if (promise instanceof Promise.SendCommit commit) {
+            dependencies.listener().onStageEntered(commit.commit().seq(), Stage.COMMIT);
         }
     }
 
-    private void reply(Effect.Reply effect) {
-        seams.replies().execute(() -> {
-            if (!halted && !effect.answers().isEmpty()) {
-                replies.seal(effect, seams.outbox()::send);
-                seams.listener()
-                        .answered(
-                                effect.answers().get(0).seq(), effect.answers().size());
+    private void reply(Effect.SendReplies effect) {
+        dependencies.replyExecutor().execute(() -> {
+            if (!halted && !effect.replies().isEmpty()) {
+                replySealer.seal(effect, dependencies.outbox()::send);
+                dependencies
+                        .listener()
+                        .onRepliesSent(
+                                effect.replies().get(0).seq(), effect.replies().size());
             }
         });
     }
 
-    private void query(Effect.Query query) {
+    private void query(Effect.RunQuery query) {
         executedSeq = query.seq();
         executedMillis = query.timeMillis();
-        if (readRoom.admits(query)) {
-            readRoom.take(query.client(), answer(query));
+        if (readThrottle.admitOrQueue(query)) {
+            readThrottle.charge(query.client(), runQuery(query));
         }
     }
 
     /** Runs a queued query against the current state, with the client's current permissions. */
-    private int answerLate(Effect.Query query) {
+    private int runQueuedQuery(Effect.RunQuery query) {
         return core.mayRead(query.client())
-                .map(rights -> answer(new Effect.Query(
+                .map(rights -> runQuery(new Effect.RunQuery(
                         query.client(),
                         query.nonce(),
                         executedSeq,
                         executedMillis,
-                        query.full(),
+                        query.fullResult(),
                         query.operation(),
                         rights)))
                 .orElse(0);
@@ -488,11 +509,12 @@ public final class ReplicaDriver {
     /**
      * Returns the cost in bytes: the operation, and either its result or the state that it read, whichever is larger.
      */
-    private int answer(Effect.Query query) {
-        Input.Result result = queries.query(query);
+    private int runQuery(Effect.RunQuery query) {
+        Input.Result result = queryRunner.query(query);
         Digest digest = Digest.of(result.content());
-        Optional<Bytes> content = query.full() ? Optional.of(result.content()) : Optional.empty();
-        seams.outbox()
+        Optional<Bytes> content = query.fullResult() ? Optional.of(result.content()) : Optional.empty();
+        dependencies
+                .outbox()
                 .send(
                         NodeId.client(query.client()),
                         new ReadReply(
@@ -500,16 +522,16 @@ public final class ReplicaDriver {
         return query.operation().size() + Math.max(result.content().size(), queryMeter.bytesRead());
     }
 
-    private void keepProof(CheckpointCertificate stable) {
-        spentVotes.stable(stable.seq());
-        seams.journal().append(() -> List.of(PromiseSealer.stable(stable)), () -> {});
+    private void journalCertificate(CheckpointCertificate stable) {
+        obsoleteVotes.onCheckpointStable(stable.seq());
+        dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> {});
     }
 
     private void truncate(CheckpointCertificate stable) {
         // Journal the certificate first, so that it is durable before the entries that it supersedes are deleted.
-        keepProof(stable);
-        seams.journal().truncate(stable.seq());
+        journalCertificate(stable);
+        dependencies.journal().truncate(stable.seq());
         stateServer.release(stable);
-        seams.listener().stable(stable);
+        dependencies.listener().onCheckpointStable(stable);
     }
 }

@@ -37,8 +37,8 @@ public final class ReplySealer {
     }
 
     /** Signs the replies and passes them to {@code out}, in ascending order of client ID. */
-    public void seal(Effect.Reply replies, BiConsumer<NodeId, Reply> out) {
-        List<Effect.UnsignedReply> answers = replies.answers();
+    public void seal(Effect.SendReplies replies, BiConsumer<NodeId, Reply> out) {
+        List<Effect.UnsignedReply> answers = replies.replies();
         if (answers.isEmpty()) {
             return;
         }
@@ -61,10 +61,10 @@ public final class ReplySealer {
                     .add(i);
         }
         places.forEach((client, mine) -> {
-            Parts parts = new Parts(root, NodeId.client(client), out);
+            ReplySplitter parts = new ReplySplitter(root, NodeId.client(client), out);
             for (int index : mine) {
                 Effect.UnsignedReply answer = answers.get(index);
-                Optional<Bytes> result = answer.full() ? Optional.of(answer.result()) : Optional.empty();
+                Optional<Bytes> result = answer.fullResult() ? Optional.of(answer.result()) : Optional.empty();
                 parts.add(new Reply.Item(leaves.get(index), result, index, tree.path(index)));
             }
             parts.send();
@@ -84,14 +84,14 @@ public final class ReplySealer {
     }
 
     /** Splits one client's replies into messages of bounded size. */
-    private static final class Parts {
+    private static final class ReplySplitter {
         private final Signed<ReplyRoot> root;
         private final NodeId client;
         private final BiConsumer<NodeId, Reply> out;
         private final List<Reply.Item> items = new ArrayList<>();
         private int bytes;
 
-        Parts(Signed<ReplyRoot> root, NodeId client, BiConsumer<NodeId, Reply> out) {
+        ReplySplitter(Signed<ReplyRoot> root, NodeId client, BiConsumer<NodeId, Reply> out) {
             this.root = root;
             this.client = client;
             this.out = out;

@@ -19,37 +19,38 @@ final class ReservedVotes {
      * The count of sequence numbers reserved beyond a vote. If the primary proposes consecutively, a crashed replica
      * abstains from up to this many sequence numbers, unless the view changes.
      */
-    static final int AHEAD = 32;
+    static final int RESERVE_AHEAD = 32;
 
     /** The reservation is extended when fewer than this many sequence numbers remain. */
-    private static final int AHEAD_MIN = 24;
+    private static final int EXTEND_THRESHOLD = 24;
 
     /** The reservation of an earlier process. It remains binding in its view, so new reservations must include it. */
-    private final Reservation found;
+    private final Reservation recovered;
 
     private Reservation durable = Reservation.NONE;
-    private Reservation asked = Reservation.NONE;
+    private Reservation requested = Reservation.NONE;
 
-    ReservedVotes(Reservation found) {
-        this.found = found;
+    ReservedVotes(Reservation recovered) {
+        this.recovered = recovered;
     }
 
     /** Returns whether {@code vote} may be sent before it is durable. */
-    boolean cover(Vote vote) {
+    boolean covers(Vote vote) {
         return durable.covers(vote.view(), vote.seq());
     }
 
     /** Returns the reservation to journal with {@code vote}, or empty if enough is already reserved. */
-    Optional<Reservation> with(Vote vote) {
-        if (asked.covers(vote.view(), vote.seq() + AHEAD_MIN)) {
+    Optional<Reservation> extensionFor(Vote vote) {
+        if (requested.covers(vote.view(), vote.seq() + EXTEND_THRESHOLD)) {
             return Optional.empty();
         }
-        long upTo = vote.seq() + AHEAD;
-        asked = new Reservation(vote.view(), found.view() == vote.view() ? Math.max(found.upTo(), upTo) : upTo);
-        return Optional.of(asked);
+        long upTo = vote.seq() + RESERVE_AHEAD;
+        requested =
+                new Reservation(vote.view(), recovered.view() == vote.view() ? Math.max(recovered.upTo(), upTo) : upTo);
+        return Optional.of(requested);
     }
 
-    void durable(Reservation reservation) {
+    void markDurable(Reservation reservation) {
         durable = reservation;
     }
 
@@ -57,11 +58,11 @@ final class ReservedVotes {
      * Returns the reservation to leave behind after a graceful shutdown, when all votes are durable. This is the
      * reservation found at startup. Returns empty if this process has not replaced it.
      */
-    Optional<Reservation> atRest() {
-        return asked.equals(Reservation.NONE) ? Optional.empty() : Optional.of(found);
+    Optional<Reservation> shutdownReservation() {
+        return requested.equals(Reservation.NONE) ? Optional.empty() : Optional.of(recovered);
     }
 
-    static JournalEntry entry(Reservation reservation) {
+    static JournalEntry journalEntry(Reservation reservation) {
         return new JournalEntry(Kind.RESERVED, 0, 0, reservation.encode());
     }
 }

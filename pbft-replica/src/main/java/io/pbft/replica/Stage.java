@@ -4,7 +4,7 @@ package io.pbft.replica;
 public enum Stage {
     /**
      * The primary has received the request, but earlier batches are still in flight and it is not yet in a batch.
-     * {@link DriverListener#enters} does not report this stage.
+     * {@link DriverListener#onStageEntered} does not report this stage.
      */
     QUEUE,
     /** This replica has proposed or accepted the batch and is waiting for PREPAREs from its peers. */

@@ -33,8 +33,8 @@ public record TransferReport(
      */
     public record Source(int replica, String state, long bytesReceived) {
         private String toWords() {
-            return "replica " + replica + " (" + PlainText.words(state) + ", " + PlainText.megabytes(bytesReceived)
-                    + ")";
+            return "replica " + replica + " (" + PlainText.toLowerCaseWords(state) + ", "
+                    + PlainText.formatMegabytes(bytesReceived) + ")";
         }
     }
 

@@ -60,7 +60,7 @@ public record VersionedService(String name, List<Integer> versions, Activation a
                 .map(VersionedService::name)
                 .toList();
         if (found.isEmpty() && names.isEmpty()) {
-            throw unversioned();
+            throw unversionedException();
         }
         if (found.isEmpty()) {
             throw new IllegalStateException(
@@ -69,7 +69,7 @@ public record VersionedService(String name, List<Integer> versions, Activation a
         throw new IllegalStateException("several services are named \"" + name + "\"; give each Releases its own name");
     }
 
-    static IllegalStateException unversioned() {
+    static IllegalStateException unversionedException() {
         return new IllegalStateException("the replicas run a service without versions");
     }
 

@@ -49,7 +49,7 @@ class ActiveSettingsTest {
     /** Runs an operation in a separate batch, one millisecond after the previous one. */
     private Input.Result run(int client, Bytes payload) {
         seq++;
-        List<Effect.Call> calls = List.of(new Effect.Call(client, payload, Rights.ALL));
+        List<Effect.OperationCall> calls = List.of(new Effect.OperationCall(client, payload, Rights.ALL));
         return new OperationRunner(machine, store, settings, failure -> {})
                 .run(new Effect.Execute(seq, seq, Digest.ZERO, calls, ResultBudget.UNBOUNDED))
                 .get(0);
@@ -120,9 +120,9 @@ class ActiveSettingsTest {
                 .contains(EXCEEDED);
 
         assertThat(error(delete("a"))).isEmpty();
-        assertThat(TimerTable.standing(store.state(), 0, "grow").failure()).contains(EXCEEDED);
+        assertThat(TimerTable.status(store.state(), 0, "grow").failure()).contains(EXCEEDED);
         assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10))
-                .allMatch(entry -> entry.key().startsWith(TimerTable.OWN));
+                .allMatch(entry -> entry.key().startsWith(TimerTable.KEY_PREFIX));
         assertThat(settings.get().stateBytes()).isEqualTo(actualSize());
     }
 
@@ -132,9 +132,9 @@ class ActiveSettingsTest {
                 .with(3, new KvStateMachine(), state -> state.put(Bytes.utf8("rate"), Bytes.EMPTY));
         limit(1);
         assertThat(error(new KvOperation.Get(Bytes.utf8("a")).encode())).isEmpty();
-        assertThat(administer(new AdminOperation.Serve(
+        assertThat(administer(new AdminOperation.ActivateService(
                         new ServiceChange.Approved(new ServiceChange("bank", 2, 3, 0), List.of()))))
-                .isEqualTo(new AdminResult.Made(AdminResult.Verdict.DONE, 3));
+                .isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 3));
         assertThat(settings.get().stateBytes()).isEqualTo(actualSize());
         assertThat(error(put("a", 0))).contains(EXCEEDED);
     }
@@ -170,9 +170,9 @@ class ActiveSettingsTest {
         limit(actualSize());
         int batches = 0;
         for (; settings.get().measuring(); batches++) {
-            List<Effect.Call> calls = random.ints(2_000, 0, 6_000)
+            List<Effect.OperationCall> calls = random.ints(2_000, 0, 6_000)
                     .mapToObj(key -> random.nextInt(3) == 0 ? delete("k" + key) : put("k" + key, random.nextInt(40)))
-                    .map(payload -> new Effect.Call(0, payload, Rights.ALL))
+                    .map(payload -> new Effect.OperationCall(0, payload, Rights.ALL))
                     .toList();
             new OperationRunner(machine, store, settings, failure -> {})
                     .run(new Effect.Execute(++seq, seq, Digest.ZERO, calls, ResultBudget.UNBOUNDED));
@@ -200,7 +200,7 @@ class ActiveSettingsTest {
     void replayedChangeHasNoEffect() {
         change(0, 10);
         change(1, 20);
-        assertThat(change(0, 10)).isEqualTo(new AdminResult.Made(AdminResult.Verdict.OUTDATED, 2));
+        assertThat(change(0, 10)).isEqualTo(new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, 2));
         assertThat(settings.get().limitBytes()).isEqualTo(20);
     }
 
@@ -211,7 +211,7 @@ class ActiveSettingsTest {
         Bytes get = Service.prefix("guest").concat(new KvOperation.Get(Bytes.utf8("a")).encode());
         assertThat(error(get)).contains("pbft service enable guest");
         assertThat(new OperationRunner(machine, store, settings, failure -> {})
-                        .query(new Effect.Query(0, 1, seq, seq, true, get, Rights.ALL))
+                        .query(new Effect.RunQuery(0, 1, seq, seq, true, get, Rights.ALL))
                         .outcome())
                 .isEqualTo(Outcome.FAILED);
         assertThat(error(put("a", 1))).isEmpty();

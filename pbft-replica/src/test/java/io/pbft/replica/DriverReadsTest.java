@@ -1,6 +1,6 @@
 package io.pbft.replica;
 
-import static io.pbft.replica.DriverBench.TICK;
+import static io.pbft.replica.DriverFixture.TICK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.State;
@@ -39,26 +39,26 @@ class DriverReadsTest {
                 return state.get(Bytes.utf8("k")).orElseThrow();
             }
         };
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 cheating,
-                new Effect.Query(1, 11, 4, 400, true, Bytes.utf8("read")),
-                new Effect.Query(1, 12, 4, 400, false, Bytes.utf8("read")),
-                new Effect.Query(1, 13, 4, 400, true, Bytes.utf8("cheat")));
+                new Effect.RunQuery(1, 11, 4, 400, true, Bytes.utf8("read")),
+                new Effect.RunQuery(1, 12, 4, 400, false, Bytes.utf8("read")),
+                new Effect.RunQuery(1, 13, 4, 400, true, Bytes.utf8("cheat")));
         bench.store.state.put(Bytes.utf8("k"), Bytes.utf8("v"));
         bench.driver.handle(TICK);
         Digest value = Digest.of(Bytes.utf8("v"));
         assertThat(bench.sent)
                 .startsWith(
-                        new DriverBench.Sent(
+                        new DriverFixture.Sent(
                                 "client-1",
                                 new ReadReply(11, 4, 400, Outcome.EXECUTED, value, Optional.of(Bytes.utf8("v")))),
-                        new DriverBench.Sent(
+                        new DriverFixture.Sent(
                                 "client-1", new ReadReply(12, 4, 400, Outcome.EXECUTED, value, Optional.empty())));
         assertThat(((ReadReply) bench.sent.get(2).message()).outcome()).isEqualTo(Outcome.FAILED);
         assertThat(bench.store.state.entries).containsEntry(Bytes.utf8("k"), Bytes.utf8("v"));
     }
 
-    private static List<ReadReply> readReplies(DriverBench bench) {
+    private static List<ReadReply> readReplies(DriverFixture bench) {
         return bench.sent.stream()
                 .filter(sent -> sent.to().equals("client-1"))
                 .map(sent -> (ReadReply) sent.message())
@@ -71,16 +71,16 @@ class DriverReadsTest {
         Bytes key = Bytes.utf8("k");
         int bytes = 200_000;
         int reads = 30;
-        int perTick = (int) (ReadRoom.BYTES_MAX / bytes) + 1;
+        int perTick = (int) (ReadThrottle.BYTES_MAX / bytes) + 1;
         List<Effect> first = new ArrayList<>();
         for (int nonce = 0; nonce < reads; nonce++) {
-            first.add(new Effect.Query(1, nonce, 4, 400, true, key));
+            first.add(new Effect.RunQuery(1, nonce, 4, 400, true, key));
         }
         Effect execute = new Effect.Execute(
-                5, 500, Digest.ZERO, List.of(new Effect.Call(1, Bytes.utf8("put"))), ResultBudget.UNBOUNDED);
+                5, 500, Digest.ZERO, List.of(new Effect.OperationCall(1, Bytes.utf8("put"))), ResultBudget.UNBOUNDED);
         List<List<Effect>> steps = new ArrayList<>(List.of(first, List.of(execute)));
-        DriverBench bench =
-                new DriverBench(input -> input instanceof Input.Tick && !steps.isEmpty() ? steps.remove(0) : List.of());
+        DriverFixture bench = new DriverFixture(
+                input -> input instanceof Input.Tick && !steps.isEmpty() ? steps.remove(0) : List.of());
         bench.store.state.put(key, Bytes.wrap(new byte[bytes]));
         bench.driver.handle(TICK);
         assertThat(readReplies(bench)).hasSize(perTick).allMatch(reply -> reply.seq() == 4);
@@ -100,30 +100,30 @@ class DriverReadsTest {
     void activeWritersReduceTheReadShare() {
         List<Effect> reads = new ArrayList<>();
         for (int nonce = 0; nonce < 30; nonce++) {
-            reads.add(new Effect.Query(1, nonce, 4, 400, true, Bytes.utf8("k")));
+            reads.add(new Effect.RunQuery(1, nonce, 4, 400, true, Bytes.utf8("k")));
         }
-        List<Effect.Call> calls = IntStream.range(2, 12)
-                .mapToObj(client -> new Effect.Call(client, Bytes.utf8("put")))
+        List<Effect.OperationCall> calls = IntStream.range(2, 12)
+                .mapToObj(client -> new Effect.OperationCall(client, Bytes.utf8("put")))
                 .toList();
         Effect execute = new Effect.Execute(5, 500, Digest.ZERO, calls, ResultBudget.UNBOUNDED);
         List<List<Effect>> steps = new ArrayList<>(List.of(List.of(execute), reads));
-        DriverBench bench =
-                new DriverBench(input -> input instanceof Input.Tick && !steps.isEmpty() ? steps.remove(0) : List.of());
+        DriverFixture bench = new DriverFixture(
+                input -> input instanceof Input.Tick && !steps.isEmpty() ? steps.remove(0) : List.of());
         bench.store.state.put(Bytes.utf8("k"), Bytes.wrap(new byte[100_000]));
         bench.driver.handle(TICK);
         bench.driver.handle(TICK);
-        assertThat(readReplies(bench)).hasSize((int) (ReadRoom.BYTES_MAX / 10 / 100_000) + 1);
+        assertThat(readReplies(bench)).hasSize((int) (ReadThrottle.BYTES_MAX / 10 / 100_000) + 1);
     }
 
     /** Submits 60 reads, most of which are queued, then emits {@code then}, and returns the number of replies. */
-    private static int answered(Consumer<DriverBench> meanwhile, Effect... then) {
+    private static int answered(Consumer<DriverFixture> meanwhile, Effect... then) {
         Bytes key = Bytes.utf8("k");
         List<Effect> effects = new ArrayList<>();
         for (int nonce = 0; nonce < 60; nonce++) {
-            effects.add(new Effect.Query(1, nonce, 4, 400, true, key));
+            effects.add(new Effect.RunQuery(1, nonce, 4, 400, true, key));
         }
         effects.addAll(List.of(then));
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, effects.toArray(Effect[]::new));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, effects.toArray(Effect[]::new));
         bench.store.state.put(key, Bytes.wrap(new byte[200_000]));
         bench.driver.handle(TICK);
         meanwhile.accept(bench);
@@ -159,13 +159,13 @@ class DriverReadsTest {
             }
         };
         Bytes key = Bytes.utf8("k");
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 counting,
                 IntStream.range(0, 30)
-                        .mapToObj(nonce -> new Effect.Query(1, nonce, 4, 400, true, key))
+                        .mapToObj(nonce -> new Effect.RunQuery(1, nonce, 4, 400, true, key))
                         .toArray(Effect[]::new));
         bench.store.state.put(key, Bytes.wrap(new byte[200_000]));
         bench.driver.handle(TICK);
-        assertThat(readReplies(bench)).hasSize((int) (ReadRoom.BYTES_MAX / 200_000) + 1);
+        assertThat(readReplies(bench)).hasSize((int) (ReadThrottle.BYTES_MAX / 200_000) + 1);
     }
 }

@@ -21,7 +21,7 @@ public final class FakeStore implements StateStore {
     public final MapState state = new MapState();
     final TreeMap<Bytes, Bytes> system = new TreeMap<>();
     final List<Long> released = new ArrayList<>();
-    public Lost lost = new Lost(0, new TreeMap<>());
+    public LostNodes lost = new LostNodes(0, new TreeMap<>());
     public final List<StateNodes.Node> restored = new ArrayList<>();
     private Map<Bytes, Bytes> marked = Map.of();
     private long seq;
@@ -103,7 +103,7 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
-    public boolean holds(long at) {
+    public boolean hasCheckpoint(long at) {
         return at == seq;
     }
 
@@ -123,12 +123,12 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
-    public Lost lost() {
+    public LostNodes lostNodes() {
         return lost;
     }
 
     @Override
-    public void restore(StateNodes.Node node) {
+    public void restoreNode(StateNodes.Node node) {
         restored.add(node);
     }
 

@@ -33,15 +33,16 @@ class OperationRunnerTest {
     /** Each client has a share of 100 bytes, and all clients together may use another 300. */
     private static final ResultBudget ROOM = new ResultBudget(100, 400, 300, 0, new TreeMap<>());
 
-    private static final StateMachine ECHO = DriverBench.machine((operation, state) -> operation.payload());
-    private static final Effect.Call ACTIVATE = serve(new ServiceChange("bank", 1, 2, 0));
+    private static final StateMachine ECHO = DriverFixture.machine((operation, state) -> operation.payload());
+    private static final Effect.OperationCall ACTIVATE = serve(new ServiceChange("bank", 1, 2, 0));
 
     private final FakeStore store = new FakeStore();
 
-    private static Effect.Call serve(ServiceChange change) {
+    private static Effect.OperationCall serve(ServiceChange change) {
         ServiceChange.Approved approved =
-                change.approve(DriverBench.CLUSTER, List.of(DriverBench.signer(NodeId.client(0))));
-        return new Effect.Call(Administrators.FIRST_ID, new AdminOperation.Serve(approved).encode(), Rights.ALL);
+                change.approve(DriverFixture.CLUSTER, List.of(DriverFixture.signer(NodeId.client(0))));
+        return new Effect.OperationCall(
+                Administrators.FIRST_ID, new AdminOperation.ActivateService(approved).encode(), Rights.ALL);
     }
 
     private static Releases failingWith(String message) {
@@ -51,7 +52,7 @@ class OperationRunnerTest {
         });
     }
 
-    private List<Input.Result> run(StateMachine machine, Effect.Call... calls) {
+    private List<Input.Result> run(StateMachine machine, Effect.OperationCall... calls) {
         return new OperationRunner(machine, store).run(new Effect.Execute(1, 0, Digest.ZERO, List.of(calls), ROOM));
     }
 
@@ -69,7 +70,7 @@ class OperationRunnerTest {
     @Test
     void migrationErrorThatFitsIsKeptWholeAndCountsAgainstLaterResults() {
         String message = "x".repeat(400);
-        Effect.Call large = new Effect.Call(0, Bytes.wrap(new byte[101]), Rights.ALL);
+        Effect.OperationCall large = new Effect.OperationCall(0, Bytes.wrap(new byte[101]), Rights.ALL);
         assertThat(run(ECHO, large).get(0).outcome()).isEqualTo(Outcome.EXECUTED);
         assertThat(run(failingWith(message), ACTIVATE, large))
                 .containsExactly(failed(message), new Input.Result(Outcome.RESULTS_FULL, Bytes.EMPTY));
@@ -84,10 +85,10 @@ class OperationRunnerTest {
             ResultBudget room = new ResultBudget(
                     share, share + random.nextInt(300), 200, random.nextInt(300), new TreeMap<>(Map.of(1, kept)));
             // The first result changes the budget. The second is one byte too large, and the third fits exactly.
-            List<Effect.Call> calls = Stream.of(-random.nextInt(64), 1, 0)
-                    .map(excess -> new Effect.Call(1, Bytes.utf8(excess.toString())))
+            List<Effect.OperationCall> calls = Stream.of(-random.nextInt(64), 1, 0)
+                    .map(excess -> new Effect.OperationCall(1, Bytes.utf8(excess.toString())))
                     .toList();
-            StateMachine filling = DriverBench.machine((operation, state) -> {
+            StateMachine filling = DriverFixture.machine((operation, state) -> {
                 int excess = Integer.parseInt(operation.payload().toUtf8());
                 return Bytes.wrap(new byte[operation.resultBytesMax() + excess]);
             });
@@ -100,7 +101,7 @@ class OperationRunnerTest {
 
     @Test
     void partsOfABundleShareTheResultBudget() {
-        StateMachine filling = DriverBench.machine((operation, state) ->
+        StateMachine filling = DriverFixture.machine((operation, state) ->
                 operation.payload().isEmpty() ? Bytes.wrap(new byte[operation.resultBytesMax()]) : operation.payload());
         Operation bundle = Operation.of(Bundle.of(List.of(Bytes.utf8("first"), Bytes.EMPTY, Bytes.EMPTY)));
 
@@ -113,7 +114,7 @@ class OperationRunnerTest {
     @Test
     void timerDoesNotInheritTheResultBudgetOfTheTriggeringClient() {
         List<Integer> budgets = new ArrayList<>();
-        Timers timers = Timers.over(DriverBench.machine((operation, state) -> {
+        Timers timers = Timers.over(DriverFixture.machine((operation, state) -> {
             budgets.add(operation.resultBytesMax());
             return Bytes.EMPTY;
         }));
@@ -127,7 +128,7 @@ class OperationRunnerTest {
     @Test
     void exceptionsOfOperationsAndMigrationsAreReported() {
         IllegalStateException bug = new IllegalStateException("bug");
-        StateMachine broken = DriverBench.machine((operation, state) -> {
+        StateMachine broken = DriverFixture.machine((operation, state) -> {
             throw bug;
         });
         Releases bank = Releases.of("bank", 1, broken).with(2, broken, state -> {
@@ -135,7 +136,8 @@ class OperationRunnerTest {
         });
         List<OperationFailure> failures = new ArrayList<>();
         new OperationRunner(bank, store, failures::add)
-                .run(new Effect.Execute(7, 0, Digest.ZERO, List.of(new Effect.Call(1, Bytes.EMPTY), ACTIVATE), ROOM));
+                .run(new Effect.Execute(
+                        7, 0, Digest.ZERO, List.of(new Effect.OperationCall(1, Bytes.EMPTY), ACTIVATE), ROOM));
         assertThat(failures)
                 .containsExactly(
                         new OperationFailure(OperationFailure.Kind.OPERATION, 7, 1, bug),
@@ -146,10 +148,10 @@ class OperationRunnerTest {
     @Test
     void requestsOfReleasedClientsKeepTheirAnswers() {
         Releases bank = failingWith("unused");
-        Effect.Call released = serve(new ServiceChange("bank", 0, 0, 0));
-        Effect.Call current = serve(ServiceChange.query("bank", 0));
+        Effect.OperationCall released = serve(new ServiceChange("bank", 0, 0, 0));
+        Effect.OperationCall current = serve(ServiceChange.query("bank", 0));
         Input.Result first =
-                new Input.Result(Outcome.EXECUTED, new AdminResult.Made(AdminResult.Verdict.DONE, 1).encode());
+                new Input.Result(Outcome.EXECUTED, new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 1).encode());
         Input.Result unversioned = failed("the replicas run a service without versions");
 
         assertThat(run(bank, released, current)).containsExactly(first, first);

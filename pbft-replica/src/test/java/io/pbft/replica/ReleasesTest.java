@@ -14,7 +14,7 @@ class ReleasesTest {
     private static final Bytes COUNT = Bytes.utf8("count");
 
     private final FakeStore store = new FakeStore();
-    private final OperationView state = new OperationView(store, true, new OperationView.EventRoom());
+    private final OperationView state = new OperationView(store, true, new OperationView.EventBudget());
 
     private record Counter(int step) implements StateMachine {
         @Override

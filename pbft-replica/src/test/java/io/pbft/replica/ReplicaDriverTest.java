@@ -1,9 +1,9 @@
 package io.pbft.replica;
 
-import static io.pbft.replica.DriverBench.TICK;
-import static io.pbft.replica.DriverBench.batch;
-import static io.pbft.replica.DriverBench.machine;
-import static io.pbft.replica.DriverBench.signed;
+import static io.pbft.replica.DriverFixture.TICK;
+import static io.pbft.replica.DriverFixture.batch;
+import static io.pbft.replica.DriverFixture.machine;
+import static io.pbft.replica.DriverFixture.signed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.StorageFailure;
@@ -50,24 +50,24 @@ class ReplicaDriverTest {
     private static final Batch BATCH = batch(0, 1, "put");
 
     private static Effect propose(long seq) {
-        return new Effect.Bind(new Promise.Propose(new PrePrepare(0, seq, BATCH.digest(), 0), BATCH));
+        return new Effect.JournalAndSend(new Promise.SendPrePrepare(new PrePrepare(0, seq, BATCH.digest(), 0), BATCH));
     }
 
     private static Effect vouch(long seq) {
-        return new Effect.Bind(new Promise.Vouch(new Checkpoint(seq, Digest.ZERO, 0)));
+        return new Effect.JournalAndSend(new Promise.SendCheckpoint(new Checkpoint(seq, Digest.ZERO, 0)));
     }
 
     private static Effect.Execute execute(long seq, String... operations) {
-        List<Effect.Call> calls = new ArrayList<>();
+        List<Effect.OperationCall> calls = new ArrayList<>();
         for (String operation : operations) {
-            calls.add(new Effect.Call(1, Bytes.utf8(operation)));
+            calls.add(new Effect.OperationCall(1, Bytes.utf8(operation)));
         }
         return new Effect.Execute(seq, 5_000 + seq, Digest.of(Bytes.utf8("seed")), calls, ResultBudget.UNBOUNDED);
     }
 
     @Test
     void promiseIsSentAndFedBackOnlyWhenDurable() {
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, propose(1));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, propose(1));
         bench.driver.handle(TICK);
 
         assertThat(bench.sent).isEmpty();
@@ -92,13 +92,13 @@ class ReplicaDriverTest {
     @Test
     void reservedVoteDoesNotWaitForTheDisk() {
         List<Effect> wanted = new ArrayList<>();
-        DriverBench bench = new DriverBench(
+        DriverFixture bench = new DriverFixture(
                 input -> {
                     List<Effect> now = List.copyOf(wanted);
                     wanted.clear();
                     return now;
                 },
-                DriverBench.IDLE);
+                DriverFixture.IDLE);
         wanted.add(propose(1));
         bench.driver.handle(TICK);
         wanted.add(propose(2));
@@ -108,7 +108,7 @@ class ReplicaDriverTest {
         bench.journal.sync();
         assertThat(bench.sent).hasSize(2);
 
-        wanted.add(propose(2 + ReservedVotes.AHEAD));
+        wanted.add(propose(2 + ReservedVotes.RESERVE_AHEAD));
         wanted.add(vouch(5));
         bench.driver.handle(TICK);
         assertThat(bench.sent)
@@ -124,24 +124,24 @@ class ReplicaDriverTest {
     /** A graceful shutdown leaves only the reservation that was found at startup. */
     @Test
     void gracefulShutdownReleasesTheReservation() {
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, propose(1));
-        bench.driver.rest();
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, propose(1));
+        bench.driver.releaseReservation();
         bench.journal.sync();
         assertThat(bench.journal.load()).isEmpty();
         bench.driver.handle(TICK);
-        bench.driver.rest();
+        bench.driver.releaseReservation();
         bench.journal.sync();
         assertThat(bench.journal.load())
                 .last()
                 .satisfies(
-                        entry -> assertThat(Reservation.decode(entry.content())).isEqualTo(DriverBench.FOUND));
+                        entry -> assertThat(Reservation.decode(entry.content())).isEqualTo(DriverFixture.FOUND));
     }
 
     @Test
     void promisesStayOrderedAndDoNotDelayOtherMessages() {
         Status status = new Status(0, false, 0, 0, false);
-        DriverBench bench =
-                DriverBench.emitting(DriverBench.IDLE, propose(1), vouch(5), new Effect.Broadcast(status), propose(2));
+        DriverFixture bench = DriverFixture.emitting(
+                DriverFixture.IDLE, propose(1), vouch(5), new Effect.Broadcast(status), propose(2));
         bench.driver.handle(TICK);
         assertThat(bench.sent).extracting(sent -> sent.message().type()).containsExactly(MessageType.STATUS);
 
@@ -167,14 +167,14 @@ class ReplicaDriverTest {
                 proposal.prePrepare(), List.of(signed(prepare), signed(new Prepare(1, 7, BATCH.digest(), 2))));
         ViewChange viewChange = new ViewChange(4, CheckpointCertificate.GENESIS, List.of(certificate), 0);
         List<Signed<ViewChange>> viewChanges = List.of(signed(viewChange));
-        DriverBench bench = DriverBench.emitting(
-                DriverBench.IDLE,
-                new Effect.Bind(new Promise.AgreeTo(prepare, proposal)),
-                new Effect.Bind(
-                        new Promise.CommitTo(new Commit(1, 7, BATCH.digest(), 0), certificate, Optional.empty())),
+        DriverFixture bench = DriverFixture.emitting(
+                DriverFixture.IDLE,
+                new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposal)),
+                new Effect.JournalAndSend(
+                        new Promise.SendCommit(new Commit(1, 7, BATCH.digest(), 0), certificate, Optional.empty())),
                 vouch(128),
-                new Effect.Bind(new Promise.LeaveView(viewChange)),
-                new Effect.Bind(new Promise.LeadView(
+                new Effect.JournalAndSend(new Promise.SendViewChange(viewChange)),
+                new Effect.JournalAndSend(new Promise.SendNewView(
                         4, viewChanges, List.of(new PrePrepare(4, 7, BATCH.digest(), 0)), List.of(BATCH))));
         bench.driver.handle(TICK);
         bench.journal.sync();
@@ -195,9 +195,9 @@ class ReplicaDriverTest {
         Signed<NewView> newView = ((Signed<?>) bench.sent.get(4).message()).as(NewView.class);
         assertThat(newView.statement().proposals())
                 .singleElement()
-                .satisfies(signed -> assertThat(DriverBench.SCHEME.verify(
-                                DriverBench.signer(NodeId.replica(0)).publicKey(),
-                                SigningPayload.of(DriverBench.CLUSTER, signed.statement()),
+                .satisfies(signed -> assertThat(DriverFixture.SCHEME.verify(
+                                DriverFixture.signer(NodeId.replica(0)).publicKey(),
+                                SigningPayload.of(DriverFixture.CLUSTER, signed.statement()),
                                 signed.signature()))
                         .isTrue());
     }
@@ -205,8 +205,8 @@ class ReplicaDriverTest {
     @Test
     void newViewIsJournaledBeforeItsVotesAndNotResent() {
         Signed<NewView> newView = signed(new NewView(1, List.of(), List.of(), 1));
-        DriverBench bench =
-                DriverBench.emitting(DriverBench.IDLE, new Effect.Bind(new Promise.EnterView(newView)), vouch(128));
+        DriverFixture bench = DriverFixture.emitting(
+                DriverFixture.IDLE, new Effect.JournalAndSend(new Promise.EnterView(newView)), vouch(128));
         bench.driver.handle(TICK);
         bench.journal.syncOne();
         assertThat(bench.sent).isEmpty();
@@ -226,13 +226,13 @@ class ReplicaDriverTest {
         Commit commit = new Commit(0, 7, BATCH.digest(), 0);
         Effect.UnsignedReply answer =
                 new Effect.UnsignedReply(1, 1, 1, 6, 5_000, Digest.ZERO, Outcome.EXECUTED, Bytes.EMPTY, true);
-        DriverBench bench = DriverBench.emitting(
-                DriverBench.IDLE,
+        DriverFixture bench = DriverFixture.emitting(
+                DriverFixture.IDLE,
                 propose(6),
-                new Effect.Bind(new Promise.AgreeTo(prepare, proposal)),
-                new Effect.Bind(new Promise.CommitTo(commit, certificate, Optional.empty())),
+                new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposal)),
+                new Effect.JournalAndSend(new Promise.SendCommit(commit, certificate, Optional.empty())),
                 execute(6, "a", "b"),
-                new Effect.Reply(0, List.of(answer, answer)));
+                new Effect.SendReplies(0, List.of(answer, answer)));
         bench.driver.handle(TICK);
         assertThat(bench.stages).containsExactly("7 JOURNAL", "6 EXECUTE", "6 REPLY", "6 answered: 2");
         bench.stages.clear();
@@ -244,7 +244,7 @@ class ReplicaDriverTest {
     @Test
     void batchesExecuteInOrderAndResultsFollowTheCurrentStep() {
         List<String> ran = new ArrayList<>();
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     ran.add(operation.payload().toUtf8() + "@" + operation.seq() + "," + operation.timeMillis());
                     return operation.payload();
@@ -267,7 +267,7 @@ class ReplicaDriverTest {
     @Test
     void longChainOfEffectsDoesNotRecurse() {
         AtomicInteger left = new AtomicInteger(100_000);
-        DriverBench bench = new DriverBench(
+        DriverFixture bench = new DriverFixture(
                 input -> left.getAndDecrement() > 0 ? List.of(execute(left.get(), "again")) : List.of());
         bench.driver.handle(TICK);
         assertThat(bench.halts).isEmpty();
@@ -278,7 +278,7 @@ class ReplicaDriverTest {
     void failedOperationIsRolledBackAndTheBatchContinues() {
         Bytes kept = Bytes.utf8("kept");
         Bytes made = Bytes.utf8("made");
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     if (operation.payload().toUtf8().equals("fail")) {
                         state.put(kept, Bytes.utf8("overwritten"));
@@ -306,7 +306,7 @@ class ReplicaDriverTest {
     void operationOverTheResultBudgetIsRolledBack() {
         Effect.Execute roomy = execute(1, "a", "b", "c");
         ResultBudget room = new ResultBudget(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     state.put(operation.payload(), Bytes.EMPTY);
                     return Bytes.wrap(new byte[operation.payload().equals(Bytes.utf8("c")) ? 64 : 70]);
@@ -323,7 +323,7 @@ class ReplicaDriverTest {
     void rolledBackOperationEmitsNoEvents() {
         Effect.Execute roomy = execute(1, "fine", "fail", "full");
         ResultBudget room = new ResultBudget(100, 100, 100, 0, new TreeMap<>(Map.of(1, 20L)));
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     state.emit(operation.payload(), Bytes.utf8("1"));
                     state.emit(operation.payload(), Bytes.utf8("2"));
@@ -351,7 +351,7 @@ class ReplicaDriverTest {
     @Test
     void eventBytesPerBatchAreLimited() {
         int fits = Limits.EMITTED_BYTES_MAX / (Limits.VALUE_BYTES_MAX + Limits.EMITTED_EVENT_BYTES);
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     int events = Integer.parseInt(operation.payload().toUtf8());
                     for (int i = 0; i < events; i++) {
@@ -368,7 +368,7 @@ class ReplicaDriverTest {
 
     @Test
     void oversizedEventIsRejected() {
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     boolean key = operation.payload().equals(Bytes.utf8("key"));
                     state.emit(
@@ -388,7 +388,7 @@ class ReplicaDriverTest {
     @Test
     void theLimitsOfKeysValuesAndResultsAreTheSameForEveryStateMachine() {
         Bytes longKey = Bytes.wrap(new byte[Limits.KEY_BYTES_MAX + 1]);
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> switch (operation.payload().toUtf8()) {
                     case "key" -> {
                         state.put(longKey, Bytes.EMPTY);
@@ -430,7 +430,7 @@ class ReplicaDriverTest {
 
     @Test
     void stateMachineErrorHaltsTheDriver() {
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     throw new StackOverflowError();
                 }),
@@ -444,7 +444,7 @@ class ReplicaDriverTest {
 
     @Test
     void storageFailureHaltsEvenIfTheStateMachineCatchesIt() {
-        DriverBench bench = DriverBench.emitting(
+        DriverFixture bench = DriverFixture.emitting(
                 machine((operation, state) -> {
                     try {
                         return state.get(operation.payload()).orElse(Bytes.EMPTY);
@@ -461,7 +461,7 @@ class ReplicaDriverTest {
 
     @Test
     void haltedDriverIgnoresInputAndSendsNothing() {
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, propose(1), propose(2));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, propose(1), propose(2));
         bench.driver.handle(TICK);
         bench.journal.syncOne();
         assertThat(bench.sent).hasSize(1);
@@ -472,14 +472,14 @@ class ReplicaDriverTest {
         bench.journal.sync();
         bench.driver.handle(TICK);
         assertThat(bench.halts).containsExactly(failure);
-        assertThat(bench.driver.halted()).isTrue();
+        assertThat(bench.driver.isHalted()).isTrue();
         assertThat(bench.sent).hasSize(1);
         assertThat(bench.core.inputs).hasSize(2);
     }
 
     @Test
     void coreInvariantViolationHaltsTheDriver() {
-        DriverBench bench = new DriverBench(input -> {
+        DriverFixture bench = new DriverFixture(input -> {
             throw new IllegalStateException("two batches at one sequence number");
         });
         bench.driver.handle(TICK);
@@ -501,18 +501,18 @@ class ReplicaDriverTest {
                     Bytes.utf8("result" + i),
                     i != 4));
         }
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, new Effect.Reply(3, answers));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, new Effect.SendReplies(3, answers));
         bench.driver.handle(TICK);
 
-        assertThat(bench.sent).extracting(DriverBench.Sent::to).containsExactly("client-0", "client-1");
+        assertThat(bench.sent).extracting(DriverFixture.Sent::to).containsExactly("client-0", "client-1");
         List<Reply> replies =
                 bench.sent.stream().map(sent -> (Reply) sent.message()).toList();
         Signed<ReplyRoot> root = replies.get(0).root();
         assertThat(replies.get(1).root()).isEqualTo(root);
         assertThat(root.statement()).isEqualTo(new ReplyRoot(3, root.statement().root(), 5, 0));
-        assertThat(DriverBench.SCHEME.verify(
-                        DriverBench.signer(NodeId.replica(0)).publicKey(),
-                        SigningPayload.of(DriverBench.CLUSTER, root.statement()),
+        assertThat(DriverFixture.SCHEME.verify(
+                        DriverFixture.signer(NodeId.replica(0)).publicKey(),
+                        SigningPayload.of(DriverFixture.CLUSTER, root.statement()),
                         root.signature()))
                 .isTrue();
         assertThat(replies.get(0).items()).extracting(Reply.Item::index).containsExactly(0, 2, 4);
@@ -538,7 +538,7 @@ class ReplicaDriverTest {
         for (int i = 0; i < 9; i++) {
             answers.add(new Effect.UnsignedReply(0, 77, i, 9, 5_009, Digest.ZERO, Outcome.EXECUTED, large, true));
         }
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, new Effect.Reply(0, answers));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, new Effect.SendReplies(0, answers));
         bench.driver.handle(TICK);
         assertThat(bench.sent)
                 .extracting(sent -> ((Reply) sent.message()).items().size())
@@ -551,7 +551,7 @@ class ReplicaDriverTest {
     @Test
     void keepProofJournalsTheCertificateWithoutTruncating() {
         CheckpointCertificate stable = new CheckpointCertificate(128, Digest.ZERO, List.of());
-        DriverBench bench = DriverBench.emitting(DriverBench.IDLE, new Effect.KeepProof(stable));
+        DriverFixture bench = DriverFixture.emitting(DriverFixture.IDLE, new Effect.PersistStableProof(stable));
         bench.driver.handle(TICK);
         bench.journal.sync();
         assertThat(bench.journal.load())
@@ -565,15 +565,15 @@ class ReplicaDriverTest {
     @Test
     void checkpointNoteAndAccusationEffectsAreDispatched() {
         CheckpointCertificate stable = new CheckpointCertificate(128, Digest.ZERO, List.of());
-        Effect.Note note = new Effect.Note(CoreEvent.CHECKPOINT_STABLE, 0, 128, "");
+        Effect.ReportEvent note = new Effect.ReportEvent(CoreEvent.CHECKPOINT_STABLE, 0, 128, "");
         Signed<?> first = signed(new Prepare(0, 1, Digest.ZERO, 2));
         Signed<?> second = signed(new Prepare(0, 1, BATCH.digest(), 2));
-        DriverBench bench = DriverBench.emitting(
-                DriverBench.IDLE,
+        DriverFixture bench = DriverFixture.emitting(
+                DriverFixture.IDLE,
                 new Effect.TakeSnapshot(128, Map.of(Bytes.utf8("time"), Optional.of(Bytes.utf8("9")))),
-                new Effect.Truncate(stable),
+                new Effect.TruncateJournal(stable),
                 note,
-                new Effect.Accuse(first, second));
+                new Effect.StoreEvidence(first, second));
         bench.driver.handle(TICK);
         bench.journal.sync();
         assertThat(bench.core.learned(Input.SnapshotTaken.class))

@@ -16,14 +16,14 @@ class ReservedVotesTest {
     @Test
     void reservationAppliesOnlyWhenDurable() {
         ReservedVotes votes = new ReservedVotes(Reservation.NONE);
-        Reservation asked = votes.with(vote(2, 10)).orElseThrow();
-        assertThat(asked).isEqualTo(new Reservation(2, 10 + ReservedVotes.AHEAD));
-        assertThat(votes.cover(vote(2, 10))).isFalse();
-        votes.durable(asked);
-        assertThat(votes.cover(vote(2, asked.upTo()))).isTrue();
-        assertThat(votes.cover(vote(2, asked.upTo() + 1))).isFalse();
-        assertThat(votes.cover(vote(3, 10))).isFalse();
-        assertThat(votes.with(vote(2, 11))).isEmpty();
+        Reservation asked = votes.extensionFor(vote(2, 10)).orElseThrow();
+        assertThat(asked).isEqualTo(new Reservation(2, 10 + ReservedVotes.RESERVE_AHEAD));
+        assertThat(votes.covers(vote(2, 10))).isFalse();
+        votes.markDurable(asked);
+        assertThat(votes.covers(vote(2, asked.upTo()))).isTrue();
+        assertThat(votes.covers(vote(2, asked.upTo() + 1))).isFalse();
+        assertThat(votes.covers(vote(3, 10))).isFalse();
+        assertThat(votes.extensionFor(vote(2, 11))).isEmpty();
     }
 
     /**
@@ -33,15 +33,16 @@ class ReservedVotesTest {
     @Test
     void earlierReservationIsPreservedInItsView() {
         ReservedVotes votes = new ReservedVotes(new Reservation(0, 92));
-        assertThat(votes.with(vote(0, 1))).contains(new Reservation(0, 92));
-        assertThat(votes.with(vote(0, 80))).contains(new Reservation(0, 80 + ReservedVotes.AHEAD));
-        assertThat(votes.atRest()).contains(new Reservation(0, 92));
-        assertThat(new ReservedVotes(new Reservation(0, 92)).with(vote(1, 1)))
-                .contains(new Reservation(1, 1 + ReservedVotes.AHEAD));
+        assertThat(votes.extensionFor(vote(0, 1))).contains(new Reservation(0, 92));
+        assertThat(votes.extensionFor(vote(0, 80))).contains(new Reservation(0, 80 + ReservedVotes.RESERVE_AHEAD));
+        assertThat(votes.shutdownReservation()).contains(new Reservation(0, 92));
+        assertThat(new ReservedVotes(new Reservation(0, 92)).extensionFor(vote(1, 1)))
+                .contains(new Reservation(1, 1 + ReservedVotes.RESERVE_AHEAD));
     }
 
     @Test
     void shutdownWithoutVotesLeavesTheReservationUnchanged() {
-        assertThat(new ReservedVotes(new Reservation(0, 92)).atRest()).isEmpty();
+        assertThat(new ReservedVotes(new Reservation(0, 92)).shutdownReservation())
+                .isEmpty();
     }
 }

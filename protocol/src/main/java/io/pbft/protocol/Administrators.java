@@ -53,7 +53,7 @@ public record Administrators(int needed, List<PublicKey> keys, int configuration
     public boolean approve(List<Change.Approval> approvals) {
         return exist()
                 && approvals.stream()
-                                .map(Change.Approval::by)
+                                .map(Change.Approval::signerKey)
                                 .filter(keys::contains)
                                 .distinct()
                                 .count()

@@ -13,7 +13,7 @@ public interface ClientKeys {
     List<PublicKey> of(int client);
 
     /** Returns a lookup in which each client's ID is its index in {@code keys}. */
-    static ClientKeys listed(List<PublicKey> keys) {
+    static ClientKeys fromList(List<PublicKey> keys) {
         List<List<PublicKey>> known = keys.stream().map(List::of).toList();
         return client -> client >= 0 && client < known.size() ? known.get(client) : List.of();
     }

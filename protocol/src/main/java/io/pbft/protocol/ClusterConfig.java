@@ -130,7 +130,7 @@ public record ClusterConfig(
     /** Returns whether the node is a replica, client, administrator or recovery agent in this configuration. */
     public boolean has(NodeId node) {
         if (isRecoveryAgent(node)) {
-            return era.recovery().agent(RecoveryAgents.replica(node.index())).isPresent();
+            return era.recovery().agent(RecoveryAgents.replicaId(node.index())).isPresent();
         }
         if (isAdministrator(node)) {
             return node.index() - Administrators.FIRST_ID
@@ -140,7 +140,7 @@ public record ClusterConfig(
     }
 
     private static boolean isRecoveryAgent(NodeId node) {
-        return node.isClient() && RecoveryAgents.has(node.index());
+        return node.isClient() && RecoveryAgents.isAgent(node.index());
     }
 
     private static boolean isAdministrator(NodeId node) {
@@ -155,7 +155,7 @@ public record ClusterConfig(
     public PublicKey key(NodeId node) {
         if (isRecoveryAgent(node)) {
             return era.recovery()
-                    .agent(RecoveryAgents.replica(node.index()))
+                    .agent(RecoveryAgents.replicaId(node.index()))
                     .orElseThrow(() -> new IndexOutOfBoundsException(node + " is not registered"))
                     .key();
         }

@@ -66,23 +66,24 @@ public record Era(
 
     /** Returns era 0 of a cluster. */
     public static Era first(Digest clusterId, int replicas) {
-        return new Era(0, clusterId, CheckpointCertificate.GENESIS, Members.first(replicas), 0);
+        return new Era(0, clusterId, CheckpointCertificate.GENESIS, Members.initial(replicas), 0);
     }
 
     /**
      * Returns the era that follows this one.
      *
-     * @param border the certificate of the checkpoint at the era boundary
+     * @param boundary the certificate of the checkpoint at the era boundary
      */
-    public Era next(Plan plan, CheckpointCertificate border) {
+    public Era next(Plan plan, CheckpointCertificate boundary) {
         WireWriter out = new WireWriter();
         out.raw(DOMAIN);
         out.digest(id);
-        out.i64(border.seq());
-        out.digest(border.state());
+        out.i64(boundary.seq());
+        out.digest(boundary.state());
         out.digest(plan.digest());
-        CheckpointCertificate begun = new CheckpointCertificate(border.seq(), border.state(), List.of());
-        return new Era(plan.era(), Digest.of(out.toBytes()), begun, plan.members(), plan.leader(), plan.recovery());
+        CheckpointCertificate begun = new CheckpointCertificate(boundary.seq(), boundary.state(), List.of());
+        return new Era(
+                plan.era(), Digest.of(out.toBytes()), begun, plan.members(), plan.firstPrimary(), plan.recovery());
     }
 
     /** Returns the view in which this era starts. */

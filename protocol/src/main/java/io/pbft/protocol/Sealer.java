@@ -53,7 +53,7 @@ public final class Sealer {
 
     /** Returns a sealer for the client ID that this replica uses before it becomes a member; see {@link Learners}. */
     public Sealer asLearner() {
-        return new Sealer(clusterId, NodeId.client(Learners.client(self.index())), signer);
+        return new Sealer(clusterId, NodeId.client(Learners.clientId(self.index())), signer);
     }
 
     /** Returns a sealer for the same node in a different cluster. Its signatures are invalid in this cluster. */

@@ -13,21 +13,21 @@ import org.jspecify.annotations.Nullable;
 public final class Verified<M extends Message> {
     private final NodeId from;
     private final M message;
-    private final @Nullable PublicKey key;
+    private final @Nullable PublicKey signingKey;
 
     Verified(NodeId from, M message) {
         this(from, message, null);
     }
 
-    Verified(NodeId from, M message, @Nullable PublicKey key) {
+    Verified(NodeId from, M message, @Nullable PublicKey signingKey) {
         this.from = from;
         this.message = message;
-        this.key = key;
+        this.signingKey = signingKey;
     }
 
     /** Returns the key that verified a REQUEST if client keys are replicated state and can change, or else null. */
-    public @Nullable PublicKey key() {
-        return key;
+    public @Nullable PublicKey signingKey() {
+        return signingKey;
     }
 
     /** Returns the connection's peer, or this node for its own statements. The signer may be a different node. */

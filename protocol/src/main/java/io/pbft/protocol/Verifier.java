@@ -22,27 +22,27 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.validation.SignatureCache;
 import io.pbft.protocol.validation.StatementValidator;
-import io.pbft.protocol.validation.StatementValidator.Refused;
+import io.pbft.protocol.validation.StatementValidator.ValidationFailure;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -66,33 +66,39 @@ import org.jspecify.annotations.Nullable;
 public final class Verifier {
     private final VerifierContext context;
 
-    private final Clients clients;
-    private final StatementValidator rules;
+    private final AcceptedClients clients;
+    private final StatementValidator validator;
     private final SignatureScheme scheme;
     private final SignatureCache cache;
 
     /**
      * The client keys that are accepted in each context.
      *
-     * @param taken the keys for requests received directly from a client
-     * @param ordered the keys for requests in a batch or forwarded by a replica
-     * @param unnamed the keys for requests in a batch that lists no keys
+     * @param directKeys the keys for requests received directly from a client
+     * @param relayedKeys the keys for requests in a batch or forwarded by a replica
+     * @param unlistedKeys the keys for requests in a batch that lists no keys
      * @param inState whether clients are part of the replicated state, in which case batches list the keys
-     * @param known whether the requests in a batch were verified earlier; see {@link #ofOwnJournal}
+     * @param alreadyVerified whether the requests in a batch were verified earlier; see {@link #forLocalJournal}
      */
-    private record Clients(
-            ClientKeys taken, ClientKeys ordered, Optional<ClientKeys> unnamed, boolean inState, boolean known) {
-        StatementValidator.Keys keys() {
+    private record AcceptedClients(
+            ClientKeys directKeys,
+            ClientKeys relayedKeys,
+            Optional<ClientKeys> unlistedKeys,
+            boolean inState,
+            boolean alreadyVerified) {
+        StatementValidator.KeyListing keyListing() {
             if (!inState) {
-                return StatementValidator.Keys.NEVER;
+                return StatementValidator.KeyListing.NEVER;
             }
-            return known || unnamed.isPresent() ? StatementValidator.Keys.PERHAPS : StatementValidator.Keys.ALWAYS;
+            return alreadyVerified || unlistedKeys.isPresent()
+                    ? StatementValidator.KeyListing.OPTIONAL
+                    : StatementValidator.KeyListing.ALWAYS;
         }
 
         boolean has(int client) {
             return inState
                     ? client >= 0 && client <= RecoveryAgents.LAST_ID
-                    : known || !ordered.of(client).isEmpty();
+                    : alreadyVerified || !relayedKeys.of(client).isEmpty();
         }
     }
 
@@ -102,17 +108,17 @@ public final class Verifier {
      * @param cacheEntriesMax the number of valid signatures to cache, at about 120 bytes each; 0 disables the cache
      */
     public Verifier(VerifierContext context, SignatureScheme scheme, int cacheEntriesMax) {
-        this(context, ClientKeys.listed(context.clients()), scheme, new SignatureCache(cacheEntriesMax));
+        this(context, ClientKeys.fromList(context.clients()), scheme, new SignatureCache(cacheEntriesMax));
     }
 
     private Verifier(VerifierContext context, ClientKeys clients, SignatureScheme scheme, SignatureCache cache) {
-        this(context, new Clients(clients, clients, Optional.of(clients), false, false), scheme, cache);
+        this(context, new AcceptedClients(clients, clients, Optional.of(clients), false, false), scheme, cache);
     }
 
-    private Verifier(VerifierContext context, Clients clients, SignatureScheme scheme, SignatureCache cache) {
+    private Verifier(VerifierContext context, AcceptedClients clients, SignatureScheme scheme, SignatureCache cache) {
         this.context = context;
         this.clients = clients;
-        this.rules = new StatementValidator(context, clients::has, clients.keys());
+        this.validator = new StatementValidator(context, clients::has, clients.keyListing());
         this.scheme = scheme;
         this.cache = cache;
     }
@@ -139,7 +145,7 @@ public final class Verifier {
     public Verifier withClients(ClientKeys fromThem, ClientKeys fromOthers) {
         return new Verifier(
                 context,
-                new Clients(fromThem, fromOthers, Optional.of(fromOthers), false, clients.known()),
+                new AcceptedClients(fromThem, fromOthers, Optional.of(fromOthers), false, clients.alreadyVerified()),
                 scheme,
                 cache);
     }
@@ -165,7 +171,8 @@ public final class Verifier {
     }
 
     private Verifier withClientsInState(ClientKeys now, Optional<ClientKeys> before) {
-        return new Verifier(context, new Clients(now, now, before, true, clients.known()), scheme, cache);
+        return new Verifier(
+                context, new AcceptedClients(now, now, before, true, clients.alreadyVerified()), scheme, cache);
     }
 
     /**
@@ -173,8 +180,9 @@ public final class Verifier {
      * signatures in batches, because the clients may have changed since then. The batch digest, which replicas signed,
      * proves that the batch is unchanged.
      */
-    public Verifier ofOwnJournal() {
-        Clients known = new Clients(clients.taken(), clients.ordered(), clients.unnamed(), clients.inState(), true);
+    public Verifier forLocalJournal() {
+        AcceptedClients known = new AcceptedClients(
+                clients.directKeys(), clients.relayedKeys(), clients.unlistedKeys(), clients.inState(), true);
         return new Verifier(context, known, scheme, cache);
     }
 
@@ -185,23 +193,23 @@ public final class Verifier {
      */
     public Verdict verify(NodeId from, Message message) {
         try {
-            if (!rules.has(from) && !mayLearn(from, message)) {
-                throw new Refused(Rejection.WRONG_SENDER, message.type() + " from " + from);
+            if (!validator.isKnownNode(from) && !isAllowedFromLearner(from, message)) {
+                throw new ValidationFailure(Rejection.WRONG_SENDER, message.type() + " from " + from);
             }
             PublicKey key = check(from, message);
             return new Verdict.Accepted(new Verified<>(from, message, key));
-        } catch (Refused e) {
+        } catch (ValidationFailure e) {
             return e.verdict();
         }
     }
 
     /** Returns whether the sender is a learner according to the replicated state and may send this message. */
-    private boolean mayLearn(NodeId from, Message message) {
+    private boolean isAllowedFromLearner(NodeId from, Message message) {
         return from.isReplica()
                 && clients.inState()
                 && from.index() < Limits.REPLICAS_MAX
                 && learnerMaySend(from.index(), message)
-                && !clients.taken().of(Learners.client(from.index())).isEmpty();
+                && !clients.directKeys().of(Learners.clientId(from.index())).isEmpty();
     }
 
     /** A learner may send only a status, a state fetch or its own request. */
@@ -210,38 +218,38 @@ public final class Verifier {
             case STATUS, STATE_FETCH -> true;
             case REQUEST ->
                 ((Signed<?>) message).statement() instanceof Request request
-                        && request.client() == Learners.client(replica);
+                        && request.client() == Learners.clientId(replica);
             default -> false;
         };
     }
 
     /** Verifies a standalone checkpoint certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(CheckpointCertificate certificate) {
-        return verdict(() -> {
-            rules.stable(certificate);
-            signatures(certificate.proof());
+        return runCheck(() -> {
+            validator.checkStable(certificate);
+            checkSignatures(certificate.proof());
         });
     }
 
     /** Verifies a standalone prepared certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(PreparedCertificate certificate) {
-        return verdict(() -> {
-            rules.prepared(certificate);
-            signatures(certificate);
+        return runCheck(() -> {
+            validator.checkPrepared(certificate);
+            checkSignatures(certificate);
         });
     }
 
     /** Verifies a standalone commit certificate. Returns empty if it is valid. */
     Optional<Rejected> verify(CommitCertificate certificate) {
-        return verdict(() -> {
-            rules.committed(certificate);
-            signatures(certificate.commits());
+        return runCheck(() -> {
+            validator.checkCommitted(certificate);
+            checkSignatures(certificate.commits());
         });
     }
 
     /** Verifies only the signature of a statement, which is sufficient for evidence against its signer. */
-    public boolean isSigned(Signed<?> signed) {
-        return rules.has(signed.statement().signer()) && signatureHolds(signed);
+    public boolean isValidlySigned(Signed<?> signed) {
+        return validator.isKnownNode(signed.statement().signer()) && isSignatureValid(signed);
     }
 
     /** Returns the number of signature checks that the cache avoided. */
@@ -259,11 +267,11 @@ public final class Verifier {
         return cache.size();
     }
 
-    private static Optional<Rejected> verdict(Runnable check) {
+    private static Optional<Rejected> runCheck(Runnable check) {
         try {
             check.run();
             return Optional.empty();
-        } catch (Refused e) {
+        } catch (ValidationFailure e) {
             return Optional.of(e.verdict());
         }
     }
@@ -276,96 +284,96 @@ public final class Verifier {
             }
             case PRE_PREPARE, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW, REPLY_ROOT -> {
                 // Replicas forward each other's statements, so the sender need not be the signer.
-                sentBy(Kind.REPLICA, from, message);
+                checkSender(Kind.REPLICA, from, message);
                 Signed<?> signed = (Signed<?>) message;
-                rules.statement(signed.statement());
-                signaturesWithin(signed);
+                validator.checkStatement(signed.statement());
+                checkAllSignatures(signed);
             }
             case SPREAD -> {
-                sentBy(Kind.CLIENT, from, message);
-                return checkRequest(from, ((Spread) message).request());
+                checkSender(Kind.CLIENT, from, message);
+                return checkRequest(from, ((BroadcastRequest) message).request());
             }
             case PROPOSAL -> checkProposal(from, (Proposal) message);
             case OUTLINE -> checkOutline(from, (Outline) message);
             case DECISION -> checkDecision(from, (Decision) message);
             case BATCH_BODY -> {
-                sentBy(Kind.REPLICA, from, message);
+                checkSender(Kind.REPLICA, from, message);
                 Batch batch = ((BatchBody) message).batch();
-                rules.batch(batch);
-                requests(batch);
+                validator.checkBatch(batch);
+                checkRequests(batch);
             }
             case STABLE_PROOF -> {
-                sentBy(Kind.REPLICA, from, message);
+                checkSender(Kind.REPLICA, from, message);
                 CheckpointCertificate certificate = ((StableProof) message).certificate();
-                rules.stable(certificate);
-                signatures(certificate.proof());
+                validator.checkStable(certificate);
+                checkSignatures(certificate.proof());
             }
             case REPLY -> checkReply(from, (Reply) message);
             case READ_REPLY -> checkReadReply(from, (ReadReply) message);
             case READ_REQUEST -> {
-                sentBy(Kind.CLIENT, from, message);
-                fieldWithin("operation", ((ReadRequest) message).operation().size(), Limits.OPERATION_BYTES_MAX);
-                fieldWithin("era", ((ReadRequest) message).era(), Era.NUMBER_MAX);
+                checkSender(Kind.CLIENT, from, message);
+                checkRange("operation", ((ReadRequest) message).operation().size(), Limits.OPERATION_BYTES_MAX);
+                checkRange("era", ((ReadRequest) message).era(), Era.NUMBER_MAX);
             }
             case REPLY_FETCH -> {
-                sentBy(Kind.CLIENT, from, message);
+                checkSender(Kind.CLIENT, from, message);
                 ReplyFetch fetch = (ReplyFetch) message;
-                fieldWithin("epoch", fetch.epoch(), Long.MAX_VALUE);
-                fieldWithin("number", fetch.number(), Long.MAX_VALUE);
+                checkRange("epoch", fetch.epoch(), Long.MAX_VALUE);
+                checkRange("number", fetch.number(), Long.MAX_VALUE);
             }
-            case REFUSAL, HELD -> sentBy(Kind.REPLICA, from, message);
-            case NOTICE -> checkNotice(from, (Notice) message);
+            case REFUSAL, HELD -> checkSender(Kind.REPLICA, from, message);
+            case NOTICE -> checkNotice(from, (RequestNotice) message);
             case STATUS -> checkStatus(from, (Status) message);
             case BATCH_FETCH -> {
-                sentBy(Kind.REPLICA, from, message);
-                fieldWithin("digests", ((BatchFetch) message).digests().size(), Limits.FETCH_BATCHES_MAX);
+                checkSender(Kind.REPLICA, from, message);
+                checkRange("digests", ((BatchFetch) message).digests().size(), Limits.FETCH_BATCHES_MAX);
             }
             case STATE_FETCH -> {
-                sentBy(Kind.REPLICA, from, message);
-                fieldWithin("seq", ((StateFetch) message).seq(), Long.MAX_VALUE);
-                fieldWithin("paths", ((StateFetch) message).paths().size(), Limits.STATE_NODES_MAX);
+                checkSender(Kind.REPLICA, from, message);
+                checkRange("seq", ((StateFetch) message).seq(), Long.MAX_VALUE);
+                checkRange("paths", ((StateFetch) message).paths().size(), Limits.STATE_NODES_MAX);
             }
             case STATE_NODES -> checkStateNodes(from, (StateNodes) message);
-            case LINK -> checkLink(from, (Link) message);
+            case LINK -> checkTransitionProof(from, (Link) message);
             case FOLLOW -> {
-                sentBy(Kind.CLIENT, from, message);
-                fieldWithin("until", ((Follow) message).until(), Long.MAX_VALUE);
-                fieldWithin("era", ((Follow) message).era(), Era.NUMBER_MAX);
+                checkSender(Kind.CLIENT, from, message);
+                checkRange("until", ((SubscribeRequest) message).untilSeq(), Long.MAX_VALUE);
+                checkRange("era", ((SubscribeRequest) message).era(), Era.NUMBER_MAX);
             }
             case EVENTS -> {
-                sentBy(Kind.REPLICA, from, message);
-                fieldWithin("marks", ((Events) message).marks().size(), Limits.EVENT_LINKS_MAX);
+                checkSender(Kind.REPLICA, from, message);
+                checkRange("marks", ((Events) message).marks().size(), Limits.EVENT_LINKS_MAX);
             }
         }
         return null;
     }
 
-    private static void checkNotice(NodeId from, Notice notice) {
-        sentBy(Kind.REPLICA, from, notice);
-        fieldWithin("first", notice.first(), Long.MAX_VALUE - notice.operations());
+    private static void checkNotice(NodeId from, RequestNotice notice) {
+        checkSender(Kind.REPLICA, from, notice);
+        checkRange("first", notice.firstNumber(), Long.MAX_VALUE - notice.operationCount());
     }
 
     private static void checkStateNodes(NodeId from, StateNodes nodes) {
-        sentBy(Kind.REPLICA, from, nodes);
-        fieldWithin("seq", nodes.seq(), Long.MAX_VALUE);
-        fieldWithin("nodes", nodes.nodes().size(), nodes.available() ? Limits.STATE_NODES_MAX : 0);
+        checkSender(Kind.REPLICA, from, nodes);
+        checkRange("seq", nodes.seq(), Long.MAX_VALUE);
+        checkRange("nodes", nodes.nodes().size(), nodes.available() ? Limits.STATE_NODES_MAX : 0);
     }
 
-    private void checkLink(NodeId from, Link link) {
-        sentBy(Kind.REPLICA, from, link);
-        rules.link(link);
-        signatures(link.border().proof());
+    private void checkTransitionProof(NodeId from, Link link) {
+        checkSender(Kind.REPLICA, from, link);
+        validator.checkTransitionProof(link);
+        checkSignatures(link.border().proof());
     }
 
-    private static void sentBy(Kind kind, NodeId from, Message message) {
+    private static void checkSender(Kind kind, NodeId from, Message message) {
         if (from.kind() != kind) {
-            throw new Refused(Rejection.WRONG_SENDER, message.type() + " from " + from);
+            throw new ValidationFailure(Rejection.WRONG_SENDER, message.type() + " from " + from);
         }
     }
 
-    private static void fieldWithin(String field, long value, long max) {
+    private static void checkRange(String field, long value, long max) {
         if (value < 0 || value > max) {
-            throw new Refused(Rejection.BAD_FIELD, field + ": expected 0 to " + max + ", found " + value);
+            throw new ValidationFailure(Rejection.BAD_FIELD, field + ": expected 0 to " + max + ", found " + value);
         }
     }
 
@@ -373,142 +381,146 @@ public final class Verifier {
     private PublicKey checkRequest(NodeId from, Signed<Request> signed) {
         NodeId client = signed.statement().signer();
         if (from.isClient() && !from.equals(client)) {
-            throw new Refused(Rejection.WRONG_SENDER, "a REQUEST of " + client + " from " + from);
+            throw new ValidationFailure(Rejection.WRONG_SENDER, "a REQUEST of " + client + " from " + from);
         }
-        rules.statement(signed.statement());
-        List<PublicKey> known = (from.isClient() ? clients.taken() : clients.ordered()).of(client.index());
-        if (known.isEmpty() && Learners.has(client.index())) {
-            throw new Refused(Rejection.OTHER_ERA, "REQUEST by " + client + ", who is a member, or is not to join");
+        validator.checkStatement(signed.statement());
+        List<PublicKey> known = (from.isClient() ? clients.directKeys() : clients.relayedKeys()).of(client.index());
+        if (known.isEmpty() && Learners.isLearner(client.index())) {
+            throw new ValidationFailure(
+                    Rejection.OTHER_ERA, "REQUEST by " + client + ", who is a member, or is not to join");
         }
         if (known.isEmpty()) {
-            throw new Refused(Rejection.UNKNOWN_SIGNER, "REQUEST by " + client + ", whom not all replicas know now");
+            throw new ValidationFailure(
+                    Rejection.UNKNOWN_SIGNER, "REQUEST by " + client + ", whom not all replicas know now");
         }
-        PublicKey key = signerOf(signed, known).orElseThrow(() -> badSignature(signed));
-        adminOperations(signed.statement());
+        PublicKey key = findSigningKey(signed, known).orElseThrow(() -> badSignature(signed));
+        checkAdminOperations(signed.statement());
         return key;
     }
 
     private void checkProposal(NodeId from, Proposal proposal) {
-        sentBy(Kind.REPLICA, from, proposal);
-        rules.statement(proposal.prePrepare().statement());
-        rules.batch(proposal.batch());
-        signature(proposal.prePrepare());
-        digestMatches(proposal.prePrepare().statement().digest(), proposal.batch());
-        requests(proposal.batch());
+        checkSender(Kind.REPLICA, from, proposal);
+        validator.checkStatement(proposal.prePrepare().statement());
+        validator.checkBatch(proposal.batch());
+        checkSignature(proposal.prePrepare());
+        checkBatchDigest(proposal.prePrepare().statement().digest(), proposal.batch());
+        checkRequests(proposal.batch());
     }
 
     /** The batch is verified after the receiver has reassembled the proposal. */
     private void checkOutline(NodeId from, Outline outline) {
-        rules.outline(from, outline);
-        signature(outline.prePrepare());
+        validator.checkOutline(from, outline);
+        checkSignature(outline.prePrepare());
     }
 
     private void checkDecision(NodeId from, Decision decision) {
-        sentBy(Kind.REPLICA, from, decision);
-        rules.committed(decision.certificate());
-        rules.batch(decision.batch());
-        digestMatches(decision.certificate().digest(), decision.batch());
-        signatures(decision.certificate().commits());
-        requests(decision.batch());
+        checkSender(Kind.REPLICA, from, decision);
+        validator.checkCommitted(decision.certificate());
+        validator.checkBatch(decision.batch());
+        checkBatchDigest(decision.certificate().digest(), decision.batch());
+        checkSignatures(decision.certificate().commits());
+        checkRequests(decision.batch());
     }
 
-    private static void digestMatches(Digest expected, Batch batch) {
+    private static void checkBatchDigest(Digest expected, Batch batch) {
         if (!batch.digest().equals(expected)) {
-            throw new Refused(
+            throw new ValidationFailure(
                     Rejection.DIGEST_MISMATCH,
                     "expected a batch with digest " + expected + ", found " + batch.digest());
         }
     }
 
     private static void checkStatus(NodeId from, Status status) {
-        sentBy(Kind.REPLICA, from, status);
-        fieldWithin("view", status.view(), Long.MAX_VALUE);
-        fieldWithin("lastExecuted", status.lastExecuted(), Long.MAX_VALUE);
-        fieldWithin("stable", status.stable(), Long.MAX_VALUE);
-        fieldWithin("awaited", status.awaited(), Long.MAX_VALUE);
+        checkSender(Kind.REPLICA, from, status);
+        checkRange("view", status.view(), Long.MAX_VALUE);
+        checkRange("lastExecuted", status.lastExecuted(), Long.MAX_VALUE);
+        checkRange("stable", status.stableSeq(), Long.MAX_VALUE);
+        checkRange("awaited", status.awaitedSeq(), Long.MAX_VALUE);
     }
 
     private void checkReadReply(NodeId from, ReadReply reply) {
-        sentBy(Kind.REPLICA, from, reply);
+        checkSender(Kind.REPLICA, from, reply);
         if (reply.outcome() != Outcome.EXECUTED && reply.outcome() != Outcome.FAILED) {
-            throw new Refused(Rejection.BAD_FIELD, "outcome " + reply.outcome() + " of a read");
+            throw new ValidationFailure(Rejection.BAD_FIELD, "outcome " + reply.outcome() + " of a read");
         }
-        resultMatches(reply.digest(), reply.result());
+        checkResultDigest(reply.digest(), reply.result());
     }
 
     /** A reply counts for the replica that signed its root, regardless of the sender (rule: signed replies). */
     private void checkReply(NodeId from, Reply reply) {
-        sentBy(Kind.REPLICA, from, reply);
+        checkSender(Kind.REPLICA, from, reply);
         ReplyRoot root = reply.root().statement();
-        rules.statement(root);
+        validator.checkStatement(root);
         int previous = -1;
         for (Reply.Item item : reply.items()) {
             if (item.index() <= previous) {
-                throw new Refused(Rejection.NOT_ASCENDING, "leaf " + item.index() + " after " + previous);
+                throw new ValidationFailure(Rejection.NOT_ASCENDING, "leaf " + item.index() + " after " + previous);
             }
             previous = item.index();
             NodeId client = NodeId.client(item.leaf().client());
             boolean own = context.self().filter(client::equals).isPresent();
             boolean toAnybody = context.self().filter(NodeId::isClient).isEmpty();
-            if (!own && !(toAnybody && rules.has(client))) {
-                throw new Refused(Rejection.WRONG_CLIENT, "a REPLY to " + client);
+            if (!own && !(toAnybody && validator.isKnownNode(client))) {
+                throw new ValidationFailure(Rejection.WRONG_CLIENT, "a REPLY to " + client);
             }
         }
-        signature(reply.root());
+        checkSignature(reply.root());
         MerklePaths paths = new MerklePaths();
         Optional<Digest> signed = Optional.of(root.root());
         for (Reply.Item item : reply.items()) {
             Digest leaf = MerkleTree.leafHash(Codec.leafBytes(item.leaf()));
             if (!paths.rootOf(leaf, item.index(), root.leaves(), item.path()).equals(signed)) {
-                throw new Refused(Rejection.BAD_PATH, "leaf " + item.index() + " of " + root.leaves());
+                throw new ValidationFailure(Rejection.BAD_PATH, "leaf " + item.index() + " of " + root.leaves());
             }
-            resultMatches(item.leaf().result(), item.result());
+            checkResultDigest(item.leaf().result(), item.result());
         }
     }
 
-    private static void resultMatches(Digest expected, Optional<Bytes> result) {
+    private static void checkResultDigest(Digest expected, Optional<Bytes> result) {
         if (result.isPresent() && !Digest.of(result.get()).equals(expected)) {
-            throw new Refused(Rejection.DIGEST_MISMATCH, "a result that does not have the digest " + expected);
+            throw new ValidationFailure(
+                    Rejection.DIGEST_MISMATCH, "a result that does not have the digest " + expected);
         }
     }
 
     // Signatures
 
     /** Checks that the batch has no duplicate requests and that each request is signed by its client. */
-    private void requests(Batch batch) {
+    private void checkRequests(Batch batch) {
         List<Signed<Request>> requests = batch.requests();
         if (requests.size() > 1) {
             Set<Digest> seen = new HashSet<>();
             for (Signed<Request> request : requests) {
                 if (!seen.add(request.statement().digest())) {
-                    throw new Refused(
+                    throw new ValidationFailure(
                             Rejection.DUPLICATE_REQUEST, request.statement().toString());
                 }
             }
         }
-        if (clients.known()) {
+        if (clients.alreadyVerified()) {
             return;
         }
         if (batch.keys().isEmpty()) {
             for (Signed<Request> request : requests) {
-                ClientKeys known = clients.unnamed().orElse(clients.ordered());
-                if (signerOf(request, known.of(request.statement().client())).isEmpty()) {
+                ClientKeys known = clients.unlistedKeys().orElse(clients.relayedKeys());
+                if (findSigningKey(request, known.of(request.statement().client()))
+                        .isEmpty()) {
                     throw badSignature(request);
                 }
-                adminOperations(request.statement());
+                checkAdminOperations(request.statement());
             }
             return;
         }
         for (int i = 0; i < requests.size(); i++) {
-            if (!signatureHolds(requests.get(i), batch.keys().get(i))) {
+            if (!isSignatureValid(requests.get(i), batch.keys().get(i))) {
                 throw badSignature(requests.get(i));
             }
-            adminOperations(requests.get(i).statement());
+            checkAdminOperations(requests.get(i).statement());
         }
     }
 
     /** Checks that admin operations are well-formed and validly signed. Execution checks their authorization. */
-    private void adminOperations(Request request) {
+    private void checkAdminOperations(Request request) {
         if (request.client() < Administrators.FIRST_ID) {
             return;
         }
@@ -519,31 +531,33 @@ public final class Verifier {
             }
             try {
                 AdminOperation asked = AdminOperation.decode(operation);
-                if (Learners.has(request.client()) && !(asked instanceof AdminOperation.Ready)) {
+                if (Learners.isLearner(request.client()) && !(asked instanceof AdminOperation.LearnerReady)) {
                     // Reject before verifying signatures, because a learner could attach arbitrary ones.
-                    throw new Refused(
+                    throw new ValidationFailure(
                             Rejection.BAD_REQUEST, "of a replica that is to join: it may only say that it is ready");
                 }
-                if (RecoveryAgents.has(request.client()) && !Renewal.agentMaySend(asked)) {
-                    throw new Refused(Rejection.BAD_REQUEST, "a recovery agent may only renew its replica's key");
+                if (RecoveryAgents.isAgent(request.client()) && !Renewal.agentMaySend(asked)) {
+                    throw new ValidationFailure(
+                            Rejection.BAD_REQUEST, "a recovery agent may only renew its replica's key");
                 }
-                if (!isSigned(asked)) {
-                    throw new Refused(Rejection.BAD_SIGNATURE, "a change that is not signed by whom it names");
+                if (!isValidlySigned(asked)) {
+                    throw new ValidationFailure(
+                            Rejection.BAD_SIGNATURE, "a change that is not signed by whom it names");
                 }
             } catch (MalformedMessage e) {
-                throw new Refused(Rejection.BAD_REQUEST, "of an administrator: " + e.getMessage());
+                throw new ValidationFailure(Rejection.BAD_REQUEST, "of an administrator: " + e.getMessage());
             }
         }
     }
 
-    private boolean isSigned(AdminOperation asked) {
-        if (asked instanceof AdminOperation.Make make) {
+    private boolean isValidlySigned(AdminOperation asked) {
+        if (asked instanceof AdminOperation.ChangeRegistration make) {
             return make.change().isSigned(context.clusterId(), scheme);
         }
-        if (asked instanceof AdminOperation.Adopt adopt) {
+        if (asked instanceof AdminOperation.AdoptPlan adopt) {
             return adopt.plan().isSigned(context.clusterId(), scheme, false);
         }
-        if (asked instanceof AdminOperation.Await await) {
+        if (asked instanceof AdminOperation.AwaitLearners await) {
             return await.plan().isSigned(context.clusterId(), scheme, true);
         }
         if (asked instanceof AdminOperation.ChangeSettings settings) {
@@ -552,66 +566,67 @@ public final class Verifier {
         if (asked instanceof AdminOperation.CancelTimers cancel) {
             return cancel.cancellation().isSigned(context.clusterId(), scheme);
         }
-        return !(asked instanceof AdminOperation.Serve serve) || serve.change().isSigned(context.clusterId(), scheme);
+        return !(asked instanceof AdminOperation.ActivateService serve)
+                || serve.change().isSigned(context.clusterId(), scheme);
     }
 
     /** Verifies the signature of a statement and then the signatures nested in it. */
-    private void signaturesWithin(Signed<?> signed) {
-        signature(signed);
+    private void checkAllSignatures(Signed<?> signed) {
+        checkSignature(signed);
         if (signed.statement() instanceof ViewChange change) {
-            signaturesIn(change);
+            checkNestedSignatures(change);
         } else if (signed.statement() instanceof NewView newView) {
-            signatures(newView.proposals());
-            signatures(newView.viewChanges());
+            checkSignatures(newView.proposals());
+            checkSignatures(newView.viewChanges());
             for (Signed<ViewChange> change : newView.viewChanges()) {
-                signaturesIn(change.statement());
+                checkNestedSignatures(change.statement());
             }
         }
     }
 
-    private void signaturesIn(ViewChange change) {
-        signatures(change.stable().proof());
+    private void checkNestedSignatures(ViewChange change) {
+        checkSignatures(change.stable().proof());
         for (PreparedCertificate certificate : change.prepared()) {
-            signatures(certificate);
+            checkSignatures(certificate);
         }
     }
 
-    private void signatures(PreparedCertificate certificate) {
-        signature(certificate.prePrepare());
-        signatures(certificate.prepares());
+    private void checkSignatures(PreparedCertificate certificate) {
+        checkSignature(certificate.prePrepare());
+        checkSignatures(certificate.prepares());
     }
 
-    private <S extends Statement> void signatures(List<Signed<S>> all) {
+    private <S extends Statement> void checkSignatures(List<Signed<S>> all) {
         for (int i = 0; i < all.size(); i++) {
-            signature(all.get(i));
+            checkSignature(all.get(i));
         }
     }
 
-    private void signature(Signed<?> signed) {
-        if (!signatureHolds(signed)) {
+    private void checkSignature(Signed<?> signed) {
+        if (!isSignatureValid(signed)) {
             throw badSignature(signed);
         }
     }
 
-    private static Refused badSignature(Signed<?> signed) {
-        return new Refused(
+    private static ValidationFailure badSignature(Signed<?> signed) {
+        return new ValidationFailure(
                 Rejection.BAD_SIGNATURE,
                 "not " + signed.statement().signer() + "'s on "
                         + signed.statement().type());
     }
 
-    private boolean signatureHolds(Signed<?> signed) {
+    private boolean isSignatureValid(Signed<?> signed) {
         Statement statement = signed.statement();
         NodeId signer = statement.signer();
         if (signer.isReplica()) {
-            return signatureHolds(signed, context.replica(signer.index()));
+            return isSignatureValid(signed, context.replica(signer.index()));
         }
-        return signerOf(signed, clients.ordered().of(signer.index())).isPresent();
+        return findSigningKey(signed, clients.relayedKeys().of(signer.index())).isPresent();
     }
 
-    private Optional<PublicKey> signerOf(Signed<?> signed, List<PublicKey> known) {
+    private Optional<PublicKey> findSigningKey(Signed<?> signed, List<PublicKey> known) {
         for (PublicKey key : known) {
-            if (signatureHolds(signed, key)) {
+            if (isSignatureValid(signed, key)) {
                 return Optional.of(key);
             }
         }
@@ -619,7 +634,7 @@ public final class Verifier {
     }
 
     /** Validates a key from a batch like a configured key, so that all replicas agree on a signature's validity. */
-    private boolean isKey(PublicKey key) {
+    private boolean isValidKey(PublicKey key) {
         if (!clients.inState()) {
             return true;
         }
@@ -630,7 +645,7 @@ public final class Verifier {
         }
     }
 
-    private boolean signatureHolds(Signed<?> signed, PublicKey signer) {
+    private boolean isSignatureValid(Signed<?> signed, PublicKey signer) {
         Statement statement = signed.statement();
         Digest digest = Codec.digest(statement);
         SignatureCache.Key key = new SignatureCache.Key(signer, statement.type(), digest, signed.signature());
@@ -639,7 +654,7 @@ public final class Verifier {
         }
         Digest scope = Era.scope(context.clusterId(), context.era().id(), statement.type());
         byte[] payload = SigningPayload.of(scope, statement.type(), digest);
-        boolean holds = isKey(signer) && scheme.verify(signer, payload, signed.signature());
+        boolean holds = isValidKey(signer) && scheme.verify(signer, payload, signed.signature());
         if (holds) {
             cache.add(key);
         }

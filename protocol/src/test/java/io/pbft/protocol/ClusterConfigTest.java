@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the configuration round trip and the error message for each kind of mistake. */
 class ClusterConfigTest {
-    private final CheapScheme scheme = new CheapScheme();
+    private final FakeSignatureScheme scheme = new FakeSignatureScheme();
     private final ClusterConfig config = TestCluster.of(4).config();
     private final String json = config.toJson();
 

@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 class ConfigFuzzTest {
     @FuzzTest(maxDuration = "3s")
     void parse(byte[] json) {
-        CheapScheme scheme = new CheapScheme();
+        FakeSignatureScheme scheme = new FakeSignatureScheme();
         ClusterConfig config;
         try {
             config = ClusterConfig.parse("cluster.json", json, scheme);

@@ -12,20 +12,20 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
@@ -33,8 +33,8 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -42,7 +42,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -135,9 +135,9 @@ class GoldenTest {
             case STABLE_PROOF -> new StableProof(stable());
             case BATCH_FETCH -> new BatchFetch(List.of(digest(0xaa), digest(0)));
             case BATCH_BODY -> new BatchBody(Batch.NULL);
-            case SPREAD -> new Spread(request());
-            case NOTICE -> Notice.of(request().statement()).asWanted();
-            case HELD -> new Held(digest(0xaa));
+            case SPREAD -> new BroadcastRequest(request());
+            case NOTICE -> RequestNotice.of(request().statement()).asFetch();
+            case HELD -> new BroadcastAck(digest(0xaa));
             case OUTLINE ->
                 Outline.of(
                         (Proposal) message(MessageType.PROPOSAL),
@@ -152,14 +152,15 @@ class GoldenTest {
                                 new Node(Bytes.fromHex("01"), Bytes.EMPTY)));
             case LINK -> link();
             case FOLLOW ->
-                new Follow(0x0123456789abcdefL, 7, Bytes.utf8("k"), Bytes.EMPTY, new Place(0x102, 3), 300, false, true);
+                new SubscribeRequest(
+                        0x0123456789abcdefL, 7, Bytes.utf8("k"), Bytes.EMPTY, new Place(0x102, 3), 300, false, true);
             case EVENTS ->
                 new Events(
                         0x0123456789abcdefL,
                         7,
-                        Events.Standing.KEPT,
+                        Events.Availability.KEPT,
                         Place.endOf(300),
-                        List.of(new Events.Mark(new Place(0x102, 3), digest(0xaa))),
+                        List.of(new Events.ChainMark(new Place(0x102, 3), digest(0xaa))),
                         Optional.of(Bytes.fromHex("0102")));
         };
     }
@@ -171,7 +172,7 @@ class GoldenTest {
                     id, "h", 7_000 + id, new PublicKey(digest(id).toBytes())));
         }
         Plan plan = new Plan(1, replicas, ProtocolParameters.DEFAULT, 1, 1_700_000_000_000L);
-        Checkpoint.Border border = new Checkpoint.Border(256, digest(0xee));
+        Checkpoint.Boundary boundary = new Checkpoint.Boundary(256, digest(0xee));
         return new Link(
                 new Plan.Approved(
                         plan,
@@ -181,7 +182,7 @@ class GoldenTest {
                 new CheckpointCertificate(
                         256,
                         digest(0xbb),
-                        List.of(signed(new Checkpoint(256, digest(0xbb), 0, 0, Optional.of(border)), 4))));
+                        List.of(signed(new Checkpoint(256, digest(0xbb), 0, 0, Optional.of(boundary)), 4))));
     }
 
     /** The high bit of the replica ID indicates that the era and an optional era boundary follow. */
@@ -191,8 +192,8 @@ class GoldenTest {
         assertThat(Bytes.wrap(Codec.encode(signed(new Checkpoint(256, digest(0xbb), 2, 3, Optional.empty()), 4)))
                         .toHex())
                 .isEqualTo(head + "82" + "0000000000000003" + "00" + "04".repeat(64));
-        Checkpoint.Border border = new Checkpoint.Border(512, digest(0xee));
-        assertThat(Bytes.wrap(Codec.encode(signed(new Checkpoint(256, digest(0xbb), 2, 0, Optional.of(border)), 4)))
+        Checkpoint.Boundary boundary = new Checkpoint.Boundary(512, digest(0xee));
+        assertThat(Bytes.wrap(Codec.encode(signed(new Checkpoint(256, digest(0xbb), 2, 0, Optional.of(boundary)), 4)))
                         .toHex())
                 .isEqualTo(head + "82" + "0000000000000000" + "01" + "0000000000000200" + "ee".repeat(32)
                         + "04".repeat(64));

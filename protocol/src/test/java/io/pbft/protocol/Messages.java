@@ -11,20 +11,20 @@ import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
@@ -32,8 +32,8 @@ import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -41,7 +41,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.proof.EventChain;
 import java.util.ArrayList;
 import java.util.List;
@@ -94,21 +94,21 @@ public final class Messages {
             case BATCH_BODY -> new BatchBody(batch());
             case STATE_FETCH ->
                 new StateFetch(number(), list(random.nextInt(5), i -> bytes(Limits.STATE_PATH_BYTES_MAX)));
-            case SPREAD -> new Spread(signedRequest());
+            case SPREAD -> new BroadcastRequest(signedRequest());
             case NOTICE ->
-                new Notice(
+                new RequestNotice(
                         random.nextInt(Limits.CLIENTS_MAX),
                         number(),
                         number(),
                         random.nextInt(Limits.REQUEST_OPERATIONS_MAX + 1),
                         random.nextBoolean());
-            case HELD -> new Held(digest());
+            case HELD -> new BroadcastAck(digest());
             case OUTLINE ->
                 new Outline(prePrepare(number(), number()), batch(), list(random.nextInt(5), i -> digest()));
             case STATE_NODES -> stateNodes();
             case LINK -> link();
             case FOLLOW ->
-                new Follow(
+                new SubscribeRequest(
                         random.nextLong(),
                         random.nextLong(),
                         bytes(20),
@@ -127,7 +127,11 @@ public final class Messages {
             case 1 -> new Checkpoint(seq, state, replica, 1 + random.nextInt(9), Optional.empty());
             default ->
                 new Checkpoint(
-                        seq, state, replica, random.nextInt(9), Optional.of(new Checkpoint.Border(number(), digest())));
+                        seq,
+                        state,
+                        replica,
+                        random.nextInt(9),
+                        Optional.of(new Checkpoint.Boundary(number(), digest())));
         };
     }
 
@@ -236,7 +240,7 @@ public final class Messages {
         return new Events(
                 random.nextLong(),
                 random.nextLong(),
-                one(Events.Standing.values()),
+                one(Events.Availability.values()),
                 place(),
                 chain.marks(),
                 random.nextBoolean() ? Optional.of(chain.content()) : Optional.empty());

@@ -51,7 +51,7 @@ class SealerTest {
                 cluster.newView(5, cluster.stable(4, DIGEST), List.of(cluster.prepared(2, 6, DIGEST)), List.of(5L, 6L));
         assertThat(newView.statement().proposals()).hasSize(2);
         for (Signed<PrePrepare> proposal : newView.statement().proposals()) {
-            assertThat(verifier.isSigned(proposal)).isTrue();
+            assertThat(verifier.isValidlySigned(proposal)).isTrue();
         }
         assertThat(verifier.verify(NodeId.replica(3), newView)).isInstanceOf(Verdict.Accepted.class);
     }

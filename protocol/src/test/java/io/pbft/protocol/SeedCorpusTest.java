@@ -28,7 +28,7 @@ class SeedCorpusTest {
         try (Stream<Path> seeds = Files.list(RESOURCES.resolve("ConfigFuzzTestInputs/parse"))) {
             for (Path seed : seeds.toList()) {
                 try {
-                    ClusterConfig.read(seed, new CheapScheme());
+                    ClusterConfig.read(seed, new FakeSignatureScheme());
                     good++;
                 } catch (ConfigException e) {
                     bad++;

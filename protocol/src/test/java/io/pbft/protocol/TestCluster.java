@@ -42,7 +42,7 @@ public final class TestCluster {
 
     /** Creates a cluster with two clients, a checkpoint interval of 4, a window of 16 and cheap signatures. */
     public static TestCluster of(int replicas) {
-        return new TestCluster(replicas, 2, parameters(4, 16), new CheapScheme());
+        return new TestCluster(replicas, 2, parameters(4, 16), new FakeSignatureScheme());
     }
 
     /** Returns the default parameters with a different checkpoint interval and window. */

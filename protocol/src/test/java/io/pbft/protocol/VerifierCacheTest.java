@@ -26,7 +26,7 @@ class VerifierCacheTest {
     private static final Digest DIGEST = Digest.of(Bytes.utf8("d"));
 
     private final TestCluster cluster = TestCluster.of(4);
-    private final CheapScheme scheme = (CheapScheme) cluster.scheme();
+    private final FakeSignatureScheme scheme = (FakeSignatureScheme) cluster.scheme();
 
     private static boolean accepted(Verifier verifier, Message message) {
         return verifier.verify(FROM, message) instanceof Verdict.Accepted;

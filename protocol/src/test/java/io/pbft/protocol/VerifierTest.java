@@ -10,28 +10,28 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -39,7 +39,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -247,15 +247,15 @@ class VerifierTest {
         @Test
         void spreadRequiresItsClientAndHeldRequiresAReplica() {
             Signed<Request> request = cluster.request(1, 1, Bytes.utf8("x"));
-            accepted(CLIENT, new Spread(request));
-            rejected(NodeId.client(0), new Spread(request), Rejection.WRONG_SENDER);
-            rejected(REPLICA, new Spread(request), Rejection.WRONG_SENDER);
-            rejected(CLIENT, new Spread(flipped(request)), Rejection.BAD_SIGNATURE);
-            accepted(REPLICA, Notice.of(request.statement()));
-            rejected(CLIENT, Notice.of(request.statement()), Rejection.WRONG_SENDER);
-            rejected(REPLICA, new Notice(1, 1, Long.MAX_VALUE, 2, false), Rejection.BAD_FIELD);
-            accepted(REPLICA, new Held(DIGEST));
-            rejected(CLIENT, new Held(DIGEST), Rejection.WRONG_SENDER);
+            accepted(CLIENT, new BroadcastRequest(request));
+            rejected(NodeId.client(0), new BroadcastRequest(request), Rejection.WRONG_SENDER);
+            rejected(REPLICA, new BroadcastRequest(request), Rejection.WRONG_SENDER);
+            rejected(CLIENT, new BroadcastRequest(flipped(request)), Rejection.BAD_SIGNATURE);
+            accepted(REPLICA, RequestNotice.of(request.statement()));
+            rejected(CLIENT, RequestNotice.of(request.statement()), Rejection.WRONG_SENDER);
+            rejected(REPLICA, new RequestNotice(1, 1, Long.MAX_VALUE, 2, false), Rejection.BAD_FIELD);
+            accepted(REPLICA, new BroadcastAck(DIGEST));
+            rejected(CLIENT, new BroadcastAck(DIGEST), Rejection.WRONG_SENDER);
         }
 
         @Test
@@ -266,11 +266,11 @@ class VerifierTest {
             accepted(primary, right);
             rejected(REPLICA, right, Rejection.WRONG_SENDER);
             rejected(NodeId.client(0), right, Rejection.WRONG_SENDER);
-            rejected(primary, new Outline(right.prePrepare(), right.rest(), List.of()), Rejection.BAD_BATCH);
+            rejected(primary, new Outline(right.prePrepare(), right.partialBatch(), List.of()), Rejection.BAD_BATCH);
             rejected(primary, new Outline(right.prePrepare(), batch(), List.of(first)), Rejection.BAD_BATCH);
             rejected(
                     primary,
-                    new Outline(flipped(right.prePrepare()), right.rest(), right.leftOut()),
+                    new Outline(flipped(right.prePrepare()), right.partialBatch(), right.omittedDigests()),
                     Rejection.BAD_SIGNATURE);
         }
 
@@ -279,14 +279,14 @@ class VerifierTest {
             Proposal proposal = cluster.proposal(0, 1, batch());
             Request first = batch().requests().get(0).statement();
             Outline outline = (Outline) Codec.decode(Codec.encode(Outline.of(proposal, Set.of(first.digest()))));
-            assertThat(outline.complete(digest -> Optional.of(first))).contains(proposal);
-            assertThat(outline.complete(digest -> Optional.empty())).isEmpty();
+            assertThat(outline.reassemble(digest -> Optional.of(first))).contains(proposal);
+            assertThat(outline.reassemble(digest -> Optional.empty())).isEmpty();
 
             Bytes large = Bytes.wrap(new byte[Limits.OPERATION_BYTES_MAX]);
             Signed<Request> one = cluster.request(1, 1, large);
             Proposal huge = new Proposal(proposal.prePrepare(), new Batch(1, Collections.nCopies(17, one)));
             assertThat(Outline.of(huge, Set.of(one.statement().digest()))
-                            .complete(digest -> Optional.of(one.statement())))
+                            .reassemble(digest -> Optional.of(one.statement())))
                     .as("an outline cannot expand beyond the batch size limit")
                     .isEmpty();
         }
@@ -359,7 +359,7 @@ class VerifierTest {
 
         @Test
         void aBadRequestInABatchIsRejectedBeforeAnySignatureIsChecked() {
-            CheapScheme scheme = (CheapScheme) cluster.scheme();
+            FakeSignatureScheme scheme = (FakeSignatureScheme) cluster.scheme();
             Signed<Request> bad = cluster.sign(new Request(1, 1, 2, 1, -1, List.of(Bytes.EMPTY)));
             Proposal proposal = cluster.proposal(0, 1, new Batch(1, List.of(bad)));
             long before = scheme.verifications();
@@ -454,7 +454,7 @@ class VerifierTest {
         /** The first replica to enter the new era still receives this proof from correct peers. */
         @Test
         void theProofOfABorderBelongsToTheEraThatEndsThere() {
-            CheckpointCertificate border = cluster.stable(4, DIGEST);
+            CheckpointCertificate boundary = cluster.stable(4, DIGEST);
             CheckpointCertificate base = new CheckpointCertificate(4, DIGEST, List.of());
             VerifierContext before = VerifierContext.of(cluster.config());
             Verifier next = new Verifier(
@@ -469,7 +469,7 @@ class VerifierTest {
                     cluster.scheme(),
                     10);
             assertThat(next.verify(base)).isEmpty();
-            refused(next.verify(border), Rejection.OTHER_ERA);
+            refused(next.verify(boundary), Rejection.OTHER_ERA);
             refused(next.verify(new CheckpointCertificate(4, OTHER, List.of())), Rejection.BAD_GENESIS);
         }
 
@@ -599,7 +599,7 @@ class VerifierTest {
 
         @Test
         void aStructuralFaultCostsNoSignature() {
-            CheapScheme scheme = (CheapScheme) cluster.scheme();
+            FakeSignatureScheme scheme = (FakeSignatureScheme) cluster.scheme();
             Signed<ViewChange> bad = cluster.sign(new ViewChange(2, stable, reversed(prepared), 1));
             long before = scheme.verifications();
             rejected(REPLICA, bad, Rejection.NOT_ASCENDING);
@@ -608,7 +608,7 @@ class VerifierTest {
 
         @Test
         void aForgedOuterSignatureCostsOneVerification() {
-            CheapScheme scheme = (CheapScheme) cluster.scheme();
+            FakeSignatureScheme scheme = (FakeSignatureScheme) cluster.scheme();
             Signed<ViewChange> bad = flipped(cluster.sign(new ViewChange(2, stable, prepared, 1)));
             long before = scheme.verifications();
             rejected(REPLICA, bad, Rejection.BAD_SIGNATURE);
@@ -709,7 +709,8 @@ class VerifierTest {
 
     @Nested
     class UnsignedRecords {
-        private static final Follow FOLLOW = new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.START, 0, false, true);
+        private static final SubscribeRequest FOLLOW =
+                new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.START, 0, false, true);
 
         private final List<Message> replicas = List.of(
                 new Status(1, true, 2, 0, false),
@@ -718,7 +719,7 @@ class VerifierTest {
                 new StateFetch(4, List.of(Bytes.EMPTY)),
                 new StateNodes(4, true, List.of(new StateNodes.Node(Bytes.EMPTY, Bytes.EMPTY))),
                 new ReadReply(1, 1, 1, Outcome.EXECUTED, DIGEST, Optional.empty()),
-                new Events(FOLLOW, Events.Standing.KEPT, Place.endOf(3)));
+                new Events(FOLLOW, Events.Availability.KEPT, Place.endOf(3)));
         private final List<Message> clients =
                 List.of(new ReadRequest(1, true, true, Bytes.EMPTY), new ReplyFetch(1, 1), FOLLOW);
 

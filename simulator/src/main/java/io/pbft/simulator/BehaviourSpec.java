@@ -14,7 +14,7 @@ import java.util.TreeSet;
  */
 public record BehaviourSpec(String name, String argument, long fromMicros, long toMicros) {
     /** The names of the replica behaviours. */
-    public static final List<String> REPLICA = List.of(
+    public static final List<String> REPLICA_BEHAVIOURS = List.of(
             "silent",
             "equivocate",
             "wrong-digest",
@@ -53,7 +53,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             "false-outlines");
 
     /** The names of the client behaviours. */
-    public static final List<String> CLIENT = List.of(
+    public static final List<String> CLIENT_BEHAVIOURS = List.of(
             "forge",
             "replay",
             "partial-send",
@@ -70,7 +70,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
      * @throws OptionError if {@code text}, the value of {@code option}, is invalid
      */
     public static List<BehaviourSpec> ofReplica(String option, String text) {
-        return parseAll(option, text, REPLICA);
+        return parseAll(option, text, REPLICA_BEHAVIOURS);
     }
 
     static BehaviourSpec parse(String option, String text, List<String> known) {
@@ -84,7 +84,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
             to = interval[1];
             rest = rest.substring(0, at);
         }
-        int separator = firstOf(rest, '=', ':');
+        int separator = indexOfEither(rest, '=', ':');
         String name = separator < 0 ? rest : rest.substring(0, separator);
         String argument = separator < 0 ? "" : rest.substring(separator + 1);
         if (!known.contains(name)) {
@@ -95,7 +95,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
         return spec;
     }
 
-    private static int firstOf(String text, char first, char second) {
+    private static int indexOfEither(String text, char first, char second) {
         int a = text.indexOf(first);
         int b = text.indexOf(second);
         return a < 0 ? b : b < 0 ? a : Math.min(a, b);
@@ -129,7 +129,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
     }
 
     /** The argument of {@code selective}. */
-    public List<Integer> friends() {
+    public List<Integer> recipients() {
         return ids("selective");
     }
 
@@ -150,7 +150,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
         return specs;
     }
 
-    public boolean isOn(long nowMicros) {
+    public boolean isActive(long nowMicros) {
         return nowMicros >= fromMicros && nowMicros < toMicros;
     }
 

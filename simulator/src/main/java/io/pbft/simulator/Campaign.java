@@ -18,8 +18,8 @@ import java.util.function.Function;
  * repeated with ten times the time limit to distinguish a slow cluster from a stuck one.
  */
 public final class Campaign {
-    private static final int TWICE_EVERY = 100;
-    private static final int PATIENCE = 10;
+    private static final int RERUN_INTERVAL = 100;
+    private static final int TIMEOUT_FACTOR = 10;
     private static final long PROGRESS_NANOS = 2_000_000_000L;
 
     private final CampaignOptions options;
@@ -27,7 +27,7 @@ public final class Campaign {
     private final Runner application;
     private final PrintStream progress;
     private final CampaignResult result = new CampaignResult();
-    private final AtomicLong next = new AtomicLong();
+    private final AtomicLong nextIndex = new AtomicLong();
     private final Object lock = new Object();
     private final long startedNanos = System.nanoTime();
     private long lastProgressNanos = startedNanos;
@@ -62,7 +62,7 @@ public final class Campaign {
     private CampaignResult run() throws InterruptedException {
         List<Thread> threads = new ArrayList<>();
         for (int i = 0; i < options.threads(); i++) {
-            Thread thread = new Thread(this::work, "campaign-" + i);
+            Thread thread = new Thread(this::runWorker, "campaign-" + i);
             thread.start();
             threads.add(thread);
         }
@@ -79,9 +79,9 @@ public final class Campaign {
         }
     }
 
-    private void work() {
-        long i = next.getAndIncrement();
-        while (i < options.count()) {
+    private void runWorker() {
+        long i = nextIndex.getAndIncrement();
+        while (i < options.seedCount()) {
             long seed = options.seed(i);
             try {
                 runSeed(seed, i);
@@ -95,23 +95,23 @@ public final class Campaign {
                     failure.put("seed", seed);
                     failure.put("verdict", "broken");
                     failure.put("text", String.valueOf(e));
-                    result.failure(seed, failure);
+                    result.addFailure(seed, failure);
                     progress.println("seed " + seed + " broke the simulator: " + e);
                 }
             }
-            i = next.getAndIncrement();
+            i = nextIndex.getAndIncrement();
         }
     }
 
     private void runSeed(long seed, long index) {
-        SimOptions run = options.run(seed);
+        SimOptions run = options.optionsForSeed(seed);
         SimResult found = runner.apply(run);
         boolean repeats = true;
-        if (index % TWICE_EVERY == 0) {
+        if (index % RERUN_INTERVAL == 0) {
             repeats = runner.apply(run).traceHash() == found.traceHash();
         }
         boolean stuck = found.verdict() == SimResult.Verdict.LIVENESS
-                && application.runPatiently(run, PATIENCE).verdict() != SimResult.Verdict.OK;
+                && application.runWithLongerTimeout(run, TIMEOUT_FACTOR).verdict() != SimResult.Verdict.OK;
         synchronized (lock) {
             add(seed, found, repeats, stuck);
         }
@@ -126,9 +126,9 @@ public final class Campaign {
         result.count("events", found.events());
         result.count("messages", found.messages());
         result.count("virtualMillis", found.virtualMillis());
-        result.count("viewChanges", found.views() > 0 ? 1 : 0);
-        result.count("undecided", found.decided() ? 0 : 1);
-        found.probes().forEach(result::probe);
+        result.count("viewChanges", found.highestView() > 0 ? 1 : 0);
+        result.count("undecided", found.searchCompleted() ? 0 : 1);
+        found.probes().forEach(result::addProbeHits);
         if (found.verdict() != SimResult.Verdict.OK || !repeats) {
             fail(seed, found, verdict, stuck);
         }
@@ -151,7 +151,7 @@ public final class Campaign {
             result.count("check " + violation.check().label(), 1);
         }
         failure.put("command", application.command(found));
-        result.failure(seed, failure);
+        result.addFailure(seed, failure);
         if (result.count(verdict) <= CampaignResult.FAILURES_MAX) {
             String first = found.violations().isEmpty()
                     ? "two runs of the seed produced different traces"
@@ -172,13 +172,13 @@ public final class Campaign {
                 Locale.ROOT,
                 "%d of %d seeds, %d failed, %.0f seeds/s, %.0fx real time",
                 done,
-                options.count(),
+                options.seedCount(),
                 failed,
                 rate,
                 result.count("virtualMillis") / 1_000.0 / Math.max(0.001, seconds));
         String rest = last
                 ? String.format(Locale.ROOT, ", %.1f s", seconds)
-                : String.format(Locale.ROOT, ", %.0f s to go", (options.count() - done) / Math.max(0.001, rate));
+                : String.format(Locale.ROOT, ", %.0f s to go", (options.seedCount() - done) / Math.max(0.001, rate));
         progress.println(line + rest);
     }
 }

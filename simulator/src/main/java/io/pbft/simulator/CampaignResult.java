@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.simulator.check.Probes;
+import io.pbft.simulator.check.CoverageProbes;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -22,11 +22,11 @@ public final class CampaignResult {
         counts.merge(name, by, Long::sum);
     }
 
-    void probe(String name, long by) {
+    void addProbeHits(String name, long by) {
         probes.merge(name, by, Long::sum);
     }
 
-    void failure(long seed, ObjectNode failure) {
+    void addFailure(long seed, ObjectNode failure) {
         if (failures.size() < FAILURES_MAX) {
             failures.put(seed, failure);
         }
@@ -37,13 +37,13 @@ public final class CampaignResult {
     }
 
     /** Returns whether every seed passed. */
-    public boolean ok() {
+    public boolean allPassed() {
         return count("ok") == count("seeds");
     }
 
-    /** Returns the rare code paths that no seed reached. See {@link Probes}. */
+    /** Returns the rare code paths that no seed reached. See {@link CoverageProbes}. */
     List<String> probesNeverHit() {
-        return Probes.missing(probes.keySet());
+        return CoverageProbes.missing(probes.keySet());
     }
 
     public ObjectNode toJson() {
@@ -66,9 +66,9 @@ public final class CampaignResult {
                 .forEach(at -> count(at.getKey(), at.getValue().asLong()));
         other.path("probes")
                 .properties()
-                .forEach(at -> probe(at.getKey(), at.getValue().asLong()));
+                .forEach(at -> addProbeHits(at.getKey(), at.getValue().asLong()));
         for (JsonNode failure : other.path("failures")) {
-            failure(failure.path("seed").asLong(), failure.deepCopy());
+            addFailure(failure.path("seed").asLong(), failure.deepCopy());
         }
     }
 }

@@ -1,6 +1,6 @@
 package io.pbft.simulator;
 
-import io.pbft.simulator.workload.Versions;
+import io.pbft.simulator.workload.WorkloadVersions;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
@@ -12,7 +12,7 @@ import java.util.TreeMap;
  * @param replica the ID of the affected replica, client, administrator or version, depending on the kind; 0 for the
  *     cluster
  * @param untilMicros the end of a fault that has a duration; otherwise equal to {@code atMicros}
- * @param argument the additional value described by {@link Kind#form}; empty for most kinds
+ * @param argument the additional value described by {@link Kind#syntax}; empty for most kinds
  */
 public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros, String argument) {
     /** The highest numbers of clients and administrators in a run. */
@@ -21,7 +21,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     static final int ADMINISTRATORS_MAX = 8;
 
     /** The target of a fault. */
-    private enum Of {
+    private enum Target {
         REPLICA,
         CLIENT,
         ADMINISTRATOR,
@@ -30,7 +30,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     }
 
     /** The syntax of an option's value. */
-    private enum Form {
+    private enum Syntax {
         MOMENT("NODE@TIME"),
         SPAN("NODE@FROM..TO"),
         STEP("NODE@TIME=STEP"),
@@ -38,13 +38,13 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
 
         private final String text;
 
-        Form(String text) {
+        Syntax(String text) {
             this.text = text;
         }
     }
 
     /** The effect on the replica, used to count faulty replicas. */
-    enum Harm {
+    enum Impact {
         /** The replica is unaffected. */
         NONE,
         /** The replica is down until it is restarted. */
@@ -52,12 +52,12 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         /** The replica is running again. */
         UP,
         /** The disk lost or corrupted journaled messages, so the replica counts as faulty from now on. */
-        DISK_SPOILT,
-        /** Like {@link #DISK_SPOILT}, but the replica is running again. */
+        DISK_CORRUPT,
+        /** Like {@link #DISK_CORRUPT}, but the replica is running again. */
         DISK_LOST;
 
-        boolean isOfDisk() {
-            return this == DISK_SPOILT || this == DISK_LOST;
+        boolean affectsDisk() {
+            return this == DISK_CORRUPT || this == DISK_LOST;
         }
     }
 
@@ -67,68 +67,68 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
      */
     public enum Kind {
         /** Kills the process. Data that is not durable is lost. */
-        CRASH("--crash", Of.REPLICA, Form.MOMENT, Harm.DOWN),
+        CRASH("--crash", Target.REPLICA, Syntax.MOMENT, Impact.DOWN),
         /** Shuts the process down gracefully. */
-        STOP("--stop", Of.REPLICA, Form.MOMENT, Harm.DOWN),
-        RESTART("--restart", Of.REPLICA, Form.MOMENT, Harm.UP),
-        PAUSE("--pause", Of.REPLICA, Form.SPAN, Harm.NONE),
+        STOP("--stop", Target.REPLICA, Syntax.MOMENT, Impact.DOWN),
+        RESTART("--restart", Target.REPLICA, Syntax.MOMENT, Impact.UP),
+        PAUSE("--pause", Target.REPLICA, Syntax.SPAN, Impact.NONE),
         /** Stops the replica and restarts it in rejoin mode with an empty disk. */
-        LOSE_DISK("--lose-disk", Of.REPLICA, Form.MOMENT, Harm.DISK_LOST),
+        LOSE_DISK("--lose-disk", Target.REPLICA, Syntax.MOMENT, Impact.DISK_LOST),
         /** Flips a byte in the next write. The disk is untrusted from then on. */
-        CORRUPT_DISK("--corrupt-disk", Of.REPLICA, Form.MOMENT, Harm.DISK_SPOILT),
+        CORRUPT_DISK("--corrupt-disk", Target.REPLICA, Syntax.MOMENT, Impact.DISK_CORRUPT),
         /** Makes occasional writes overwrite the wrong location. The disk is untrusted from then on. */
-        MISDIRECT_DISK("--misdirect-disk", Of.REPLICA, Form.MOMENT, Harm.DISK_SPOILT),
+        MISDIRECT_DISK("--misdirect-disk", Target.REPLICA, Syntax.MOMENT, Impact.DISK_CORRUPT),
         /** Makes writes and fsyncs fail. The replica halts, and restarts when the fault ends. */
-        FAIL_DISK("--fail-disk", Of.REPLICA, Form.SPAN, Harm.NONE),
+        FAIL_DISK("--fail-disk", Target.REPLICA, Syntax.SPAN, Impact.NONE),
         /** Makes writes 10 to 100 times slower. */
-        SLOW_DISK("--slow-disk", Of.REPLICA, Form.SPAN, Harm.NONE),
+        SLOW_DISK("--slow-disk", Target.REPLICA, Syntax.SPAN, Impact.NONE),
         /** Delays the writes of the state store until the fault ends. The journal is not affected. */
-        STALL_STATE("--stall-state", Of.REPLICA, Form.SPAN, Harm.NONE),
+        STALL_STATE("--stall-state", Target.REPLICA, Syntax.SPAN, Impact.NONE),
         /** Steps the replica's clock forward or backward. */
-        STEP_CLOCK("--step-clock", Of.REPLICA, Form.STEP, Harm.NONE),
+        STEP_CLOCK("--step-clock", Target.REPLICA, Syntax.STEP, Impact.NONE),
         /**
          * Changes the parameters and the number of clients in every replica's configuration, like {@code pbft params
          * set}. Has no effect unless all replicas are stopped.
          */
-        CONFIGURE("--configure", Of.CLUSTER, Form.SETTINGS, Harm.NONE),
-        STEP_CLIENT_CLOCK("--step-client-clock", Of.CLIENT, Form.STEP, Harm.NONE),
+        CONFIGURE("--configure", Target.CLUSTER, Syntax.SETTINGS, Impact.NONE),
+        STEP_CLIENT_CLOCK("--step-client-clock", Target.CLIENT, Syntax.STEP, Impact.NONE),
         /** Restarts the client with the same key. Its outstanding requests are abandoned. */
-        RESTART_CLIENT("--restart-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
+        RESTART_CLIENT("--restart-client", Target.CLIENT, Syntax.MOMENT, Impact.NONE),
         /** Starts the client and has administrators register it. Clients with higher IDs are also absent until then. */
-        ADD_CLIENT("--add-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
+        ADD_CLIENT("--add-client", Target.CLIENT, Syntax.MOMENT, Impact.NONE),
         /** Has administrators revoke the client, which continues to send requests. */
-        REVOKE_CLIENT("--revoke-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
+        REVOKE_CLIENT("--revoke-client", Target.CLIENT, Syntax.MOMENT, Impact.NONE),
         /** Has administrators rotate the client's key. The client restarts with the new key and the old key leaks. */
-        ROTATE_CLIENT("--rotate-client", Of.CLIENT, Form.MOMENT, Harm.NONE),
+        ROTATE_CLIENT("--rotate-client", Target.CLIENT, Syntax.MOMENT, Impact.NONE),
         /** Has administrators change the client's permissions. */
-        CHANGE_RIGHTS("--change-rights", Of.CLIENT, Form.MOMENT, Harm.NONE),
+        CHANGE_RIGHTS("--change-rights", Target.CLIENT, Syntax.MOMENT, Impact.NONE),
         /** Rotates an administrator's key. The old key leaks. */
-        ROTATE_ADMINISTRATOR("--rotate-administrator", Of.ADMINISTRATOR, Form.MOMENT, Harm.NONE),
-        /** Has administrators activate an application version. See {@link io.pbft.simulator.workload.Versions}. */
-        ACTIVATE_VERSION("--activate-version", Of.VERSION, Form.MOMENT, Harm.NONE),
+        ROTATE_ADMINISTRATOR("--rotate-administrator", Target.ADMINISTRATOR, Syntax.MOMENT, Impact.NONE),
+        /** Has administrators activate an application version. See {@link io.pbft.simulator.workload.WorkloadVersions}. */
+        ACTIVATE_VERSION("--activate-version", Target.VERSION, Syntax.MOMENT, Impact.NONE),
         /** Has administrators replace the replica. The old replica shuts down afterwards. */
-        REPLACE_REPLICA("--replace-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        REPLACE_REPLICA("--replace-replica", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Has administrators rotate the replica's key. */
-        ROTATE_REPLICA("--rotate-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        ROTATE_REPLICA("--rotate-replica", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Has the replica's recovery agent replace its key and discard its disk. Enables proactive recovery first. */
-        RECOVER_REPLICA("--recover-replica", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        RECOVER_REPLICA("--recover-replica", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Gives the replica's present key to an attacker, who keeps it and forges decisions with all stolen keys. */
-        BREAK_IN("--break-in", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        BREAK_IN("--break-in", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Gives the replica's recovery key to an attacker, who submits plans that this key must not authorize. */
-        STEAL_RECOVERY_KEY("--steal-recovery-key", Of.REPLICA, Form.MOMENT, Harm.NONE),
+        STEAL_RECOVERY_KEY("--steal-recovery-key", Target.REPLICA, Syntax.MOMENT, Impact.NONE),
         /** Has administrators change parameters while the replicas run. */
-        CHANGE_PARAMETERS("--change-parameters", Of.CLUSTER, Form.SETTINGS, Harm.NONE);
+        CHANGE_PARAMETERS("--change-parameters", Target.CLUSTER, Syntax.SETTINGS, Impact.NONE);
 
         private final String option;
-        private final Of node;
-        private final Form form;
-        private final Harm harm;
+        private final Target target;
+        private final Syntax syntax;
+        private final Impact impact;
 
-        Kind(String option, Of node, Form form, Harm harm) {
+        Kind(String option, Target target, Syntax syntax, Impact impact) {
             this.option = option;
-            this.node = node;
-            this.form = form;
-            this.harm = harm;
+            this.target = target;
+            this.syntax = syntax;
+            this.impact = impact;
         }
 
         /** Returns the kind that the command-line option {@code option} selects. */
@@ -139,23 +139,23 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         }
 
         /** Returns whether the fault has a duration. */
-        public boolean lasts() {
-            return form == Form.SPAN;
+        public boolean hasDuration() {
+            return syntax == Syntax.SPAN;
         }
 
         /** Returns the number of possible targets. */
-        int nodes(int replicas, int clients) {
-            return switch (node) {
+        int targetCount(int replicas, int clients) {
+            return switch (target) {
                 case REPLICA -> replicas;
                 case CLIENT -> clients;
                 case ADMINISTRATOR -> ADMINISTRATORS_MAX;
-                case VERSION -> Versions.MAX + 1;
+                case VERSION -> WorkloadVersions.VERSION_MAX + 1;
                 case CLUSTER -> 1;
             };
         }
 
         /** Returns whether this is an administrative change or a theft of keys, both of which need administrators. */
-        public boolean isAdministered() {
+        public boolean needsAdministrators() {
             return switch (this) {
                 case ADD_CLIENT,
                         REVOKE_CLIENT,
@@ -182,12 +182,12 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         }
 
         /** Returns the syntax of the option's value. */
-        String form() {
-            return form.text.replace("NODE", node.name());
+        String syntax() {
+            return syntax.text.replace("NODE", target.name());
         }
 
-        Harm harm() {
-            return harm;
+        Impact impact() {
+            return impact;
         }
     }
 
@@ -200,24 +200,25 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
 
     static NodeFault parse(Kind kind, String text, int nodes) {
         int at = text.indexOf('@');
-        if (at < 0 && kind.node != Of.CLUSTER) {
-            throw new OptionError(kind.option, kind.form() + ", the time " + OptionText.TIME, text);
+        if (at < 0 && kind.target != Target.CLUSTER) {
+            throw new OptionError(kind.option, kind.syntax() + ", the time " + OptionText.TIME, text);
         }
-        int node = kind.node == Of.CLUSTER ? 0 : OptionText.number(kind.option, text.substring(0, at), 0, nodes - 1);
+        int node =
+                kind.target == Target.CLUSTER ? 0 : OptionText.number(kind.option, text.substring(0, at), 0, nodes - 1);
         String rest = text.substring(at + 1);
-        if (kind.lasts()) {
+        if (kind.hasDuration()) {
             long[] interval = OptionText.interval(kind.option, rest);
             return new NodeFault(kind, node, interval[0], interval[1]);
         }
         int equals = rest.indexOf('=');
-        boolean hasArgument = kind.form != Form.MOMENT;
+        boolean hasArgument = kind.syntax != Syntax.MOMENT;
         if (hasArgument != equals > 0) {
-            throw new OptionError(kind.option, kind.form(), text);
+            throw new OptionError(kind.option, kind.syntax(), text);
         }
         long micros = OptionText.micros(kind.option, hasArgument ? rest.substring(0, equals) : rest);
         String argument = hasArgument ? rest.substring(equals + 1) : "";
         NodeFault fault = new NodeFault(kind, node, micros, micros, argument);
-        switch (kind.form) {
+        switch (kind.syntax) {
             case STEP -> fault.stepMicros();
             case SETTINGS -> fault.settings();
             case MOMENT, SPAN -> {}
@@ -241,7 +242,9 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
             String name = equals < 0 ? field : field.substring(0, equals);
             if (equals < 0 || !(name.equals(CLIENTS) || ParameterFields.exists(name))) {
                 throw new OptionError(
-                        kind.option, kind.form() + ", a field " + CLIENTS + " or one of those of --parameters", field);
+                        kind.option,
+                        kind.syntax() + ", a field " + CLIENTS + " or one of those of --parameters",
+                        field);
             }
             int max = name.equals(CLIENTS) ? CLIENTS_MAX : ParameterFields.VALUE_MAX;
             settings.put(name, OptionText.number(kind.option, field.substring(equals + 1), 0, max));
@@ -251,7 +254,7 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
 
     @Override
     public String toString() {
-        String time = kind.lasts() ? OptionText.interval(atMicros, untilMicros) : OptionText.time(atMicros);
-        return (kind.node == Of.CLUSTER ? "" : replica + "@") + time + (argument.isEmpty() ? "" : "=" + argument);
+        String time = kind.hasDuration() ? OptionText.interval(atMicros, untilMicros) : OptionText.time(atMicros);
+        return (kind.target == Target.CLUSTER ? "" : replica + "@") + time + (argument.isEmpty() ? "" : "=" + argument);
     }
 }

@@ -34,10 +34,10 @@ public final class Runner {
                 .orElseGet(() -> Simulation.run(options, keepTrace));
     }
 
-    SimResult runPatiently(SimOptions options, int patience) {
+    SimResult runWithLongerTimeout(SimOptions options, int patience) {
         return application
-                .map(custom -> Simulation.runPatiently(options, patience, custom))
-                .orElseGet(() -> Simulation.runPatiently(options, patience));
+                .map(custom -> Simulation.runWithLongerTimeout(options, patience, custom))
+                .orElseGet(() -> Simulation.runWithLongerTimeout(options, patience));
     }
 
     /** Returns the command that repeats a run. */

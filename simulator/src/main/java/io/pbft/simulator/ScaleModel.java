@@ -32,8 +32,8 @@ public final class ScaleModel {
      *
      * @param batch the maximum number of operations in a batch
      * @param perBatch the average number of operations in a batch
-     * @param agreement the measured number of PROPOSAL, PREPARE and COMMIT messages per batch
-     * @param formula the number of those messages that the paper predicts
+     * @param agreementMessages the measured number of PROPOSAL, PREPARE and COMMIT messages per batch
+     * @param predictedMessages the number of those messages that the paper predicts
      * @param messages the number of messages of all types per operation
      * @param bytes the number of bytes per operation
      */
@@ -44,8 +44,8 @@ public final class ScaleModel {
             double operationsPerSecond,
             double medianMillis,
             double p99Millis,
-            double agreement,
-            double formula,
+            double agreementMessages,
+            double predictedMessages,
             double messages,
             double bytes) {}
 
@@ -66,7 +66,7 @@ public final class ScaleModel {
         options.codec = true;
         options.parameters = parameters(batch);
         SimResult result = Simulation.run(options.build(), false);
-        if (result.verdict() != SimResult.Verdict.OK || result.views() > 0) {
+        if (result.verdict() != SimResult.Verdict.OK || result.highestView() > 0) {
             throw new IllegalStateException("the run failed or had a view change: " + result.command());
         }
         return row(result, batch);
@@ -74,7 +74,7 @@ public final class ScaleModel {
 
     /** Uses timeouts far above the longest WAN latency, and a window that never stalls the pipeline. */
     private static ProtocolParameters parameters(int batch) {
-        ProtocolParameters p = SimOptions.PARAMETERS;
+        ProtocolParameters p = SimOptions.DEFAULT_PARAMETERS;
         return new ProtocolParameters(
                 64,
                 256,
@@ -119,7 +119,7 @@ public final class ScaleModel {
                 latencies.get(latencies.size() / 2) / 1e3,
                 latencies.get(latencies.size() * 99 / 100) / 1e3,
                 agreement / batches,
-                formula(result.options().quorum()),
+                predictedMessages(result.options().quorum()),
                 all / operations,
                 bytes / operations);
     }
@@ -133,7 +133,7 @@ public final class ScaleModel {
      * PRE-PREPARE to n - 1 backups, each backup broadcasts a PREPARE, and each replica broadcasts a COMMIT, for a total
      * of 2n(n - 1).
      */
-    static long formula(Quorum quorum) {
+    static long predictedMessages(Quorum quorum) {
         long n = quorum.replicas();
         return (n - 1) + (n - 1) * (n - 1) + n * (n - 1);
     }

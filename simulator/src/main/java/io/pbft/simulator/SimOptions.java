@@ -4,7 +4,7 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.replica.core.GenesisRegistry;
-import io.pbft.simulator.world.Cut;
+import io.pbft.simulator.world.LinkCut;
 import io.pbft.simulator.world.Partition;
 import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
@@ -23,29 +23,29 @@ import java.util.TreeSet;
  * #toArguments} convert from and to command-line arguments, and are inverses of each other.
  *
  * @param seed the source of all randomness in the run
- * @param spreadBytes the size from which clients broadcast requests to all replicas, or 0 for never
+ * @param broadcastBytes the size from which clients broadcast requests to all replicas, or 0 for never
  * @param byzantine the behaviours of each Byzantine replica
  * @param byzantineClients the behaviours of each Byzantine client
- * @param atLeastAdministrators see {@link #administrators}
+ * @param administratorsMin see {@link #administrators}
  * @param administratorsAfter the sequence number up to which a cluster with administrators runs version 1, or {@link
- *     GenesisRegistry#NOT_YET} to run it until the first administrative request
+ *     GenesisRegistry#NOT_ACTIVATED} to run it until the first administrative request
  * @param faults the scheduled node faults, in the order given
  * @param codec whether every message passes through the real wire encoding
- * @param flip the probability that a byte of an encoded message is corrupted in transit
- * @param removed the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
- * @param only if present, the only random faults that may occur
+ * @param bitFlipRate the probability that a byte of an encoded message is corrupted in transit
+ * @param removedFaults the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
+ * @param onlyFaults if present, the only random faults that may occur
  */
 public record SimOptions(
         long seed,
         int replicas,
         int clients,
-        int atLeastAdministrators,
+        int administratorsMin,
         long administratorsAfter,
         int ops,
         Workload workload,
         long thinkMicros,
         double readShare,
-        int spreadBytes,
+        int broadcastBytes,
         SortedMap<Integer, List<BehaviourSpec>> byzantine,
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients,
         Net net,
@@ -55,9 +55,9 @@ public record SimOptions(
         ProtocolParameters parameters,
         boolean realCrypto,
         boolean codec,
-        double flip,
-        SortedSet<Long> removed,
-        Optional<SortedSet<Long>> only,
+        double bitFlipRate,
+        SortedSet<Long> removedFaults,
+        Optional<SortedSet<Long>> onlyFaults,
         Output output) {
 
     /**
@@ -68,13 +68,13 @@ public record SimOptions(
             Topology topology,
             long latencyMinMicros,
             long latencyMaxMicros,
-            double tail,
-            double drop,
+            double tailRate,
+            double dropRate,
             SortedMap<MessageType, Double> dropTypes,
-            double duplicate,
-            double reorder,
+            double duplicateRate,
+            double reorderRate,
             List<Partition> partitions,
-            List<Cut> cuts,
+            List<LinkCut> cuts,
             long gstMicros) {
         public Net {
             dropTypes = Collections.unmodifiableSortedMap(new TreeMap<>(dropTypes));
@@ -97,14 +97,15 @@ public record SimOptions(
     public record Output(boolean json, Optional<String> report, Optional<String> trace, boolean minimize) {}
 
     public SimOptions {
-        byzantine = frozen(byzantine);
-        byzantineClients = frozen(byzantineClients);
+        byzantine = immutableCopy(byzantine);
+        byzantineClients = immutableCopy(byzantineClients);
         faults = List.copyOf(faults);
-        removed = Collections.unmodifiableSortedSet(new TreeSet<>(removed));
-        only = only.map(ids -> Collections.unmodifiableSortedSet(new TreeSet<>(ids)));
+        removedFaults = Collections.unmodifiableSortedSet(new TreeSet<>(removedFaults));
+        onlyFaults = onlyFaults.map(ids -> Collections.unmodifiableSortedSet(new TreeSet<>(ids)));
     }
 
-    private static SortedMap<Integer, List<BehaviourSpec>> frozen(SortedMap<Integer, List<BehaviourSpec>> source) {
+    private static SortedMap<Integer, List<BehaviourSpec>> immutableCopy(
+            SortedMap<Integer, List<BehaviourSpec>> source) {
         SortedMap<Integer, List<BehaviourSpec>> copy = new TreeMap<>();
         source.forEach((node, specs) -> copy.put(node, List.copyOf(specs)));
         return Collections.unmodifiableSortedMap(copy);
@@ -124,7 +125,7 @@ public record SimOptions(
     }
 
     /** The names of all options, such as {@code --seed}. */
-    public static List<String> names() {
+    public static List<String> optionNames() {
         return SimOptionsParser.names();
     }
 
@@ -142,22 +143,22 @@ public record SimOptions(
      */
     public int administrators() {
         return faults.stream()
-                .filter(fault -> fault.kind().isAdministered())
+                .filter(fault -> fault.kind().needsAdministrators())
                 .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.replica() + 1 : 1)
-                .reduce(Math.max(atLeastAdministrators, spreadBytes > 0 ? 1 : 0), Math::max);
+                .reduce(Math.max(administratorsMin, broadcastBytes > 0 ? 1 : 0), Math::max);
     }
 
     /** Returns the number of clients that are registered from the start. */
-    public int founders() {
+    public int initialClientCount() {
         int founders = 0;
-        while (founders < clients && joinsMicros(founders).isEmpty()) {
+        while (founders < clients && joinTimeMicros(founders).isEmpty()) {
             founders++;
         }
         return founders;
     }
 
     /** Returns the time at which a client is added, or empty for an initial client. Clients are added in ID order. */
-    OptionalLong joinsMicros(int client) {
+    OptionalLong joinTimeMicros(int client) {
         return faults.stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.ADD_CLIENT && fault.replica() <= client)
                 .mapToLong(NodeFault::atMicros)
@@ -165,7 +166,7 @@ public record SimOptions(
     }
 
     /** Returns the clients whose key is rotated. Their old keys leak. */
-    public SortedSet<Integer> rotated() {
+    public SortedSet<Integer> rotatedClients() {
         SortedSet<Integer> rotated = new TreeSet<>();
         for (NodeFault fault : faults) {
             if (fault.kind() == NodeFault.Kind.ROTATE_CLIENT) {
@@ -176,7 +177,7 @@ public record SimOptions(
     }
 
     /** Returns the number of replacement replicas. */
-    public int spares() {
+    public int spareReplicaCount() {
         return (int) faults.stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.REPLACE_REPLICA)
                 .map(NodeFault::replica)
@@ -185,8 +186,8 @@ public record SimOptions(
     }
 
     /** Returns the number of era changes. */
-    public int borders() {
-        int enablesRecovery = has(NodeFault.Kind.RECOVER_REPLICA) ? 1 : 0;
+    public int eraChangeCount() {
+        int enablesRecovery = hasFault(NodeFault.Kind.RECOVER_REPLICA) ? 1 : 0;
         return enablesRecovery
                 + (int) faults.stream().filter(fault -> fault.kind().endsEra()).count();
     }
@@ -198,33 +199,33 @@ public record SimOptions(
 
     /** Returns whether the cluster must still serve the client at the end of the run. */
     boolean isServed(int client) {
-        return !happens(NodeFault.Kind.REVOKE_CLIENT, client);
+        return !hasFaultOn(NodeFault.Kind.REVOKE_CLIENT, client);
     }
 
     /** Returns whether the client's permissions are changed during the run. */
-    boolean isLimited(int client) {
-        return happens(NodeFault.Kind.CHANGE_RIGHTS, client);
+    boolean hasPermissionChange(int client) {
+        return hasFaultOn(NodeFault.Kind.CHANGE_RIGHTS, client);
     }
 
     /** Returns whether the run has a fault of this kind. */
-    public boolean has(NodeFault.Kind kind) {
+    public boolean hasFault(NodeFault.Kind kind) {
         return faults.stream().anyMatch(fault -> fault.kind() == kind);
     }
 
     /** Returns whether an attacker sends messages in the name of this replica, although its process is correct. */
     public boolean isImpersonated(int replica) {
-        return happens(NodeFault.Kind.BREAK_IN, replica);
+        return hasFaultOn(NodeFault.Kind.BREAK_IN, replica);
     }
 
-    private boolean happens(NodeFault.Kind kind, int node) {
+    private boolean hasFaultOn(NodeFault.Kind kind, int node) {
         return faults.stream().anyMatch(fault -> fault.kind() == kind && fault.replica() == node);
     }
 
     /** Returns the replicas that may behave arbitrarily because they are Byzantine or have a lost or corrupt disk. */
-    public SortedSet<Integer> faulty() {
+    public SortedSet<Integer> faultyReplicas() {
         SortedSet<Integer> faulty = new TreeSet<>(byzantine.keySet());
         for (NodeFault fault : faults) {
-            if (fault.kind().harm().isOfDisk()) {
+            if (fault.kind().impact().affectsDisk()) {
                 faulty.add(fault.replica());
             }
         }
@@ -232,29 +233,33 @@ public record SimOptions(
     }
 
     /** Returns the replicas that stop and never restart. */
-    public SortedSet<Integer> gone() {
+    public SortedSet<Integer> permanentlyDown() {
         SortedMap<Integer, Long> downSince = new TreeMap<>();
         List<NodeFault> inOrder = new ArrayList<>(faults);
         inOrder.sort((left, right) -> Long.compare(left.atMicros(), right.atMicros()));
         for (NodeFault fault : inOrder) {
-            switch (fault.kind().harm()) {
+            switch (fault.kind().impact()) {
                 case DOWN -> downSince.put(fault.replica(), fault.atMicros());
                 case UP, DISK_LOST -> downSince.remove(fault.replica());
-                case NONE, DISK_SPOILT -> {}
+                case NONE, DISK_CORRUPT -> {}
             }
         }
         return new TreeSet<>(downSince.keySet());
     }
 
     /** Returns whether {@code replica} must be running and participating at the end of the run. */
-    boolean recovers(int replica) {
+    boolean mustRecover(int replica) {
         boolean spoilt = faults.stream()
-                .anyMatch(fault -> fault.replica() == replica && fault.kind().harm() == NodeFault.Harm.DISK_SPOILT);
-        return !spoilt && !byzantine.containsKey(replica) && !gone().contains(replica) && !isReplaced(replica);
+                .anyMatch(
+                        fault -> fault.replica() == replica && fault.kind().impact() == NodeFault.Impact.DISK_CORRUPT);
+        return !spoilt
+                && !byzantine.containsKey(replica)
+                && !permanentlyDown().contains(replica)
+                && !isReplaced(replica);
     }
 
     /** Returns the time at which the last temporary fault ends. The liveness guarantee applies from then on. */
-    public long quietMicros() {
+    public long faultsEndMicros() {
         long quiet = net.gstMicros();
         for (NodeFault fault : faults) {
             quiet = Math.max(quiet, fault.untilMicros());
@@ -271,17 +276,17 @@ public record SimOptions(
 
     /** Returns the largest number of clients in any configuration of the run. */
     public int clientsMax() {
-        return most(NodeFault.CLIENTS, clients);
+        return maxSetting(NodeFault.CLIENTS, clients);
     }
 
     /** Returns the largest value of each parameter in any configuration of the run. */
-    public ProtocolParameters greatestLimits() {
+    public ProtocolParameters maxParameters() {
         Map<String, Integer> fields = ParameterFields.of(parameters);
-        fields.replaceAll(this::most);
+        fields.replaceAll(this::maxSetting);
         return ParameterFields.parameters(fields);
     }
 
-    private int most(String field, int begun) {
+    private int maxSetting(String field, int begun) {
         return faults.stream()
                 .filter(fault ->
                         fault.kind() == NodeFault.Kind.CONFIGURE || fault.kind() == NodeFault.Kind.CHANGE_PARAMETERS)
@@ -325,7 +330,7 @@ public record SimOptions(
     }
 
     /** The default parameters of a simulated cluster. Small windows and short timeouts make rare events frequent. */
-    public static final ProtocolParameters PARAMETERS =
+    public static final ProtocolParameters DEFAULT_PARAMETERS =
             new ProtocolParameters(8, 32, 4, 16, 1 << 16, 10, 300, 100, 1_200, 300, 4_000, 100, 2_000, 64, 8, 1 << 20);
 
     /** Builds {@link SimOptions}. Not thread-safe. */
@@ -339,31 +344,31 @@ public record SimOptions(
         Workload workload = Workload.KV;
         long thinkMicros = 20_000;
         double readShare = 0.2;
-        int spreadBytes;
+        int broadcastBytes;
         SortedMap<Integer, List<BehaviourSpec>> byzantine = new TreeMap<>();
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients = new TreeMap<>();
         Topology topology = Topology.LAN;
         long latencyMinMicros = 200;
         long latencyMaxMicros = 2_000;
-        double tail;
-        double drop;
+        double tailRate;
+        double dropRate;
         SortedMap<MessageType, Double> dropTypes = new TreeMap<>();
-        double duplicate;
-        double reorder;
+        double duplicateRate;
+        double reorderRate;
         List<Partition> partitions = new ArrayList<>();
-        List<Cut> cuts = new ArrayList<>();
+        List<LinkCut> cuts = new ArrayList<>();
         long gstMicros;
         List<NodeFault> faults = new ArrayList<>();
         SortedMap<Integer, Integer> skewMillis = new TreeMap<>();
         int driftPpm;
         long diskMinMicros = 50;
         long diskMaxMicros = 500;
-        ProtocolParameters parameters = PARAMETERS;
+        ProtocolParameters parameters = DEFAULT_PARAMETERS;
         boolean realCrypto;
         boolean codec;
-        double flip;
-        SortedSet<Long> removed = new TreeSet<>();
-        Optional<SortedSet<Long>> only = Optional.empty();
+        double bitFlipRate;
+        SortedSet<Long> removedFaults = new TreeSet<>();
+        Optional<SortedSet<Long>> onlyFaults = Optional.empty();
         boolean json;
         Optional<String> report = Optional.empty();
         Optional<String> trace = Optional.empty();
@@ -375,23 +380,23 @@ public record SimOptions(
             seed = options.seed;
             replicas = options.replicas;
             clients = options.clients;
-            administrators = options.atLeastAdministrators;
+            administrators = options.administratorsMin;
             administratorsAfter = options.administratorsAfter;
             ops = options.ops;
             workload = options.workload;
             thinkMicros = options.thinkMicros;
             readShare = options.readShare;
-            spreadBytes = options.spreadBytes;
+            broadcastBytes = options.broadcastBytes;
             byzantine.putAll(options.byzantine);
             byzantineClients.putAll(options.byzantineClients);
             topology = options.net.topology;
             latencyMinMicros = options.net.latencyMinMicros;
             latencyMaxMicros = options.net.latencyMaxMicros;
-            tail = options.net.tail;
-            drop = options.net.drop;
+            tailRate = options.net.tailRate;
+            dropRate = options.net.dropRate;
             dropTypes.putAll(options.net.dropTypes);
-            duplicate = options.net.duplicate;
-            reorder = options.net.reorder;
+            duplicateRate = options.net.duplicateRate;
+            reorderRate = options.net.reorderRate;
             partitions.addAll(options.net.partitions);
             cuts.addAll(options.net.cuts);
             gstMicros = options.net.gstMicros;
@@ -403,9 +408,9 @@ public record SimOptions(
             parameters = options.parameters;
             realCrypto = options.realCrypto;
             codec = options.codec;
-            flip = options.flip;
-            removed.addAll(options.removed);
-            only = options.only;
+            bitFlipRate = options.bitFlipRate;
+            removedFaults.addAll(options.removedFaults);
+            onlyFaults = options.onlyFaults;
             json = options.output.json;
             report = options.output.report;
             trace = options.output.trace;
@@ -428,7 +433,7 @@ public record SimOptions(
         }
 
         Builder byzantine(int replica, String behaviours) {
-            byzantine.put(replica, BehaviourSpec.parseAll("--byzantine", behaviours, BehaviourSpec.REPLICA));
+            byzantine.put(replica, BehaviourSpec.parseAll("--byzantine", behaviours, BehaviourSpec.REPLICA_BEHAVIOURS));
             return this;
         }
 
@@ -437,7 +442,7 @@ public record SimOptions(
             return this;
         }
 
-        /** Adds a fault that {@linkplain NodeFault.Kind#lasts has a duration}. */
+        /** Adds a fault that {@linkplain NodeFault.Kind#hasDuration has a duration}. */
         Builder fault(NodeFault.Kind kind, int replica, long fromMicros, long toMicros) {
             faults.add(new NodeFault(kind, replica, fromMicros, toMicros));
             return this;
@@ -464,18 +469,18 @@ public record SimOptions(
                     workload,
                     thinkMicros,
                     readShare,
-                    spreadBytes,
+                    broadcastBytes,
                     byzantine,
                     byzantineClients,
                     new Net(
                             topology,
                             latencyMinMicros,
                             latencyMaxMicros,
-                            tail,
-                            drop,
+                            tailRate,
+                            dropRate,
                             dropTypes,
-                            duplicate,
-                            reorder,
+                            duplicateRate,
+                            reorderRate,
                             partitions,
                             cuts,
                             gstMicros),
@@ -485,9 +490,9 @@ public record SimOptions(
                     parameters,
                     realCrypto,
                     codec,
-                    flip,
-                    removed,
-                    only,
+                    bitFlipRate,
+                    removedFaults,
+                    onlyFaults,
                     new Output(json, report, trace, minimize));
         }
     }

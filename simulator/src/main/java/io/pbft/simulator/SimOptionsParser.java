@@ -4,7 +4,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.GenesisRegistry;
-import io.pbft.simulator.world.Cut;
+import io.pbft.simulator.world.LinkCut;
 import io.pbft.simulator.world.Partition;
 import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
@@ -27,16 +27,16 @@ final class SimOptionsParser {
     static final long GST_DEFAULT_MICROS = 2_000_000;
 
     private final SimOptions.Builder options = new SimOptions.Builder();
-    private boolean gstGiven;
+    private boolean hasExplicitGst;
 
     /** The value of {@code --administrators-after} that activates administrators on their first request. */
-    private static final String ASKED = "asked";
+    private static final String ON_REQUEST = "asked";
 
     /** The options that take no value. */
     private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec");
 
     /** The options that take a value, in addition to those of {@link NodeFault.Kind}. */
-    private static final List<String> VALUED = List.of(
+    private static final List<String> VALUE_OPTIONS = List.of(
             "--seed",
             "--replicas",
             "--clients",
@@ -73,7 +73,7 @@ final class SimOptionsParser {
     /** Returns the names of all options. */
     static List<String> names() {
         Stream<String> faults = Arrays.stream(NodeFault.Kind.values()).map(NodeFault.Kind::option);
-        return Stream.of(VALUED.stream(), faults, SWITCHES.stream())
+        return Stream.of(VALUE_OPTIONS.stream(), faults, SWITCHES.stream())
                 .flatMap(names -> names)
                 .toList();
     }
@@ -92,17 +92,17 @@ final class SimOptionsParser {
             }
         }
         for (Map.Entry<String, String> pair : pairs) {
-            take(pair.getKey(), pair.getValue());
+            parseOption(pair.getKey(), pair.getValue());
         }
-        if (!gstGiven) {
+        if (!hasExplicitGst) {
             options.gstMicros = options.partitions.stream()
                     .mapToLong(Partition::toMicros)
                     .max()
                     .orElse(0);
             options.gstMicros = Math.max(
                     options.gstMicros,
-                    options.cuts.stream().mapToLong(Cut::toMicros).max().orElse(0));
-            if (options.drop > 0 || options.tail > 0 || !options.dropTypes.isEmpty()) {
+                    options.cuts.stream().mapToLong(LinkCut::toMicros).max().orElse(0));
+            if (options.dropRate > 0 || options.tailRate > 0 || !options.dropTypes.isEmpty()) {
                 options.gstMicros = Math.max(options.gstMicros, GST_DEFAULT_MICROS);
             }
         }
@@ -132,10 +132,10 @@ final class SimOptionsParser {
         return pairs;
     }
 
-    private void take(String name, String value) {
+    private void parseOption(String name, String value) {
         Optional<NodeFault.Kind> fault = NodeFault.Kind.of(name);
         if (fault.isPresent()) {
-            int nodes = fault.get().nodes(options.replicas, options.clients);
+            int nodes = fault.get().targetCount(options.replicas, options.clients);
             options.faults.add(NodeFault.parse(fault.get(), value, nodes));
             return;
         }
@@ -145,40 +145,41 @@ final class SimOptionsParser {
             case "--administrators" ->
                 options.administrators = OptionText.number(name, value, 0, NodeFault.ADMINISTRATORS_MAX);
             case "--administrators-after" ->
-                options.administratorsAfter =
-                        value.equals(ASKED) ? GenesisRegistry.NOT_YET : OptionText.number(name, value, 0, OPS_MAX);
+                options.administratorsAfter = value.equals(ON_REQUEST)
+                        ? GenesisRegistry.NOT_ACTIVATED
+                        : OptionText.number(name, value, 0, OPS_MAX);
             case "--ops" -> options.ops = OptionText.number(name, value, 0, OPS_MAX);
-            case "--workload" -> options.workload = word(name, value, Workload.values());
+            case "--workload" -> options.workload = enumValue(name, value, Workload.values());
             case "--think" -> options.thinkMicros = OptionText.micros(name, value);
             case "--read-share" -> options.readShare = OptionText.probability(name, value);
-            case "--spread" -> options.spreadBytes = OptionText.number(name, value, 0, Limits.REQUEST_BYTES_MAX);
-            case "--byzantine" -> byzantine(name, value);
-            case "--byzantine-client" -> byzantineClient(name, value);
-            case "--clock-skew" -> clockSkew(name, value);
+            case "--spread" -> options.broadcastBytes = OptionText.number(name, value, 0, Limits.REQUEST_BYTES_MAX);
+            case "--byzantine" -> parseByzantine(name, value);
+            case "--byzantine-client" -> parseByzantineClient(name, value);
+            case "--clock-skew" -> parseClockSkew(name, value);
             case "--clock-drift" -> options.driftPpm = OptionText.number(name, value, 0, 100_000);
             case "--disk-latency" -> {
                 long[] interval = OptionText.interval(name, value);
                 options.diskMinMicros = interval[0];
                 options.diskMaxMicros = interval[1];
             }
-            case "--crypto" -> options.realCrypto = word(name, value, Crypto.values()) == Crypto.REAL;
+            case "--crypto" -> options.realCrypto = enumValue(name, value, Crypto.values()) == Crypto.REAL;
             case "--codec" -> options.codec = true;
             case "--flip" -> {
-                options.flip = OptionText.probability(name, value);
+                options.bitFlipRate = OptionText.probability(name, value);
                 options.codec = true;
             }
             case "--parameters" -> options.parameters = parameters(name, value);
-            case "--without" -> options.removed.addAll(decisions(name, value));
+            case "--without" -> options.removedFaults.addAll(decisions(name, value));
             case "--only" -> {
-                SortedSet<Long> kept = new TreeSet<>(options.only.orElse(new TreeSet<>()));
+                SortedSet<Long> kept = new TreeSet<>(options.onlyFaults.orElse(new TreeSet<>()));
                 kept.addAll(value.equals("none") ? new TreeSet<>() : decisions(name, value));
-                options.only = Optional.of(kept);
+                options.onlyFaults = Optional.of(kept);
             }
             case "--json" -> options.json = true;
             case "--minimize" -> options.minimize = true;
             case "--report" -> options.report = Optional.of(value);
             case "--trace" -> options.trace = Optional.of(value);
-            default -> takeNet(name, value);
+            default -> parseNetOption(name, value);
         }
     }
 
@@ -187,40 +188,40 @@ final class SimOptionsParser {
         REAL
     }
 
-    private void takeNet(String name, String value) {
+    private void parseNetOption(String name, String value) {
         switch (name) {
             case "--latency" -> {
                 long[] interval = OptionText.interval(name, value);
                 options.latencyMinMicros = interval[0];
                 options.latencyMaxMicros = interval[1];
             }
-            case "--tail" -> options.tail = OptionText.probability(name, value);
-            case "--drop" -> options.drop = OptionText.probability(name, value);
+            case "--tail" -> options.tailRate = OptionText.probability(name, value);
+            case "--drop" -> options.dropRate = OptionText.probability(name, value);
             case "--drop-type" -> {
                 int equals = equals(name, value, "TYPE=PROBABILITY");
-                MessageType type = word(name, value.substring(0, equals), MessageType.values());
+                MessageType type = enumValue(name, value.substring(0, equals), MessageType.values());
                 options.dropTypes.put(type, OptionText.probability(name, value.substring(equals + 1)));
             }
-            case "--duplicate" -> options.duplicate = OptionText.probability(name, value);
-            case "--reorder" -> options.reorder = OptionText.probability(name, value);
+            case "--duplicate" -> options.duplicateRate = OptionText.probability(name, value);
+            case "--reorder" -> options.reorderRate = OptionText.probability(name, value);
             case "--partition" -> {
-                int colon = colon(name, value, "FROM..TO:{0,1}|{2,3}");
+                int colon = indexOfColon(name, value, "FROM..TO:{0,1}|{2,3}");
                 long[] interval = OptionText.interval(name, value.substring(0, colon));
                 List<SortedSet<Integer>> groups = OptionText.groups(name, value.substring(colon + 1), options.replicas);
                 options.partitions.add(new Partition(interval[0], interval[1], groups));
             }
-            case "--cut" -> cut(name, value);
+            case "--cut" -> parseCut(name, value);
             case "--gst" -> {
                 options.gstMicros = OptionText.micros(name, value);
-                gstGiven = true;
+                hasExplicitGst = true;
             }
-            case "--topology" -> options.topology = word(name, value, Topology.values());
+            case "--topology" -> options.topology = enumValue(name, value, Topology.values());
             default -> throw new OptionError(name, "is not an option of a simulated run");
         }
     }
 
-    private void cut(String name, String value) {
-        int colon = colon(name, value, "FROM..TO:A>B");
+    private void parseCut(String name, String value) {
+        int colon = indexOfColon(name, value, "FROM..TO:A>B");
         long[] interval = OptionText.interval(name, value.substring(0, colon));
         String link = value.substring(colon + 1);
         int arrow = link.indexOf('>');
@@ -229,10 +230,10 @@ final class SimOptionsParser {
         }
         int from = OptionText.number(name, link.substring(0, arrow), 0, options.replicas - 1);
         int to = OptionText.number(name, link.substring(arrow + 1), 0, options.replicas - 1);
-        options.cuts.add(new Cut(interval[0], interval[1], from, to));
+        options.cuts.add(new LinkCut(interval[0], interval[1], from, to));
     }
 
-    private static int colon(String name, String value, String form) {
+    private static int indexOfColon(String name, String value, String form) {
         int colon = value.indexOf(':');
         if (colon < 0) {
             throw new OptionError(name, form, value);
@@ -240,19 +241,19 @@ final class SimOptionsParser {
         return colon;
     }
 
-    private void byzantine(String name, String value) {
+    private void parseByzantine(String name, String value) {
         int equals = equals(name, value, "REPLICA=BEHAVIOUR[:ARGUMENT][,BEHAVIOUR...]");
         int replica = OptionText.number(name, value.substring(0, equals), 0, options.replicas - 1);
         List<BehaviourSpec> specs = new ArrayList<>(options.byzantine.getOrDefault(replica, List.of()));
-        specs.addAll(BehaviourSpec.parseAll(name, value.substring(equals + 1), BehaviourSpec.REPLICA));
+        specs.addAll(BehaviourSpec.parseAll(name, value.substring(equals + 1), BehaviourSpec.REPLICA_BEHAVIOURS));
         options.byzantine.put(replica, specs);
     }
 
-    private void byzantineClient(String name, String value) {
+    private void parseByzantineClient(String name, String value) {
         int equals = equals(name, value, "CLIENT=BEHAVIOUR[,BEHAVIOUR...]");
         int client = OptionText.number(name, value.substring(0, equals), 0, options.clients - 1);
         List<BehaviourSpec> specs = new ArrayList<>(options.byzantineClients.getOrDefault(client, List.of()));
-        specs.addAll(BehaviourSpec.parseAll(name, value.substring(equals + 1), BehaviourSpec.CLIENT));
+        specs.addAll(BehaviourSpec.parseAll(name, value.substring(equals + 1), BehaviourSpec.CLIENT_BEHAVIOURS));
         options.byzantineClients.put(client, specs);
     }
 
@@ -264,7 +265,7 @@ final class SimOptionsParser {
         return equals;
     }
 
-    private void clockSkew(String name, String value) {
+    private void parseClockSkew(String name, String value) {
         int equals = equals(name, value, "REPLICA=MILLISECONDS");
         int replica = OptionText.number(name, value.substring(0, equals), 0, options.replicas - 1);
         String millis = value.substring(equals + 1);
@@ -284,7 +285,7 @@ final class SimOptionsParser {
         return ids;
     }
 
-    private static <E extends Enum<E>> E word(String name, String value, E[] words) {
+    private static <E extends Enum<E>> E enumValue(String name, String value, E[] words) {
         List<String> known = new ArrayList<>();
         for (E word : words) {
             String text = word.name().toLowerCase(Locale.ROOT);
@@ -296,13 +297,13 @@ final class SimOptionsParser {
         throw new OptionError(name, "one of " + String.join(", ", known), value);
     }
 
-    private static String word(Enum<?> value) {
+    private static String enumValue(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
     /** Parses overrides of the default parameters, for example {@code checkpointInterval=8,window=32}. */
     private static ProtocolParameters parameters(String name, String value) {
-        Map<String, Integer> fields = ParameterFields.of(SimOptions.PARAMETERS);
+        Map<String, Integer> fields = ParameterFields.of(SimOptions.DEFAULT_PARAMETERS);
         for (String field : value.split(",", -1)) {
             int equals = equals(name, field, "FIELD=NUMBER[,FIELD=NUMBER...]");
             String key = field.substring(0, equals);
@@ -321,20 +322,23 @@ final class SimOptionsParser {
     /** Formats options as command-line arguments. This is the inverse of {@link #parse}. */
     static List<String> write(SimOptions options) {
         SimOptions defaults = SimOptions.defaults();
-        Words words = new Words();
+        ArgumentList words = new ArgumentList();
         words.add("--seed", options.seed());
-        words.addUnless("--replicas", options.replicas(), defaults.replicas());
-        words.addUnless("--clients", options.clients(), defaults.clients());
-        words.addUnless("--administrators", options.atLeastAdministrators(), defaults.atLeastAdministrators());
-        words.addUnless(
+        words.addUnlessDefault("--replicas", options.replicas(), defaults.replicas());
+        words.addUnlessDefault("--clients", options.clients(), defaults.clients());
+        words.addUnlessDefault("--administrators", options.administratorsMin(), defaults.administratorsMin());
+        words.addUnlessDefault(
                 "--administrators-after",
-                options.administratorsAfter() == GenesisRegistry.NOT_YET ? ASKED : options.administratorsAfter(),
+                options.administratorsAfter() == GenesisRegistry.NOT_ACTIVATED
+                        ? ON_REQUEST
+                        : options.administratorsAfter(),
                 defaults.administratorsAfter());
-        words.addUnless("--ops", options.ops(), defaults.ops());
-        words.addUnless("--workload", word(options.workload()), word(defaults.workload()));
-        words.addUnless("--think", OptionText.time(options.thinkMicros()), OptionText.time(defaults.thinkMicros()));
+        words.addUnlessDefault("--ops", options.ops(), defaults.ops());
+        words.addUnlessDefault("--workload", enumValue(options.workload()), enumValue(defaults.workload()));
+        words.addUnlessDefault(
+                "--think", OptionText.time(options.thinkMicros()), OptionText.time(defaults.thinkMicros()));
         words.addProbability("--read-share", options.readShare(), defaults.readShare());
-        words.addUnless("--spread", options.spreadBytes(), defaults.spreadBytes());
+        words.addUnlessDefault("--spread", options.broadcastBytes(), defaults.broadcastBytes());
         options.byzantine().forEach((node, specs) -> words.add("--byzantine", node + "=" + join(specs)));
         options.byzantineClients().forEach((node, specs) -> words.add("--byzantine-client", node + "=" + join(specs)));
         writeNet(options.net(), defaults.net(), words);
@@ -342,22 +346,22 @@ final class SimOptionsParser {
             words.add(fault.kind().option(), fault);
         }
         options.clocks().skewMillis().forEach((node, millis) -> words.add("--clock-skew", node + "=" + millis));
-        words.addUnless(
+        words.addUnlessDefault(
                 "--clock-drift", options.clocks().driftPpm(), defaults.clocks().driftPpm());
         SimOptions.Disk disk = options.disk();
-        words.addUnless(
+        words.addUnlessDefault(
                 "--disk-latency",
                 OptionText.interval(disk.latencyMinMicros(), disk.latencyMaxMicros()),
                 OptionText.interval(
                         defaults.disk().latencyMinMicros(), defaults.disk().latencyMaxMicros()));
         writeParameters(options.parameters(), words);
-        words.addUnless("--crypto", options.realCrypto() ? "real" : "fast", "fast");
+        words.addUnlessDefault("--crypto", options.realCrypto() ? "real" : "fast", "fast");
         words.addSwitch("--codec", options.codec());
-        words.addProbability("--flip", options.flip(), 0);
-        if (!options.removed().isEmpty()) {
-            words.add("--without", decisions(options.removed()));
+        words.addProbability("--flip", options.bitFlipRate(), 0);
+        if (!options.removedFaults().isEmpty()) {
+            words.add("--without", decisions(options.removedFaults()));
         }
-        options.only().ifPresent(kept -> words.add("--only", kept.isEmpty() ? "none" : decisions(kept)));
+        options.onlyFaults().ifPresent(kept -> words.add("--only", kept.isEmpty() ? "none" : decisions(kept)));
         words.addSwitch("--json", options.output().json());
         options.output().report().ifPresent(file -> words.add("--report", file));
         options.output().trace().ifPresent(file -> words.add("--trace", file));
@@ -365,30 +369,31 @@ final class SimOptionsParser {
         return List.copyOf(words.words);
     }
 
-    private static void writeNet(SimOptions.Net net, SimOptions.Net defaults, Words words) {
-        words.addUnless("--topology", word(net.topology()), word(defaults.topology()));
-        words.addUnless(
+    private static void writeNet(SimOptions.Net net, SimOptions.Net defaults, ArgumentList words) {
+        words.addUnlessDefault("--topology", enumValue(net.topology()), enumValue(defaults.topology()));
+        words.addUnlessDefault(
                 "--latency",
                 OptionText.interval(net.latencyMinMicros(), net.latencyMaxMicros()),
                 OptionText.interval(defaults.latencyMinMicros(), defaults.latencyMaxMicros()));
-        words.addProbability("--tail", net.tail(), 0);
-        words.addProbability("--drop", net.drop(), 0);
-        net.dropTypes().forEach((type, p) -> words.add("--drop-type", word(type) + "=" + OptionText.probability(p)));
-        words.addProbability("--duplicate", net.duplicate(), 0);
-        words.addProbability("--reorder", net.reorder(), 0);
+        words.addProbability("--tail", net.tailRate(), 0);
+        words.addProbability("--drop", net.dropRate(), 0);
+        net.dropTypes()
+                .forEach((type, p) -> words.add("--drop-type", enumValue(type) + "=" + OptionText.probability(p)));
+        words.addProbability("--duplicate", net.duplicateRate(), 0);
+        words.addProbability("--reorder", net.reorderRate(), 0);
         for (Partition partition : net.partitions()) {
             String interval = OptionText.interval(partition.fromMicros(), partition.toMicros());
             words.add("--partition", interval + ":" + OptionText.groups(partition.groups()));
         }
-        for (Cut cut : net.cuts()) {
+        for (LinkCut cut : net.cuts()) {
             String interval = OptionText.interval(cut.fromMicros(), cut.toMicros());
             words.add("--cut", interval + ":" + cut.from() + ">" + cut.to());
         }
         words.add("--gst", OptionText.time(net.gstMicros()));
     }
 
-    private static void writeParameters(ProtocolParameters parameters, Words words) {
-        Map<String, Integer> defaults = ParameterFields.of(SimOptions.PARAMETERS);
+    private static void writeParameters(ProtocolParameters parameters, ArgumentList words) {
+        Map<String, Integer> defaults = ParameterFields.of(SimOptions.DEFAULT_PARAMETERS);
         List<String> changed = new ArrayList<>();
         ParameterFields.of(parameters).forEach((field, value) -> {
             if (!value.equals(defaults.get(field))) {
@@ -408,7 +413,7 @@ final class SimOptionsParser {
         return String.join(",", specs.stream().map(BehaviourSpec::toString).toList());
     }
 
-    private static final class Words {
+    private static final class ArgumentList {
         private final List<String> words = new ArrayList<>();
 
         void add(String name, Object value) {
@@ -416,7 +421,7 @@ final class SimOptionsParser {
             words.add(value.toString());
         }
 
-        void addUnless(String name, Object value, Object standard) {
+        void addUnlessDefault(String name, Object value, Object standard) {
             if (!value.equals(standard)) {
                 add(name, value);
             }

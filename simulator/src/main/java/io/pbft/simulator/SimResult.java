@@ -19,22 +19,22 @@ import java.util.TreeMap;
  *
  * @param verdict the outcome; a safety violation takes precedence over a liveness violation
  * @param committed the number of operations that correct replicas executed
- * @param views the highest view that a correct replica reached
+ * @param highestView the highest view that a correct replica reached
  * @param wallMillis the elapsed real time, which is the only value that can differ between runs of the same seed
  * @param messages the number of messages sent, counted once per receiver
  * @param traffic the messages by type
  * @param latenciesMicros the client latency of each reply, in virtual microseconds
  * @param traceHash a hash that is equal for equal histories
- * @param decided whether the linearizability search finished for every key
- * @param plan the random faults that occurred
+ * @param searchCompleted whether the linearizability search finished for every key
+ * @param firedFaults the random faults that occurred
  */
 public record SimResult(
         SimOptions options,
         Verdict verdict,
         List<Findings.Violation> violations,
         long committed,
-        long answered,
-        long views,
+        long replyCount,
+        long highestView,
         long virtualMillis,
         long wallMillis,
         long messages,
@@ -42,10 +42,10 @@ public record SimResult(
         List<Long> latenciesMicros,
         long events,
         long traceHash,
-        boolean decided,
+        boolean searchCompleted,
         boolean tooManyFaulty,
         Map<String, Long> probes,
-        List<FaultPlan.Decision> plan,
+        List<FaultPlan.Decision> firedFaults,
         String trace) {
     /** The overall outcome of a run. */
     public enum Verdict {
@@ -69,7 +69,7 @@ public record SimResult(
         traffic = Collections.unmodifiableSortedMap(new TreeMap<>(traffic));
         latenciesMicros = List.copyOf(latenciesMicros);
         probes = Collections.unmodifiableMap(new TreeMap<>(probes));
-        plan = List.copyOf(plan);
+        firedFaults = List.copyOf(firedFaults);
     }
 
     /** Returns the command that reproduces this run. */
@@ -91,9 +91,9 @@ public record SimResult(
             one.put("text", violation.text());
         }
         json.put("committed", committed);
-        json.put("answered", answered);
+        json.put("answered", replyCount);
         json.put("operations", options.ops());
-        json.put("views", views);
+        json.put("views", highestView);
         json.put("virtualMillis", virtualMillis);
         json.put("wallMillis", wallMillis);
         json.put("messages", messages);
@@ -104,10 +104,10 @@ public record SimResult(
         for (Check check : Check.values()) {
             checks.put(check.label(), violations.stream().noneMatch(violation -> violation.check() == check));
         }
-        json.put("linearizabilityDecided", decided);
+        json.put("linearizabilityDecided", searchCompleted);
         ObjectNode counts = json.putObject("probes");
         probes.forEach(counts::put);
-        json.put("faults", plan.size());
+        json.put("faults", firedFaults.size());
         json.put("command", command());
         return json;
     }

@@ -5,18 +5,18 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Sealer;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.simulator.byzantine.Conspiracy;
-import io.pbft.simulator.byzantine.Liar;
-import io.pbft.simulator.byzantine.LyingClient;
+import io.pbft.simulator.byzantine.ByzantineClient;
+import io.pbft.simulator.byzantine.ByzantineReplica;
+import io.pbft.simulator.byzantine.CollusionState;
 import io.pbft.simulator.check.Check;
 import io.pbft.simulator.check.Checks;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.ClientNode;
+import io.pbft.simulator.node.KeyThief;
 import io.pbft.simulator.node.ReplicaNode;
-import io.pbft.simulator.node.Thief;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.Keyed;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,7 +31,7 @@ import java.util.function.Function;
  *
  * <p>The deadline is derived from the options. After the last fault has ended (the network is stable, crashed replicas
  * have restarted and pauses are over), at most f replicas are faulty. Each view that one of them leads costs one
- * view-change timeout, which is bounded by its backoff limit. See {@link #boundMicros}.
+ * view-change timeout, which is bounded by its backoff limit. See {@link #livenessBoundMicros}.
  *
  * <p>Not thread-safe. Each run uses one thread, and separate runs may execute in parallel.
  */
@@ -44,26 +44,26 @@ public final class Simulation {
     private final List<ReplicaNode> replicas = new ArrayList<>();
     private final List<ReplicaNode> twins = new ArrayList<>();
     private final List<ClientNode> clients = new ArrayList<>();
-    private final List<Thief> thieves = new ArrayList<>();
-    private final Processes processes;
+    private final List<KeyThief> thieves = new ArrayList<>();
+    private final ReplicaProcesses processes;
 
     /** The administrators, if the run has any. */
     private final Optional<AdministratorNode> administrators;
 
     private final boolean tooManyFaulty;
-    private final long quietMicros;
-    private final int patience;
+    private final long faultsEndMicros;
+    private final int timeoutFactor;
 
-    private Simulation(SimOptions options, World world, int patience) {
+    private Simulation(SimOptions options, World world, int timeoutFactor) {
         this.options = options;
-        this.patience = patience;
+        this.timeoutFactor = timeoutFactor;
         this.world = world;
-        SortedSet<Integer> faulty = new TreeSet<>(options.faulty());
-        faulty.addAll(options.gone());
+        SortedSet<Integer> faulty = new TreeSet<>(options.faultyReplicas());
+        faulty.addAll(options.permanentlyDown());
         this.tooManyFaulty = faulty.size() > options.quorum().faulty();
         this.checks = new Checks(world, this::disk);
-        this.quietMicros = options.quietMicros();
-        this.processes = new Processes(options, world, replicas);
+        this.faultsEndMicros = options.faultsEndMicros();
+        this.processes = new ReplicaProcesses(options, world, replicas);
         build();
         this.administrators = administrators();
     }
@@ -88,11 +88,11 @@ public final class Simulation {
     /**
      * Runs a simulation with {@code patience} times the liveness bound, to distinguish a slow cluster from a stuck one.
      */
-    static SimResult runPatiently(SimOptions options, int patience) {
+    static SimResult runWithLongerTimeout(SimOptions options, int patience) {
         return new Simulation(options, new World(options, false), patience).run();
     }
 
-    static SimResult runPatiently(SimOptions options, int patience, Function<Keyed, Application> application) {
+    static SimResult runWithLongerTimeout(SimOptions options, int patience, Function<Keyed, Application> application) {
         return new Simulation(options, new World(options, false, application), patience).run();
     }
 
@@ -101,8 +101,8 @@ public final class Simulation {
     }
 
     private void build() {
-        Conspiracy conspiracy =
-                new Conspiracy(options.quorum(), about -> world.keyed().bits(Fault.TRUST, about, 0));
+        CollusionState conspiracy = new CollusionState(
+                options.quorum(), about -> world.keyedRandom().randomBits(DecisionKind.TRUST, about, 0));
         for (int i = 0; i < options.replicas(); i++) {
             List<BehaviourSpec> specs = options.byzantine().getOrDefault(i, List.of());
             Sealer sealer = world.takeSealer(NodeId.replica(i));
@@ -111,10 +111,10 @@ public final class Simulation {
             if (specs.stream().anyMatch(spec -> spec.name().equals("twin"))) {
                 ReplicaNode twin = replica(i, true, sealer, specs, conspiracy);
                 twins.add(twin);
-                listenApart(node, twin);
+                splitTwinTraffic(node, twin);
             }
         }
-        for (int i = options.replicas(); i < options.replicas() + options.spares(); i++) {
+        for (int i = options.replicas(); i < options.replicas() + options.spareReplicaCount(); i++) {
             replicas.add(replica(i, false, world.takeSealer(NodeId.replica(i)), List.of(), conspiracy));
         }
         for (int i = 0; i < options.clients(); i++) {
@@ -122,25 +122,26 @@ public final class Simulation {
             ClientNode client = new ClientNode(world, i, correct, world.application(), checks);
             clients.add(client);
             if (!correct) {
-                LyingClient.corrupt(world, client, options.byzantineClients().getOrDefault(i, List.of()), checks);
+                ByzantineClient.install(
+                        world, client, options.byzantineClients().getOrDefault(i, List.of()), checks);
             }
         }
     }
 
     private Optional<AdministratorNode> administrators() {
-        if (!world.hasFounders()) {
+        if (!world.hasReplicatedRegistry()) {
             return Optional.empty();
         }
-        options.rotated().forEach(client -> thieves.add(new Thief(world, clients.get(client))));
+        options.rotatedClients().forEach(client -> thieves.add(new KeyThief(world, clients.get(client))));
         return Optional.of(new AdministratorNode(world, clients, processes, checks));
     }
 
     private ReplicaNode replica(
-            int index, boolean second, Sealer sealer, List<BehaviourSpec> specs, Conspiracy conspiracy) {
-        boolean correct = !options.faulty().contains(index);
+            int index, boolean second, Sealer sealer, List<BehaviourSpec> specs, CollusionState conspiracy) {
+        boolean correct = !options.faultyReplicas().contains(index);
         ReplicaNode node = new ReplicaNode(world, index, second, sealer, correct, checks);
         if (!specs.isEmpty()) {
-            Liar.corrupt(world, node, specs, conspiracy);
+            ByzantineReplica.install(world, node, specs, conspiracy);
         }
         return node;
     }
@@ -149,52 +150,52 @@ public final class Simulation {
      * Splits incoming traffic between two twins (Bano et al., "Twins: BFT systems made robust", OPODIS'21). Each sender
      * reaches the first twin, the second or both, and the assignment changes periodically.
      */
-    private void listenApart(ReplicaNode first, ReplicaNode second) {
+    private void splitTwinTraffic(ReplicaNode first, ReplicaNode second) {
         long epochMicros = 150_000;
         int pair = first.endpoint();
-        first.listenOn((from, now) -> side(from, now / epochMicros, pair) != 1);
-        second.listenOn((from, now) -> side(from, now / epochMicros, pair) != 0);
+        first.setTwinFilter((from, now) -> twinSide(from, now / epochMicros, pair) != 1);
+        second.setTwinFilter((from, now) -> twinSide(from, now / epochMicros, pair) != 0);
     }
 
-    private long side(int from, long epoch, int pair) {
-        return world.keyed().between(Fault.TWIN_SIDE, epoch, (long) pair << 32 | from, 0, 2);
+    private long twinSide(int from, long epoch, int pair) {
+        return world.keyedRandom().between(DecisionKind.TWIN_SIDE, epoch, (long) pair << 32 | from, 0, 2);
     }
 
     private SimResult run() {
         long startedNanos = System.nanoTime();
         FaultSchedule schedule = new FaultSchedule(options, world, replicas, clients, administrators, processes);
-        schedule.start();
+        schedule.startReplicas();
         for (ReplicaNode twin : twins) {
             processes.watchTwin(twin);
             twin.start(false);
         }
         administrators.ifPresent(AdministratorNode::start);
-        thieves.forEach(Thief::start);
-        schedule.begin();
-        drive();
-        checks.finish(replicas, quietMicros);
+        thieves.forEach(KeyThief::start);
+        schedule.scheduleFaults();
+        runEventLoop();
+        checks.finish(replicas, faultsEndMicros);
         long wallMillis = (System.nanoTime() - startedNanos) / 1_000_000;
         return result(wallMillis);
     }
 
-    private void drive() {
-        long deadline = quietMicros + patience * boundMicros(options);
+    private void runEventLoop() {
+        long deadline = faultsEndMicros + timeoutFactor * livenessBoundMicros(options);
         boolean finished = false;
         while (!finished && world.events().nextTime() <= deadline) {
             for (int i = 0; i < WAIT_STEP_EVENTS && world.events().nextTime() <= deadline; i++) {
                 world.events().step();
             }
-            finished = checks.findings().anySafety() || (world.now() >= quietMicros && isSettled());
+            finished = checks.findings().anySafety() || (world.now() >= faultsEndMicros && isFinished());
         }
         if (!finished && !tooManyFaulty) {
-            checks.findings().report(Check.LIVENESS, unfinished(deadline));
+            checks.findings().report(Check.LIVENESS, describeUnfinished(deadline));
         }
     }
 
     /** Returns whether every correct client has its replies and every correct replica has executed the whole log. */
-    private boolean isSettled() {
+    private boolean isFinished() {
         for (ClientNode client : clients) {
-            if (isExpected(client) && !(client.isDone() && isTold(client))) {
+            if (mustMakeProgress(client) && !(client.isDone() && hasAllEvents(client))) {
                 return false;
             }
         }
@@ -202,9 +203,9 @@ public final class Simulation {
             return false;
         }
         for (ReplicaNode replica : replicas) {
-            if (isExpected(replica)
+            if (mustMakeProgress(replica)
                     && replica.report().map(ReplicaReport::lastExecuted).orElse(-1L)
-                            < checks.order().last()) {
+                            < checks.order().lastSeq()) {
                 return false;
             }
         }
@@ -212,43 +213,43 @@ public final class Simulation {
     }
 
     /** Correct clients must receive their replies unless they are revoked. */
-    private boolean isExpected(ClientNode client) {
-        return client.correct() && options.isServed(client.index());
+    private boolean mustMakeProgress(ClientNode client) {
+        return client.isCorrect() && options.isServed(client.index());
     }
 
     /** A client whose permissions change may be denied the events that it subscribes to. */
-    private boolean isTold(ClientNode client) {
-        return client.isTold() || options.isLimited(client.index());
+    private boolean hasAllEvents(ClientNode client) {
+        return client.hasAllEvents() || options.hasPermissionChange(client.index());
     }
 
     /** Returns whether the replica must catch up. This includes a replica that lost its disk and rejoined. */
-    private boolean isExpected(ReplicaNode replica) {
-        return options.recovers(replica.index());
+    private boolean mustMakeProgress(ReplicaNode replica) {
+        return options.mustRecover(replica.index());
     }
 
-    private String unfinished(long deadline) {
+    private String describeUnfinished(long deadline) {
         StringBuilder text = new StringBuilder("at " + deadline / 1_000 + " ms, "
-                + patience * boundMicros(options) / 1_000 + " ms after the last fault:");
+                + timeoutFactor * livenessBoundMicros(options) / 1_000 + " ms after the last fault:");
         for (ClientNode client : clients) {
-            if (isExpected(client) && !client.isDone()) {
+            if (mustMakeProgress(client) && !client.isDone()) {
                 text.append(" client ")
                         .append(client.index())
                         .append(" waits for ")
-                        .append(client.waiting());
-                text.append(client.waiting() == 1 ? " answer" : " answers");
-                text.append(client.wasServedInTheEnd() ? ";" : ", and had none since the last fault;");
+                        .append(client.inFlightCount());
+                text.append(client.inFlightCount() == 1 ? " answer" : " answers");
+                text.append(client.wasServedAfterFaults() ? ";" : ", and had none since the last fault;");
             }
-            if (isExpected(client) && !isTold(client)) {
+            if (mustMakeProgress(client) && !hasAllEvents(client)) {
                 text.append(" client ").append(client.index()).append(" was not told of all events;");
             }
         }
         administrators
                 .filter(node -> !node.isDone())
                 .ifPresent(node -> text.append(" the administrators have ")
-                        .append(node.waiting())
+                        .append(node.pendingTaskCount())
                         .append(" things left to do;"));
         for (ReplicaNode replica : replicas) {
-            text.append(' ').append(replica.name()).append(replica.correct() ? "" : " (faulty)");
+            text.append(' ').append(replica.name()).append(replica.isCorrect() ? "" : " (faulty)");
             Optional<ReplicaReport> report = replica.report();
             if (report.isEmpty()) {
                 text.append(" down;");
@@ -258,7 +259,7 @@ public final class Simulation {
                 text.append(" executed ")
                         .append(r.lastExecuted())
                         .append('/')
-                        .append(checks.order().last());
+                        .append(checks.order().lastSeq());
                 text.append(" stable ").append(r.stableCheckpoint()).append(';');
             }
         }
@@ -274,7 +275,7 @@ public final class Simulation {
      * can delay a request for the fairness timeout. The bound also includes the remaining operations, state transfer
      * and catch-up, which are budgeted in multiples of the latency and the status interval.
      */
-    static long boundMicros(SimOptions options) {
+    static long livenessBoundMicros(SimOptions options) {
         ProtocolParameters p = options.parameters();
         long latency = options.latencyMaxMicros();
         long views = options.quorum().faulty() + 2L;
@@ -286,15 +287,15 @@ public final class Simulation {
         long catchUp = 20L * (1_000L * p.statusIntervalMillis() + 4 * latency);
         // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new
         // cluster.
-        long perBorder = 2L * options.greatestLimits().window() * 10 * latency
+        long perBoundary = 2L * options.maxParameters().window() * 10 * latency
                 + catchUp
                 + perView
-                + 2 * AdministratorNode.patienceMicros(options);
+                + 2 * AdministratorNode.timeoutMicros(options);
         return views * perView
                 + operations * perOperation
                 + clientBackOff
                 + catchUp
-                + options.borders() * perBorder
+                + options.eraChangeCount() * perBoundary
                 + administrationMicros(options);
     }
 
@@ -305,7 +306,7 @@ public final class Simulation {
      */
     private static long administrationMicros(SimOptions options) {
         long tasks = options.faults().stream()
-                .filter(fault -> fault.kind().isAdministered())
+                .filter(fault -> fault.kind().needsAdministrators())
                 .count();
         long operationMicros = 1_000L * options.parameters().requestTimeoutMillis() + 20 * options.latencyMaxMicros();
         // An idle version 1 cluster uses null requests to reach the sequence number that activates administrators.
@@ -315,7 +316,7 @@ public final class Simulation {
                         + Math.min(
                                 options.administratorsAfter(),
                                 2L * options.parameters().window());
-        return tasks == 0 ? 0 : (tasks * 8 + begins) * operationMicros + 16 * AdministratorNode.patienceMicros(options);
+        return tasks == 0 ? 0 : (tasks * 8 + begins) * operationMicros + 16 * AdministratorNode.timeoutMicros(options);
     }
 
     private SimResult result(long wallMillis) {
@@ -326,20 +327,20 @@ public final class Simulation {
                 options,
                 verdict,
                 checks.findings().violations(),
-                checks.order().operations(),
-                checks.history().answered(),
+                checks.order().operationCount(),
+                checks.history().replyCount(),
                 checks.highestView(),
                 world.now() / 1_000,
                 wallMillis,
-                world.network().sent(),
+                world.network().sentCount(),
                 world.network().traffic(),
                 world.latenciesMicros(),
-                world.events().executed(),
+                world.events().executedCount(),
                 world.trace().hash(),
-                checks.decided(),
+                checks.searchCompleted(),
                 tooManyFaulty,
                 world.probes(),
-                world.plan().fired(),
+                world.faultPlan().fired(),
                 world.trace().text());
     }
 }

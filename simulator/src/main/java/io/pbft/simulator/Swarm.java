@@ -2,10 +2,10 @@ package io.pbft.simulator;
 
 import io.pbft.protocol.MessageType;
 import io.pbft.replica.core.GenesisRegistry;
-import io.pbft.simulator.world.Cut;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.Keyed;
+import io.pbft.simulator.world.LinkCut;
 import io.pbft.simulator.world.Partition;
 import io.pbft.simulator.world.Topology;
 import java.util.ArrayList;
@@ -34,7 +34,7 @@ public final class Swarm {
         NETWORK
     }
 
-    /** The maximum number of behaviours that {@link #byzantine} assigns to one replica. */
+    /** The maximum number of behaviours that {@link #addByzantineReplicas} assigns to one replica. */
     private static final int BEHAVIOURS_MAX = 3;
 
     /** The message types that are candidates for a higher loss rate. */
@@ -53,7 +53,7 @@ public final class Swarm {
             MessageType.STATUS);
 
     /** The minimum result capacity at which each client's share can hold one registry entry. */
-    private static final int ROOM_FOR_ADMINISTRATORS = 4 << 10;
+    private static final int ADMIN_RESULT_BYTES_MIN = 4 << 10;
 
     /** The session window for a greedy client, equal to the number of requests that a replica queues per client. */
     private static final int GREEDY_WINDOW = 4_096;
@@ -65,19 +65,20 @@ public final class Swarm {
     private static final String FALSE_OUTLINES = "false-outlines";
 
     /** The behaviours that affect only clients. */
-    private static final List<String> CLIENT_LIES = List.of("other-cluster", "false-view", "refuse", "flood-clients");
+    private static final List<String> CLIENT_ATTACKS =
+            List.of("other-cluster", "false-view", "refuse", "flood-clients");
 
     /** The behaviours that a replica can have on its own and that are not selected separately. */
-    private static final List<String> ALONE = BehaviourSpec.REPLICA.stream()
+    private static final List<String> STANDALONE_BEHAVIOURS = BehaviourSpec.REPLICA_BEHAVIOURS.stream()
             .filter(name -> !List.of(
                             "twin", "collude", "old-requests", "lie-events", "beyond-border", "deny-state", OWN_KEYS)
                     .contains(name))
-            .filter(name -> !CLIENT_LIES.contains(name) && !name.equals(FALSE_OUTLINES))
+            .filter(name -> !CLIENT_ATTACKS.contains(name) && !name.equals(FALSE_OUTLINES))
             .toList();
 
     private static final List<Workload> WORKLOADS = List.of(Workload.KV, Workload.APPEND, Workload.COUNTER);
 
-    private final Keyed keyed;
+    private final Keyed keyedRandom;
     private final SimOptions base;
     private final SimOptions.Builder options;
     private final Style style;
@@ -85,10 +86,10 @@ public final class Swarm {
     private final SortedSet<Integer> faulty = new TreeSet<>();
     private final int faultyMax;
     private final boolean moreThanF;
-    private long draws;
+    private long drawCount;
 
     private Swarm(long seed, SimOptions base, boolean moreThanF) {
-        this.keyed = new Keyed(seed, new FaultPlan());
+        this.keyedRandom = new Keyed(seed, new FaultPlan());
         this.base = base;
         this.options = base.toBuilder();
         options.seed(seed);
@@ -99,16 +100,16 @@ public final class Swarm {
     }
 
     /** Generates the options for {@code seed}. The cluster size, operation count and output come from {@code base}. */
-    static SimOptions draw(long seed, SimOptions base) {
-        return new Swarm(seed, base, false).draw();
+    static SimOptions generate(long seed, SimOptions base) {
+        return new Swarm(seed, base, false).generate();
     }
 
     /**
-     * Like {@link #draw}, but allows f + 1 faulty replicas if one of them has lost its disk and therefore cannot vote.
+     * Like {@link #generate}, but allows f + 1 faulty replicas if one of them has lost its disk and therefore cannot vote.
      * The cluster may then stall, but must remain safe.
      */
-    public static SimOptions drawMoreThanF(long seed, SimOptions base) {
-        return new Swarm(seed, base, true).draw();
+    public static SimOptions generateMoreThanF(long seed, SimOptions base) {
+        return new Swarm(seed, base, true).generate();
     }
 
     /** Returns the kind of run that {@code seed} generates. */
@@ -121,7 +122,7 @@ public final class Swarm {
     }
 
     private long upTo(long max) {
-        return keyed.between(Fault.SWARM, draws++, 0, 0, max);
+        return keyedRandom.between(DecisionKind.SWARM, drawCount++, 0, 0, max);
     }
 
     private long between(long min, long max) {
@@ -138,73 +139,73 @@ public final class Swarm {
         return upTo(99) < percent;
     }
 
-    private SimOptions draw() {
-        work();
-        parameters();
-        latency();
+    private SimOptions generate() {
+        chooseWorkload();
+        chooseParameters();
+        chooseLatency();
         if (style == Style.SWARM && chance(35)) {
-            scenario();
+            addScenario();
             boolean calm = options.gstMicros == 0;
             if (!calm) {
-                operators();
+                addOperatorActions();
             }
-            followers();
-            administrators(!calm);
-            spreading(calm);
+            addSubscribers();
+            addAdminChanges(!calm);
+            addRequestBroadcast(calm);
             return options.build();
         }
         if (maybe(style == Style.NETWORK ? 90 : 55)) {
-            network();
+            addNetworkFaults();
         }
         if (style == Style.TWINS) {
-            twins();
+            addTwins();
         } else if (style != Style.NETWORK && maybe(80)) {
-            byzantine();
+            addByzantineReplicas();
         }
         if (maybe(style == Style.NETWORK ? 70 : 35)) {
-            crashes();
+            addCrashes();
         }
         if (maybe(25)) {
-            pauses();
+            addPauses();
         }
         if (style != Style.NETWORK && faulty.size() < faultyMax && chance(15)) {
-            lossForGood();
+            addPermanentFault();
         }
         if (maybe(30)) {
-            clocks();
+            addClockFaults();
         }
         if (style != Style.NETWORK && chance(15)) {
-            byzantineClient();
+            addByzantineClient();
         }
-        encoding();
+        chooseEncoding();
         // Add new random choices at the end, so that existing seeds keep their earlier choices.
         if (maybe(20)) {
-            disks();
+            addDiskFaults();
         }
         if (style != Style.NETWORK && chance(25)) {
-            collusion();
+            addCollusion();
         }
         if (style != Style.NETWORK && options.clients > 1 && chance(10)) {
-            hoarder();
+            addHoardingClient();
         }
         if (style != Style.NETWORK && chance(8)) {
-            alsoLies("old-requests");
+            addReplicaBehaviour("old-requests");
         }
         if (style != Style.NETWORK && chance(15)) {
-            alsoLies(CLIENT_LIES.get((int) upTo(CLIENT_LIES.size() - 1L)));
+            addReplicaBehaviour(CLIENT_ATTACKS.get((int) upTo(CLIENT_ATTACKS.size() - 1L)));
         }
-        operators();
-        followers();
-        administrators(style != Style.NETWORK);
+        addOperatorActions();
+        addSubscribers();
+        addAdminChanges(style != Style.NETWORK);
         if (style != Style.NETWORK && base.administrators() == 0 && options.clients > 1 && chance(5)) {
-            greedyClient();
+            addGreedyClient();
         }
-        spreading(style != Style.NETWORK && chance(40));
+        addRequestBroadcast(style != Style.NETWORK && chance(40));
         return options.build();
     }
 
     /** In runs with administrators, adds clients that broadcast requests and nodes that abuse this mechanism. */
-    private void spreading(boolean toSomeOnly) {
+    private void addRequestBroadcast(boolean toSomeOnly) {
         if (base.administrators() == 0) {
             return;
         }
@@ -216,127 +217,127 @@ public final class Swarm {
         if (!chance(35)) {
             return;
         }
-        options.spreadBytes = chance(70) ? 1 : (int) between(10, 60);
+        options.broadcastBytes = chance(70) ? 1 : (int) between(10, 60);
         if (!options.byzantine.isEmpty() && chance(60)) {
-            alsoLies(FALSE_OUTLINES);
+            addReplicaBehaviour(FALSE_OUTLINES);
         }
         if (toSomeOnly && options.clients > 1) {
-            aClientAlso("partial-spread");
+            addClientBehaviour("partial-spread");
         }
     }
 
     /** In runs with administrators, adds administrative changes and possibly a primary that forges client requests. */
-    private void administrators(boolean withLiars) {
+    private void addAdminChanges(boolean withLiars) {
         if (base.administrators() == 0) {
             return;
         }
-        new Operators(options, base.replicas(), horizonMicros, this::between).changes();
-        if (options.parameters.resultBytesMax() < ROOM_FOR_ADMINISTRATORS) {
+        new OperatorActions(options, base.replicas(), horizonMicros, this::between).addAdminChanges();
+        if (options.parameters.resultBytesMax() < ADMIN_RESULT_BYTES_MIN) {
             options.parameters =
-                    ParameterFields.with(options.parameters, Map.of("resultBytesMax", ROOM_FOR_ADMINISTRATORS));
+                    ParameterFields.with(options.parameters, Map.of("resultBytesMax", ADMIN_RESULT_BYTES_MIN));
         }
         if (chance(25)) {
             long after = between(1, options.parameters.window());
-            options.administratorsAfter = after % 2 == 0 ? after : GenesisRegistry.NOT_YET;
+            options.administratorsAfter = after % 2 == 0 ? after : GenesisRegistry.NOT_ACTIVATED;
         }
         SimOptions drawn = options.build();
-        SortedSet<Integer> all = new TreeSet<>(drawn.faulty());
-        all.addAll(drawn.gone());
+        SortedSet<Integer> all = new TreeSet<>(drawn.faultyReplicas());
+        all.addAll(drawn.permanentlyDown());
         faulty.addAll(all);
         if (withLiars && chance(60)) {
-            alsoLies(OWN_KEYS);
+            addReplicaBehaviour(OWN_KEYS);
         }
         if (chance(50)) {
-            new Operators(options, base.replicas(), horizonMicros, this::between).borders(faultyMax);
+            new OperatorActions(options, base.replicas(), horizonMicros, this::between).addEraChanges(faultyMax);
         }
         if (faultyMax > 0 && chance(15)) {
-            scenarioOfEras();
+            useEraScenario();
         }
     }
 
     /** Replaces all generated faults with an era scenario, because an era boundary lasts only a few messages. */
-    private void scenarioOfEras() {
+    private void useEraScenario() {
         options.dropTypes.clear();
         options.partitions.clear();
         options.cuts.clear();
         options.faults.clear();
         options.byzantine.clear();
         options.byzantineClients.clear();
-        options.drop = 0;
+        options.dropRate = 0;
         options.administratorsAfter = 0;
         options.clients = (int) between(2, 4);
         Scenarios scenarios = new Scenarios(options, base.replicas(), this::between);
         if (chance(30)) {
-            options.gstMicros = scenarios.loseDiskBehindTheBorder(horizonMicros);
+            options.gstMicros = scenarios.loseDiskAfterBoundary(horizonMicros);
         } else {
-            options.gstMicros = scenarios.missTheBorder(horizonMicros);
+            options.gstMicros = scenarios.missEraBoundary(horizonMicros);
         }
     }
 
     /** Adds event subscribers, sometimes with little retention, and possibly a replica that sends them false events. */
-    private void followers() {
+    private void addSubscribers() {
         if (chance(30)) {
             int room = (int) (chance(50) ? between(300, 2_000) : between(8 << 10, 64 << 10));
             options.parameters = ParameterFields.with(options.parameters, Map.of("eventBytesMax", room));
             if (!options.byzantine.isEmpty() && chance(60)) {
-                alsoLies("lie-events");
+                addReplicaBehaviour("lie-events");
             }
         }
     }
 
     /** Adds operator actions: restarts, clock changes, configuration changes and bulk writes. */
-    private void operators() {
+    private void addOperatorActions() {
         if (chance(40) && options.faults.isEmpty() && options.byzantine.isEmpty()) {
             Scenarios scenarios = new Scenarios(options, base.replicas(), this::between);
             long end = chance(50)
-                    ? scenarios.restartWhileOneFetches(horizonMicros)
-                    : scenarios.forgetWhatOthersLack(horizonMicros);
+                    ? scenarios.restartPeersDuringTransfer(horizonMicros)
+                    : scenarios.restartAfterLostVotes(horizonMicros);
             options.gstMicros = Math.max(options.gstMicros, end);
             return;
         }
-        Operators operators = new Operators(options, base.replicas(), horizonMicros, this::between);
+        OperatorActions operators = new OperatorActions(options, base.replicas(), horizonMicros, this::between);
         if (maybe(25)) {
-            operators.stops();
+            operators.addRestarts();
         }
         if (maybe(25)) {
             boolean forEver = style != Style.NETWORK && faulty.size() < faultyMax && chance(30);
-            operators.clocks(forEver ? nextFaulty() : -1);
+            operators.addClockChanges(forEver ? nextFaulty() : -1);
         }
         if (maybe(20)) {
-            operators.clients();
+            operators.addClientRestarts();
         }
         if (chance(10)) {
-            operators.configuration();
+            operators.addOfflineReconfiguration();
         }
         if (chance(10)) {
             options.workload = Workload.BULK;
         }
     }
 
-    private void scenario() {
+    private void addScenario() {
         Scenarios scenarios = new Scenarios(options, base.replicas(), this::between);
         long end = switch ((int) upTo(10)) {
-            case 0 -> scenarios.isolateInTurn(horizonMicros);
-            case 1 -> scenarios.lieToReaders(horizonMicros);
-            case 2 -> scenarios.loseMemory(horizonMicros, moreThanF || faultyMax > 1);
-            case 3 -> scenarios.longStorm();
-            case 4 -> scenarios.farBehind(horizonMicros);
+            case 0 -> scenarios.isolateOneAtATime(horizonMicros);
+            case 1 -> scenarios.staleReads(horizonMicros);
+            case 2 -> scenarios.diskLoss(horizonMicros, moreThanF || faultyMax > 1);
+            case 3 -> scenarios.longOutage();
+            case 4 -> scenarios.laggingReplica(horizonMicros);
             case 5 -> scenarios.restartAndReplay(horizonMicros);
-            case 6 -> scenarios.lieToReaders(horizonMicros / 2);
-            case 7 -> scenarios.dieWhileTheViewChanges(horizonMicros);
-            case 8 -> scenarios.comeBackToALiar(horizonMicros);
-            case 9 -> scenarios.dieWhileTheStateComes(horizonMicros);
-            default -> scenarios.calm();
+            case 6 -> scenarios.staleReads(horizonMicros / 2);
+            case 7 -> scenarios.crashDuringViewChange(horizonMicros);
+            case 8 -> scenarios.returnToByzantinePrimary(horizonMicros);
+            case 9 -> scenarios.crashDuringTransfer(horizonMicros);
+            default -> scenarios.faultFree();
         };
         options.gstMicros = Math.max(options.gstMicros, end);
         if (end > 0 && chance(40)) {
-            crashes();
+            addCrashes();
         }
         if (end > 0
                 && options.byzantine.isEmpty()
                 && options.faults.stream().noneMatch(Swarm::losesDisk)
                 && chance(50)) {
-            byzantine();
+            addByzantineReplicas();
         }
     }
 
@@ -344,14 +345,14 @@ public final class Swarm {
         return fault.kind() == NodeFault.Kind.LOSE_DISK;
     }
 
-    private void work() {
+    private void chooseWorkload() {
         options.workload = WORKLOADS.get((int) upTo(WORKLOADS.size() - 1L));
         options.clients = (int) between(1, 4);
         options.readShare = upTo(60) / 100.0;
         options.thinkMicros = Math.max(1_000, horizonMicros * options.clients / Math.max(1, base.ops()));
     }
 
-    private void parameters() {
+    private void chooseParameters() {
         int interval = (int) between(3, 16);
         int window = (int) between(2L * interval, 4L * interval);
         int request = (int) between(15, 40) * 10;
@@ -371,7 +372,7 @@ public final class Swarm {
                         Map.entry("statusIntervalMillis", (int) between(5, 20) * 10)));
     }
 
-    private void latency() {
+    private void chooseLatency() {
         long kind = upTo(9);
         if (kind < 6) {
             options.latencyMinMicros = 200;
@@ -389,10 +390,10 @@ public final class Swarm {
         options.diskMaxMicros = chance(20) ? 20_000 : 500;
     }
 
-    private void network() {
+    private void addNetworkFaults() {
         options.gstMicros = between(horizonMicros / 4, horizonMicros * 3 / 2);
         if (maybe(50)) {
-            options.drop = between(1, 20) / 100.0;
+            options.dropRate = between(1, 20) / 100.0;
         }
         if (maybe(40)) {
             // View changes are most likely to fail if only some replicas have prepared or committed a batch.
@@ -402,32 +403,32 @@ public final class Swarm {
             }
         }
         if (maybe(40)) {
-            options.duplicate = between(1, 20) / 100.0;
+            options.duplicateRate = between(1, 20) / 100.0;
         }
         if (maybe(50)) {
-            options.reorder = between(1, 30) / 100.0;
+            options.reorderRate = between(1, 30) / 100.0;
         }
         if (maybe(25)) {
-            options.tail = between(1, 10) / 100.0;
+            options.tailRate = between(1, 10) / 100.0;
         }
         if (maybe(45)) {
             for (long i = between(1, 3); i > 0; i--) {
-                partition();
+                addPartition();
             }
         }
         if (maybe(25)) {
             for (long i = between(1, 4); i > 0; i--) {
                 long from = upTo(options.gstMicros);
-                int a = replica();
-                int b = replica();
+                int a = randomReplica();
+                int b = randomReplica();
                 if (a != b) {
-                    options.cuts.add(new Cut(from, between(from, options.gstMicros), a, b));
+                    options.cuts.add(new LinkCut(from, between(from, options.gstMicros), a, b));
                 }
             }
         }
     }
 
-    private void partition() {
+    private void addPartition() {
         List<SortedSet<Integer>> groups = List.of(new TreeSet<>(), new TreeSet<>());
         for (int i = 0; i < base.replicas(); i++) {
             groups.get((int) upTo(1)).add(i);
@@ -438,46 +439,46 @@ public final class Swarm {
         }
     }
 
-    private int replica() {
+    private int randomReplica() {
         return (int) upTo(base.replicas() - 1L);
     }
 
     /** Marks a correct replica as faulty and returns it. The first primary is chosen most often. */
     private int nextFaulty() {
-        int replica = chance(40) ? 0 : replica();
+        int replica = chance(40) ? 0 : randomReplica();
         while (!faulty.add(replica)) {
             replica = (replica + 1) % base.replicas();
         }
         return replica;
     }
 
-    private void twins() {
+    private void addTwins() {
         while (faulty.size() < faultyMax && (faulty.isEmpty() || chance(70))) {
             List<BehaviourSpec> specs = new ArrayList<>();
             specs.add(new BehaviourSpec("twin", "", 0, Long.MAX_VALUE));
             if (chance(20)) {
-                specs.add(behaviour());
+                specs.add(randomBehaviour());
             }
             options.byzantine.put(nextFaulty(), specs);
         }
     }
 
-    private void byzantine() {
+    private void addByzantineReplicas() {
         while (faulty.size() < faultyMax && (faulty.isEmpty() || chance(70))) {
             List<BehaviourSpec> specs = new ArrayList<>();
             for (long i = between(1, BEHAVIOURS_MAX); i > 0; i--) {
-                specs.add(behaviour());
+                specs.add(randomBehaviour());
             }
             options.byzantine.put(nextFaulty(), specs);
         }
     }
 
-    private BehaviourSpec behaviour() {
-        String name = chance(20) ? "random" : ALONE.get((int) upTo(ALONE.size() - 1L));
+    private BehaviourSpec randomBehaviour() {
+        String name = chance(20) ? "random" : STANDALONE_BEHAVIOURS.get((int) upTo(STANDALONE_BEHAVIOURS.size() - 1L));
         String argument = switch (name) {
             case "delay" -> OptionText.time(between(5, 400) * 1_000);
             case "censor" -> Long.toString(upTo(options.clients - 1L));
-            case "selective" -> friends();
+            case "selective" -> randomRecipients();
             default -> "";
         };
         if (chance(50)) {
@@ -487,16 +488,16 @@ public final class Swarm {
         return new BehaviourSpec(name, argument, from, from + between(50, 1_000) * 1_000);
     }
 
-    private String friends() {
+    private String randomRecipients() {
         SortedSet<Integer> ids = new TreeSet<>();
         for (long i = between(1, base.replicas() - 1L); i > 0; i--) {
-            ids.add(replica());
+            ids.add(randomReplica());
         }
         return String.join(",", ids.stream().map(String::valueOf).toList());
     }
 
     /** Crashes and restarts any number of replicas, sometimes all of them simultaneously. */
-    private void crashes() {
+    private void addCrashes() {
         if (chance(15)) {
             long at = upTo(horizonMicros);
             for (int i = 0; i < base.replicas(); i++) {
@@ -506,7 +507,7 @@ public final class Swarm {
         }
         for (long i = between(1, 4); i > 0; i--) {
             long at = upTo(horizonMicros);
-            crash(replica(), at, at + 1_000 + upTo(800_000));
+            crash(randomReplica(), at, at + 1_000 + upTo(800_000));
         }
     }
 
@@ -515,15 +516,15 @@ public final class Swarm {
         options.fault(NodeFault.Kind.RESTART, replica, back);
     }
 
-    private void pauses() {
+    private void addPauses() {
         for (long i = between(1, 3); i > 0; i--) {
             long from = upTo(horizonMicros);
-            options.pause(replica(), from, from + between(20, 900) * 1_000);
+            options.pause(randomReplica(), from, from + between(20, 900) * 1_000);
         }
     }
 
     /** Makes a replica crash permanently, lose its disk, or restart with a corrupt disk. */
-    private void lossForGood() {
+    private void addPermanentFault() {
         int replica = nextFaulty();
         long at = upTo(horizonMicros);
         switch ((int) upTo(2)) {
@@ -537,14 +538,14 @@ public final class Swarm {
     }
 
     /** Adds temporary disk errors and slowdowns, and possibly a disk that misdirects writes. */
-    private void disks() {
+    private void addDiskFaults() {
         for (long i = between(1, 3); i > 0; i--) {
             long from = upTo(horizonMicros);
             NodeFault.Kind kind = chance(60) ? NodeFault.Kind.FAIL_DISK : NodeFault.Kind.SLOW_DISK;
             if (kind == NodeFault.Kind.SLOW_DISK && chance(50)) {
                 kind = NodeFault.Kind.STALL_STATE;
             }
-            options.fault(kind, replica(), from, from + between(1, 400) * 1_000);
+            options.fault(kind, randomReplica(), from, from + between(1, 400) * 1_000);
         }
         if (style != Style.NETWORK && faulty.size() < faultyMax && chance(30)) {
             int replica = nextFaulty();
@@ -555,7 +556,7 @@ public final class Swarm {
     }
 
     /** Adds collusion to the behaviours of every Byzantine replica. */
-    private void collusion() {
+    private void addCollusion() {
         options.byzantine.replaceAll((replica, specs) -> {
             List<BehaviourSpec> more = new ArrayList<>(specs);
             more.add(new BehaviourSpec("collude", "", 0, Long.MAX_VALUE));
@@ -564,7 +565,7 @@ public final class Swarm {
     }
 
     /** Adds a behaviour to an existing Byzantine replica, or to a new one if the fault budget allows. */
-    private void alsoLies(String behaviour) {
+    private void addReplicaBehaviour(String behaviour) {
         int replica;
         if (!options.byzantine.isEmpty()) {
             replica = options.byzantine.firstKey();
@@ -578,7 +579,7 @@ public final class Swarm {
         options.byzantine.put(replica, specs);
     }
 
-    private void clocks() {
+    private void addClockFaults() {
         options.driftPpm = (int) upTo(5_000);
         int skewMax = base.parameters().clockSkewMillis() / 4;
         for (int i = 0; i < base.replicas(); i++) {
@@ -588,21 +589,21 @@ public final class Swarm {
         }
     }
 
-    private void byzantineClient() {
+    private void addByzantineClient() {
         if (options.clients < 2) {
             return;
         }
         List<BehaviourSpec> specs = new ArrayList<>();
         for (long i = between(1, 2); i > 0; i--) {
-            String name = BehaviourSpec.CLIENT.get((int) upTo(5));
+            String name = BehaviourSpec.CLIENT_BEHAVIOURS.get((int) upTo(5));
             specs.add(new BehaviourSpec(name, "", 0, Long.MAX_VALUE));
         }
         options.byzantineClients.put((int) upTo(options.clients - 1L), specs);
     }
 
     /** Adds a client that never acknowledges its large results, and reduces the result capacity. */
-    private void hoarder() {
-        aClientAlso("hoard");
+    private void addHoardingClient() {
+        addClientBehaviour("hoard");
         int room = (int) between(1 << 10, 8 << 10);
         options.parameters = ParameterFields.with(options.parameters, Map.of("resultBytesMax", room));
     }
@@ -611,24 +612,24 @@ public final class Swarm {
      * Adds a client that sends more than all other clients combined, and lets sessions and batches exceed its fair
      * share.
      */
-    private void greedyClient() {
-        aClientAlso("greedy");
+    private void addGreedyClient() {
+        addClientBehaviour("greedy");
         int room = (int) between(12, 48);
         options.parameters = ParameterFields.with(
                 options.parameters, Map.of("batchOperationsMax", room, "sessionWindow", GREEDY_WINDOW));
     }
 
-    private void aClientAlso(String behaviour) {
+    private void addClientBehaviour(String behaviour) {
         int client = (int) upTo(options.clients - 1L);
         List<BehaviourSpec> specs = new ArrayList<>(options.byzantineClients.getOrDefault(client, List.of()));
         specs.add(new BehaviourSpec(behaviour, "", 0, Long.MAX_VALUE));
         options.byzantineClients.put(client, specs);
     }
 
-    private void encoding() {
+    private void chooseEncoding() {
         if (chance(10)) {
             options.codec = true;
-            options.flip = chance(50) ? between(1, 20) / 1_000.0 : 0;
+            options.bitFlipRate = chance(50) ? between(1, 20) / 1_000.0 : 0;
         }
         options.realCrypto = options.realCrypto || chance(1);
     }

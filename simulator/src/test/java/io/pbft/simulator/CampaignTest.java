@@ -19,7 +19,7 @@ class CampaignTest {
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         PrintStream progress = new PrintStream(output, true, StandardCharsets.UTF_8);
         CampaignResult result = Campaign.run(CampaignOptions.parse(List.of(line.split(" "))), progress);
-        assertThat(result.ok())
+        assertThat(result.allPassed())
                 .as(
                         "%s%n%s",
                         output.toString(StandardCharsets.UTF_8), result.toJson().path("failures"))
@@ -59,8 +59,8 @@ class CampaignTest {
     @Test
     void lostDiskInAdditionToFByzantineReplicasIsSafe() throws InterruptedException {
         List<Long> beyond = LongStream.rangeClosed(1, 600)
-                .filter(seed -> Swarm.drawMoreThanF(seed, SimOptions.defaults())
-                                .faulty()
+                .filter(seed -> Swarm.generateMoreThanF(seed, SimOptions.defaults())
+                                .faultyReplicas()
                                 .size()
                         > 1)
                 .boxed()
@@ -97,7 +97,7 @@ class CampaignTest {
                 options -> Simulation.run(
                         options.toBuilder().seed(runs.incrementAndGet()).build(), false),
                 new PrintStream(output, true, StandardCharsets.UTF_8));
-        assertThat(result.ok()).isFalse();
+        assertThat(result.allPassed()).isFalse();
         assertThat(result.count("nondeterministic")).isEqualTo(1);
         assertThat(result.count("ok")).isEqualTo(1);
         assertThat(result.toJson().path("failures").path(0).path("verdict").asText())
@@ -118,7 +118,7 @@ class CampaignTest {
                     return Simulation.run(options, false);
                 },
                 new PrintStream(output, true, StandardCharsets.UTF_8));
-        assertThat(result.ok()).isFalse();
+        assertThat(result.allPassed()).isFalse();
         assertThat(result.count("seeds")).isEqualTo(4);
         assertThat(result.count("broken")).isEqualTo(1);
         assertThat(result.count("ok")).isEqualTo(3);
@@ -141,9 +141,9 @@ class CampaignTest {
     void everySeedBelongsToOneShard() {
         CampaignOptions first = CampaignOptions.parse(List.of("--seeds", "5..9", "--shard", "1/3"));
         CampaignOptions third = CampaignOptions.parse(List.of("--seeds", "5..9", "--shard", "3/3"));
-        assertThat(first.count()).isEqualTo(2);
+        assertThat(first.seedCount()).isEqualTo(2);
         assertThat(first.seed(1)).isEqualTo(8);
-        assertThat(third.count()).isEqualTo(1);
+        assertThat(third.seedCount()).isEqualTo(1);
         assertThat(third.seed(0)).isEqualTo(7);
         assertThatThrownBy(() -> CampaignOptions.parse(List.of("--shard", "4/3")))
                 .isInstanceOf(OptionError.class)

@@ -17,7 +17,7 @@ class DiskFaultsTest {
         assertThat(result.verdict())
                 .as("%s: %s", result.command(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
-        assertThat(result.answered()).isEqualTo(result.options().ops());
+        assertThat(result.replyCount()).isEqualTo(result.options().ops());
     }
 
     private static List<String> lines(SimResult result, String... parts) {
@@ -44,7 +44,7 @@ class DiskFaultsTest {
                 .noneMatch(line -> time(line) > halted && time(line) < 400_000);
         assertThat(lines(result, "\"e\":\"start\"", at)).hasSize(2);
         // A failing disk keeps its durable data, so the replica does not count as faulty.
-        assertThat(result.options().faulty()).isEmpty();
+        assertThat(result.options().faultyReplicas()).isEmpty();
     }
 
     @Test
@@ -59,7 +59,7 @@ class DiskFaultsTest {
     void slowDiskDelaysOnlyItsOwnReplica() {
         SimResult result = run("--seed 23 --slow-disk 2@0..5000 --disk-latency 500us..1ms");
         ok(result);
-        assertThat(result.views()).isZero();
+        assertThat(result.highestView()).isZero();
         long executed = time(
                 lines(result, "\"e\":\"execute\"", "\"at\":\"r1\"", "\"a\":5,").get(0));
         // Only the COMMIT waits for the disk, because an earlier reservation covers the PREPARE.
@@ -87,7 +87,7 @@ class DiskFaultsTest {
         ok(result);
         assertThat(lines(result, "\"e\":\"halt\"", "\"at\":\"r1\"", "is damaged"))
                 .hasSize(1);
-        assertThat(result.options().faulty()).containsExactly(1);
+        assertThat(result.options().faultyReplicas()).containsExactly(1);
     }
 
     @ParameterizedTest
@@ -95,10 +95,11 @@ class DiskFaultsTest {
     void misdirectedWritesPreventStartup(int seed) {
         SimResult result = run("--seed " + seed + " --misdirect-disk 1@50 --crash 1@200 --restart 1@300");
         ok(result);
-        assertThat(result.plan()).anyMatch(decision -> decision.kind().name().equals("MISDIRECT"));
+        assertThat(result.firedFaults())
+                .anyMatch(decision -> decision.kind().name().equals("MISDIRECT"));
         assertThat(lines(result, "\"e\":\"halt\"", "\"at\":\"r1\"", "is damaged"))
                 .hasSize(1);
-        assertThat(result.options().faulty()).containsExactly(1);
+        assertThat(result.options().faultyReplicas()).containsExactly(1);
     }
 
     @Test

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests clusters whose replicas start at different times while clients are already sending requests. */
 class LateStartTest {
-    private static final int REQUEST_MILLIS = SimOptions.PARAMETERS.requestTimeoutMillis();
+    private static final int REQUEST_MILLIS = SimOptions.DEFAULT_PARAMETERS.requestTimeoutMillis();
 
     private static SimResult run(int seed, int startMillis) {
         SimResult result = Simulation.run(
@@ -18,7 +18,7 @@ class LateStartTest {
         assertThat(result.verdict())
                 .as("%s: %s", result.command(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
-        assertThat(result.answered()).isEqualTo(24);
+        assertThat(result.replyCount()).isEqualTo(24);
         return result;
     }
 
@@ -27,7 +27,7 @@ class LateStartTest {
     void latePrimaryKeepsItsView() {
         for (int seed = 1; seed <= 40; seed++) {
             SimResult late = run(seed, REQUEST_MILLIS * 17 / 10);
-            assertThat(late.views()).as(late.command()).isZero();
+            assertThat(late.highestView()).as(late.command()).isZero();
         }
     }
 
@@ -36,7 +36,7 @@ class LateStartTest {
     void absentPrimaryIsReplaced() {
         for (int seed = 1; seed <= 20; seed++) {
             SimResult gone = run(seed, REQUEST_MILLIS * 20);
-            assertThat(gone.views()).as(gone.command()).isPositive();
+            assertThat(gone.highestView()).as(gone.command()).isPositive();
         }
     }
 }

@@ -1,7 +1,7 @@
 package io.pbft.simulator;
 
-import static io.pbft.simulator.Traced.number;
-import static io.pbft.simulator.Traced.text;
+import static io.pbft.simulator.TracedRun.number;
+import static io.pbft.simulator.TracedRun.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -13,15 +13,15 @@ import org.junit.jupiter.api.Test;
 
 /** Verifies from the trace that each network and clock option has its documented effect. */
 class NetworkFaultsTest {
-    private static Traced run(String line) {
-        Traced traced = Traced.run(line);
+    private static TracedRun run(String line) {
+        TracedRun traced = TracedRun.run(line);
         assertThat(traced.result().verdict())
                 .as("%s", traced.result().violations())
                 .isEqualTo(SimResult.Verdict.OK);
         return traced;
     }
 
-    private static long share(Traced traced, String event, Predicate<JsonNode> which) {
+    private static long share(TracedRun traced, String event, Predicate<JsonNode> which) {
         return 100L
                 * traced.events(event, which).size()
                 / Math.max(1, traced.events("send", which).size());
@@ -32,7 +32,7 @@ class NetworkFaultsTest {
     }
 
     /** Returns the transit time of each message in microseconds, by send ID. For duplicates it uses the first copy. */
-    private static Map<Long, Long> delays(Traced traced) {
+    private static Map<Long, Long> delays(TracedRun traced) {
         Map<Long, Long> sent = new HashMap<>();
         Map<Long, Long> delays = new HashMap<>();
         for (JsonNode line : traced.lines()) {
@@ -48,7 +48,7 @@ class NetworkFaultsTest {
 
     @Test
     void delaysVaryWithinTheLatencyRange() {
-        Traced traced = run("--seed 41 --ops 24 --latency 2..7");
+        TracedRun traced = run("--seed 41 --ops 24 --latency 2..7");
         assertThat(traced.lines()).isNotEmpty();
         // Links preserve order, so a message may wait behind a slower message.
         assertThat(delays(traced).values()).allMatch(delay -> delay >= 2_000 && delay <= 7_000);
@@ -57,14 +57,14 @@ class NetworkFaultsTest {
 
     @Test
     void messagesAreLostUntilTheNetworkIsStable() {
-        Traced traced = run("--seed 42 --drop 0.2 --gst 600");
+        TracedRun traced = run("--seed 42 --drop 0.2 --gst 600");
         assertThat(share(traced, "drop", before(600_000))).isBetween(15L, 25L);
         assertThat(traced.events("drop", before(600_000).negate())).isEmpty();
     }
 
     @Test
     void dropTypeAffectsOnlyThatMessageType() {
-        Traced traced = run("--seed 43 --drop-type prepare=0.6 --gst 600");
+        TracedRun traced = run("--seed 43 --drop-type prepare=0.6 --gst 600");
         Predicate<JsonNode> prepare = line -> text(line, "m").equals("PREPARE") && number(line, "t") < 600_000;
         assertThat(share(traced, "drop", prepare)).isBetween(45L, 75L);
         assertThat(traced.events("drop", prepare.negate())).isEmpty();
@@ -72,7 +72,7 @@ class NetworkFaultsTest {
 
     @Test
     void messagesArriveTwice() {
-        Traced traced = run("--seed 44 --duplicate 0.3 --gst 10000");
+        TracedRun traced = run("--seed 44 --duplicate 0.3 --gst 10000");
         Map<Long, Integer> copies = new HashMap<>();
         traced.events("deliver", line -> true).forEach(line -> copies.merge(number(line, "id"), 1, Integer::sum));
         long twice = copies.values().stream().filter(count -> count == 2).count();
@@ -86,7 +86,7 @@ class NetworkFaultsTest {
         assertThat(overtaken(run("--seed 45 --reorder 0.2 --gst 10000"))).isGreaterThan(20);
     }
 
-    private static long overtaken(Traced traced) {
+    private static long overtaken(TracedRun traced) {
         Map<String, Long> last = new HashMap<>();
         long overtaken = 0;
         for (JsonNode line : traced.events("deliver", any -> true)) {
@@ -100,14 +100,14 @@ class NetworkFaultsTest {
 
     @Test
     void tailLatencyDelaysSomeMessages() {
-        Traced traced = run("--seed 46 --tail 0.05 --latency 1..2 --gst 10000");
+        TracedRun traced = run("--seed 46 --tail 0.05 --latency 1..2 --gst 10000");
         assertThat(delays(traced).values()).anyMatch(delay -> delay > 20_000);
         assertThat(delays(run("--seed 46 --latency 1..2")).values()).noneMatch(delay -> delay > 2_000);
     }
 
     @Test
     void partitionBlocksTrafficBetweenGroups() {
-        Traced traced = run("--seed 47 --partition 100..500:{0,1}|{2,3}");
+        TracedRun traced = run("--seed 47 --partition 100..500:{0,1}|{2,3}");
         Predicate<JsonNode> across = line -> text(line, "from").startsWith("r")
                 && text(line, "to").startsWith("r")
                 && List.of("r0", "r1").contains(text(line, "from"))
@@ -125,7 +125,7 @@ class NetworkFaultsTest {
 
     @Test
     void oneDirectionOfOneLinkIsCut() {
-        Traced traced = run("--seed 48 --cut 0..400:1>2");
+        TracedRun traced = run("--seed 48 --cut 0..400:1>2");
         assertThat(traced.events("cut", line -> true))
                 .isNotEmpty()
                 .allMatch(line ->
@@ -140,7 +140,7 @@ class NetworkFaultsTest {
 
     @Test
     void wanTopologyUsesRegionalLatencies() {
-        Traced traced = run("--seed 49 --ops 12 --replicas 5 --topology wan5 --latency 0..1");
+        TracedRun traced = run("--seed 49 --ops 12 --replicas 5 --topology wan5 --latency 0..1");
         Map<Long, Long> delays = delays(traced);
         for (JsonNode line : traced.events("send", line -> text(line, "to").startsWith("r"))) {
             int from = Integer.parseInt(text(line, "from").substring(1)) % 5;
@@ -162,7 +162,7 @@ class NetworkFaultsTest {
                 .isEqualTo(-150);
     }
 
-    private static long firstTime(Traced traced) {
+    private static long firstTime(TracedRun traced) {
         return number(traced.sent("r0", "PROPOSAL").get(0), "time");
     }
 
@@ -170,7 +170,7 @@ class NetworkFaultsTest {
     @Test
     void clockDriftSkewsProposalTimestamps() {
         // A core uses the time of its last tick.
-        int tickMillis = SimOptions.PARAMETERS.tickMillis();
+        int tickMillis = SimOptions.DEFAULT_PARAMETERS.tickMillis();
         long right = 0;
         long wrong = 0;
         for (int seed = 51; seed < 56; seed++) {
@@ -183,7 +183,7 @@ class NetworkFaultsTest {
     }
 
     /** Returns how many milliseconds the proposal timestamps have drifted between the first and the last proposal. */
-    private static long lateness(Traced traced) {
+    private static long lateness(TracedRun traced) {
         List<JsonNode> sent = traced.sent("r0", "PROPOSAL");
         JsonNode first = sent.get(0);
         JsonNode last = sent.get(sent.size() - 1);
@@ -192,7 +192,7 @@ class NetworkFaultsTest {
 
     @Test
     void pausedReplicaSendsNothingUntilResumed() {
-        Traced traced = run("--seed 52 --pause 2@100..400");
+        TracedRun traced = run("--seed 52 --pause 2@100..400");
         Predicate<JsonNode> during = line -> number(line, "t") > 100_000 && number(line, "t") < 400_000;
         assertThat(traced.events("send", during.and(line -> text(line, "from").equals("r2"))))
                 .isEmpty();

@@ -1,14 +1,14 @@
 package io.pbft.simulator;
 
-import static io.pbft.simulator.Traced.text;
+import static io.pbft.simulator.TracedRun.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
 /** Tests crashes, graceful stops and restarts of replicas and clients. */
 class ProcessFaultsTest {
-    private static Traced ok(String line) {
-        Traced run = Traced.run(line);
+    private static TracedRun ok(String line) {
+        TracedRun run = TracedRun.run(line);
         assertThat(run.result().verdict())
                 .as("%s: %s", run.result().command(), run.result().violations())
                 .isEqualTo(SimResult.Verdict.OK);
@@ -25,30 +25,30 @@ class ProcessFaultsTest {
                 .isZero();
     }
 
-    private static long preparesSoonAfterTheRestart(Traced run) {
+    private static long preparesSoonAfterTheRestart(TracedRun run) {
         return run.sent("r2", "PREPARE").stream()
-                .mapToLong(line -> Traced.number(line, "t"))
+                .mapToLong(line -> TracedRun.number(line, "t"))
                 .filter(micros -> micros > 210_000 && micros < 260_000)
                 .count();
     }
 
     @Test
     void clusterSurvivesFullRestart() {
-        Traced run = ok("--seed 32 --stop 0@100 --stop 1@110 --stop 2@120 --stop 3@130"
+        TracedRun run = ok("--seed 32 --stop 0@100 --stop 1@110 --stop 2@120 --stop 3@130"
                 + " --restart 0@300 --restart 1@310 --restart 2@320 --restart 3@330");
         assertThat(run.events("stop", line -> true)).hasSize(4);
         assertThat(run.events("start", line -> true)).hasSize(8);
-        assertThat(run.result().answered()).isEqualTo(48);
+        assertThat(run.result().replyCount()).isEqualTo(48);
     }
 
     @Test
     void restartedClientContinuesInNewSession() {
-        Traced run = ok("--seed 33 --restart-client 1@200");
+        TracedRun run = ok("--seed 33 --restart-client 1@200");
         assertThat(run.events("restart", line -> text(line, "at").equals("c1"))).hasSize(1);
         assertThat(run.events(
                         "answer",
                         line -> text(line, "at").equals("c1")
-                                && Traced.number(line, "t") > 200_000
+                                && TracedRun.number(line, "t") > 200_000
                                 && !text(line, "detail").equals("outcome unknown")))
                 .isNotEmpty();
     }
@@ -56,17 +56,17 @@ class ProcessFaultsTest {
     @Test
     void offlineConfigurationRequiresAllReplicasStopped() {
         String change = " --configure 250=sessionWindow=16,clients=9";
-        Traced refused = ok("--seed 34" + change);
+        TracedRun refused = ok("--seed 34" + change);
         assertThat(refused.events("configure", line -> text(line, "detail").startsWith("refused, a replica runs")))
                 .hasSize(1);
         StringBuilder all = new StringBuilder("--seed 34" + change);
         for (int i = 0; i < 4; i++) {
             all.append(" --stop ").append(i).append("@200 --restart ").append(i).append("@300");
         }
-        Traced changed = ok(all.toString());
+        TracedRun changed = ok(all.toString());
         assertThat(changed.events("configure", line -> text(line, "detail").equals("sessionWindow=16,clients=9")))
                 .hasSize(1);
-        assertThat(changed.result().answered()).isEqualTo(48);
+        assertThat(changed.result().replyCount()).isEqualTo(48);
     }
 
     /**
@@ -84,9 +84,9 @@ class ProcessFaultsTest {
                     .append(i)
                     .append("@250=-60s");
         }
-        Traced run = ok(line.toString());
+        TracedRun run = ok(line.toString());
         assertThat(run.events("step-clock", event -> true)).hasSize(8);
-        assertThat(run.result().views()).isZero();
+        assertThat(run.result().highestView()).isZero();
     }
 
     /**
@@ -95,10 +95,11 @@ class ProcessFaultsTest {
      */
     @Test
     void bulkWritesAndDeletesSurviveStateTransfer() {
-        Traced run = ok("--seed 36 --workload bulk --ops 160 --read-share 0 --crash 3@150 --restart 3@900 --crash 1@950"
-                + " --restart 1@1000 --parameters checkpointInterval=3,window=6");
+        TracedRun run =
+                ok("--seed 36 --workload bulk --ops 160 --read-share 0 --crash 3@150 --restart 3@900 --crash 1@950"
+                        + " --restart 1@1000 --parameters checkpointInterval=3,window=6");
         assertThat(run.events("note", line -> text(line, "at").equals("r3")))
                 .anyMatch(line -> text(line, "detail").startsWith("STATE_TRANSFER_FINISHED"));
-        assertThat(run.result().answered()).isEqualTo(160);
+        assertThat(run.result().replyCount()).isEqualTo(160);
     }
 }

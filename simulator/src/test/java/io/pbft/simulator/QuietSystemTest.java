@@ -21,7 +21,7 @@ class QuietSystemTest {
     void rejoiningReplicaRegainsVoteWithoutTraffic() {
         SimResult result =
                 run("--seed 5 --clients 1 --ops 4 --think 5000 --read-share 0 --lose-disk 3@1000 --crash 2@9000");
-        assertThat(result.answered()).as(result.violations().toString()).isEqualTo(4);
+        assertThat(result.replyCount()).as(result.violations().toString()).isEqualTo(4);
         assertThat(result.trace()).contains("NULL_REQUEST_PROPOSED");
         assertThat(result.verdict()).isNotEqualTo(SimResult.Verdict.SAFETY);
     }

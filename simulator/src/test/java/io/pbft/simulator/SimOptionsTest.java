@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.simulator.world.Cut;
+import io.pbft.simulator.world.LinkCut;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,12 +38,12 @@ class SimOptionsTest {
         assertThat(options.net().latencyMinMicros()).isEqualTo(1_000);
         assertThat(options.net().latencyMaxMicros()).isEqualTo(20_000);
         assertThat(options.net().partitions().get(0).groups()).hasToString("[[0, 1], [2, 3]]");
-        assertThat(options.net().cuts()).containsExactly(new Cut(5_000, 6_000, 0, 3));
+        assertThat(options.net().cuts()).containsExactly(new LinkCut(5_000, 6_000, 0, 3));
         assertThat(options.net().gstMicros()).isEqualTo(3_000_000);
         assertThat(options.faults()).contains(new NodeFault(NodeFault.Kind.PAUSE, 4, 1_000_000, 2_000_000));
         assertThat(options.clocks().skewMillis()).containsEntry(0, -50);
         assertThat(options.realCrypto()).isTrue();
-        assertThat(options.faulty()).containsExactly(1, 2, 5, 6);
+        assertThat(options.faultyReplicas()).containsExactly(1, 2, 5, 6);
         assertThat(options.output().json()).isTrue();
         assertThat(options.output().report()).contains("r.html");
         assertThat(SimOptions.parse(options.toArguments())).isEqualTo(options);
@@ -52,7 +52,7 @@ class SimOptionsTest {
     @Test
     void nodeFaultOptionsRoundTrip() {
         for (NodeFault.Kind kind : NodeFault.Kind.values()) {
-            String value = kind.form()
+            String value = kind.syntax()
                     .replaceAll("REPLICA|CLIENT|ADMINISTRATOR|VERSION", "1")
                     .replace("TIME", "20ms")
                     .replace("FROM..TO", "20ms..30ms")
@@ -64,14 +64,14 @@ class SimOptionsTest {
                     .extracting(NodeFault::kind)
                     .isEqualTo(kind);
             assertThat(options.toCommandLine()).isEqualTo("--seed 0 --gst 0ms " + kind.option() + " " + value);
-            assertThat(SimOptions.names()).contains(kind.option());
+            assertThat(SimOptions.optionNames()).contains(kind.option());
         }
     }
 
     @Test
     void everyOptionIsDocumented() throws IOException {
         String manual = Files.readString(Path.of("..", "docs", "how-to", "simulate.md"));
-        assertThat(SimOptions.names()).allMatch(manual::contains);
+        assertThat(SimOptions.optionNames()).allMatch(manual::contains);
     }
 
     @Test
@@ -85,8 +85,8 @@ class SimOptionsTest {
         assertThat(options.clockAheadMillis(1, 300_000)).isEqualTo(-950);
         assertThat(options.clockAheadMillis(0, 300_000)).isZero();
         assertThat(options.clientClockAheadMillis(1, 100_000)).isEqualTo(1_000);
-        assertThat(options.greatestLimits().sessionWindow()).isEqualTo(99);
-        assertThat(options.greatestLimits().window()).isEqualTo(64);
+        assertThat(options.maxParameters().sessionWindow()).isEqualTo(99);
+        assertThat(options.maxParameters().window()).isEqualTo(64);
         assertThat(options.clientsMax()).isEqualTo(9);
     }
 
@@ -99,9 +99,9 @@ class SimOptionsTest {
                         + " --revoke-client 0@30 --rotate-administrator 1@40")
                 .split(" ")));
         assertThat(options.administrators()).isEqualTo(2);
-        assertThat(options.founders()).isEqualTo(2);
-        assertThat(options.joinsMicros(1)).isEmpty();
-        assertThat(options.joinsMicros(4)).hasValue(20_000);
+        assertThat(options.initialClientCount()).isEqualTo(2);
+        assertThat(options.joinTimeMicros(1)).isEmpty();
+        assertThat(options.joinTimeMicros(4)).hasValue(20_000);
         assertThat(options.isServed(0)).isFalse();
         assertThat(SimOptions.parse(options.toArguments())).isEqualTo(options);
     }

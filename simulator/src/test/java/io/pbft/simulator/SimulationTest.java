@@ -29,8 +29,8 @@ class SimulationTest {
     void faultFreeRunCompletesInFirstView(String workload) {
         SimResult result = run("--seed 1 --workload " + workload);
         ok(result);
-        assertThat(result.answered()).isEqualTo(48);
-        assertThat(result.views()).isZero();
+        assertThat(result.replyCount()).isEqualTo(48);
+        assertThat(result.highestView()).isZero();
     }
 
     @Test
@@ -68,12 +68,15 @@ class SimulationTest {
     @Test
     void removingAFaultPreservesEarlierFaults() {
         SimResult all = run("--seed 11 --drop 0.1 --gst 300 --ops 12");
-        assertThat(all.plan()).isNotEmpty();
-        String last = Long.toHexString(all.plan().get(all.plan().size() - 1).id());
+        assertThat(all.firedFaults()).isNotEmpty();
+        String last = Long.toHexString(
+                all.firedFaults().get(all.firedFaults().size() - 1).id());
         SimResult without = run("--seed 11 --drop 0.1 --gst 300 --ops 12 --without " + last);
         // The two runs are identical up to that fault.
-        assertThat(without.plan()).containsAll(all.plan().subList(0, all.plan().size() - 1));
-        assertThat(without.plan()).doesNotContain(all.plan().get(all.plan().size() - 1));
+        assertThat(without.firedFaults())
+                .containsAll(all.firedFaults().subList(0, all.firedFaults().size() - 1));
+        assertThat(without.firedFaults())
+                .doesNotContain(all.firedFaults().get(all.firedFaults().size() - 1));
     }
 
     @Test
@@ -88,7 +91,7 @@ class SimulationTest {
     void runCompletesWithRealSignatures() {
         SimResult result = run("--seed 13 --ops 6 --crypto real");
         ok(result);
-        assertThat(result.answered()).isEqualTo(6);
+        assertThat(result.replyCount()).isEqualTo(6);
     }
 
     @Test
@@ -96,7 +99,7 @@ class SimulationTest {
         SimResult result = run("--seed 14 --ops 6 --byzantine 1=mute --byzantine 2=mute");
         assertThat(result.tooManyFaulty()).isTrue();
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.OK);
-        assertThat(result.answered()).isZero();
+        assertThat(result.replyCount()).isZero();
     }
 
     /** Runs the README example in which more than f replicas have twins, which violates safety. */
@@ -128,9 +131,9 @@ class SimulationTest {
     @Test
     void generatedOptionsRoundTrip() {
         for (long seed = 0; seed < 300; seed++) {
-            SimOptions drawn = Swarm.draw(seed, SimOptions.defaults());
+            SimOptions drawn = Swarm.generate(seed, SimOptions.defaults());
             assertThat(SimOptions.parse(drawn.toArguments())).isEqualTo(drawn);
-            assertThat(drawn.faulty().size()).isLessThanOrEqualTo(1);
+            assertThat(drawn.faultyReplicas().size()).isLessThanOrEqualTo(1);
         }
     }
 }

@@ -30,15 +30,15 @@ class SlowPrimaryTest {
     void slowPrimaryIsReplaced(int clients) {
         int operations = clients == 1 ? 60 : 40 * clients;
         SimResult slow = run("--seed 1 --clients " + clients + " --ops " + operations + " --byzantine 0=delay=900");
-        assertThat(slow.views()).isEqualTo(1);
-        assertThat(slow.answered()).isEqualTo(operations);
+        assertThat(slow.highestView()).isEqualTo(1);
+        assertThat(slow.replyCount()).isEqualTo(operations);
     }
 
     @Test
     @DisplayName("High WAN latency does not get the primary replaced")
     void slowNetworkCausesNoViewChange() {
         SimResult far = run("--seed 3 --clients 8 --ops 200 --replicas 5 --topology wan5");
-        assertThat(far.views()).isZero();
+        assertThat(far.highestView()).isZero();
     }
 
     @ParameterizedTest
@@ -48,8 +48,8 @@ class SlowPrimaryTest {
         SimResult slow =
                 run("--seed 1 --clients " + clients + " --ops " + operations + " --byzantine 0=delay=" + millis);
 
-        assertThat(slow.views()).isEqualTo(1);
-        assertThat(slow.answered()).isEqualTo(operations);
+        assertThat(slow.highestView()).isEqualTo(1);
+        assertThat(slow.replyCount()).isEqualTo(operations);
     }
 
     @Test
@@ -62,13 +62,13 @@ class SlowPrimaryTest {
         SimResult queued = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
 
         assertThat(queued.violations()).isEmpty();
-        assertThat(queued.views()).isZero();
+        assertThat(queued.highestView()).isZero();
     }
 
     @Test
     @DisplayName("A delay of 10 ms is tolerated")
     void smallDelayIsTolerated() {
         SimResult slow = run("--seed 1 --ops 2000 --byzantine 0=delay=10");
-        assertThat(slow.views()).isZero();
+        assertThat(slow.highestView()).isZero();
     }
 }

@@ -19,14 +19,14 @@ class ThousandClientsTest {
         assertThat(result.verdict())
                 .as("%s: %s", result.command(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
-        assertThat(result.views()).isZero();
+        assertThat(result.highestView()).isZero();
         return result;
     }
 
     @Test
     @DisplayName("All correct clients are served without a view change while one client floods the cluster")
     void floodingClientDoesNotStarveOtherClients() {
-        assertThat(run(" --byzantine-client 0=flood").answered())
+        assertThat(run(" --byzantine-client 0=flood").replyCount())
                 .as("replies to correct clients")
                 .isGreaterThanOrEqualTo(EACH * (CLIENTS - 1));
     }

@@ -29,30 +29,30 @@ final class Authentication extends ChannelInboundHandlerAdapter {
     private final SslHandler ssl;
     private final Tls tls;
     private final TransportCounters counters;
-    private final Predicate<NodeId> expected;
-    private final BiFunction<NodeId, Bytes, PeerConnection> connection;
-    private final Runnable finished;
-    private boolean refused;
+    private final Predicate<NodeId> isExpectedPeer;
+    private final BiFunction<NodeId, Bytes, PeerConnection> connectionFactory;
+    private final Runnable onFinished;
+    private boolean rejected;
 
     /**
-     * @param expected tests whether a node may be the peer
-     * @param connection creates the replacement handler from the peer and its greeting
-     * @param finished releases the handshake slot, after a successful handshake or after a peer with a retired key has
+     * @param isExpectedPeer tests whether a node may be the peer
+     * @param connectionFactory creates the replacement handler from the peer and its greeting
+     * @param onFinished releases the handshake slot, after a successful handshake or after a peer with a retired key has
      *     been sent its farewell frames
      */
     Authentication(
             SslHandler ssl,
             Tls tls,
             TransportCounters counters,
-            Predicate<NodeId> expected,
-            BiFunction<NodeId, Bytes, PeerConnection> connection,
-            Runnable finished) {
+            Predicate<NodeId> isExpectedPeer,
+            BiFunction<NodeId, Bytes, PeerConnection> connectionFactory,
+            Runnable onFinished) {
         this.ssl = ssl;
         this.tls = tls;
         this.counters = counters;
-        this.expected = expected;
-        this.connection = connection;
-        this.finished = finished;
+        this.isExpectedPeer = isExpectedPeer;
+        this.connectionFactory = connectionFactory;
+        this.onFinished = onFinished;
     }
 
     @Override
@@ -72,17 +72,17 @@ final class Authentication extends ChannelInboundHandlerAdapter {
         // Read the identity from the session, because a resumed session bypasses the trust manager.
         SSLSession session = ssl.engine().getSession();
         NodeId peer = tls.peer(session);
-        if (peer == null || !expected.test(peer)) {
+        if (peer == null || !isExpectedPeer.test(peer)) {
             counters.count(Incident.REFUSED_KEY);
-            refuse(context, peer == null ? tls.farewell(session) : List.of());
+            reject(context, peer == null ? tls.framesForRetiredKey(session) : List.of());
             return;
         }
-        finished.run();
-        context.pipeline().replace(this, "peer", connection.apply(peer, Tls.greeting(session)));
+        onFinished.run();
+        context.pipeline().replace(this, "peer", connectionFactory.apply(peer, Tls.greeting(session)));
     }
 
-    private void refuse(ChannelHandlerContext context, List<Bytes> farewell) {
-        refused = true;
+    private void reject(ChannelHandlerContext context, List<Bytes> farewell) {
+        rejected = true;
         if (farewell.isEmpty()) {
             context.close();
             return;
@@ -92,7 +92,7 @@ final class Authentication extends ChannelInboundHandlerAdapter {
             said.writeInt(frame.size());
             said.writeBytes(frame.asReadOnlyBuffer());
         }
-        context.channel().closeFuture().addListener(closed -> finished.run());
+        context.channel().closeFuture().addListener(closed -> onFinished.run());
         context.writeAndFlush(said).addListener(ChannelFutureListener.CLOSE);
         // A peer that does not read the frames gets no more time than a handshake.
         var unused = context.executor()
@@ -102,7 +102,7 @@ final class Authentication extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object message) {
         ReferenceCountUtil.release(message);
-        if (!refused) {
+        if (!rejected) {
             throw new IllegalStateException("data before the end of the handshake");
         }
     }

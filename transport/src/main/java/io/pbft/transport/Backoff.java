@@ -10,27 +10,27 @@ final class Backoff {
     private final int millisMin;
     private final int millisMax;
     private final RandomGenerator random;
-    private int spanMillis;
+    private int intervalMillis;
 
     Backoff(int millisMin, int millisMax, RandomGenerator random) {
         this.millisMin = millisMin;
         this.millisMax = millisMax;
         this.random = random;
-        this.spanMillis = millisMin;
+        this.intervalMillis = millisMin;
     }
 
     /** Returns the next delay in milliseconds. */
     int nextMillis() {
-        int half = spanMillis / 2;
-        int pause = spanMillis - random.nextInt(half + 1);
-        spanMillis = (int) Math.min(2L * spanMillis, millisMax);
+        int half = intervalMillis / 2;
+        int pause = intervalMillis - random.nextInt(half + 1);
+        intervalMillis = (int) Math.min(2L * intervalMillis, millisMax);
         return pause;
     }
 
     /** Resets the backoff if a closed connection lasted for at least the maximum delay. */
-    void connectionLived(long livedMillis) {
+    void onConnectionClosed(long livedMillis) {
         if (livedMillis >= millisMax) {
-            spanMillis = millisMin;
+            intervalMillis = millisMin;
         }
     }
 }

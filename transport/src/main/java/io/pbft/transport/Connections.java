@@ -29,10 +29,10 @@ final class Connections {
     private final Object lock = new Object();
 
     @GuardedBy("lock")
-    private int ofClients;
+    private int clientConnectionCount;
 
     @GuardedBy("lock")
-    private int total;
+    private int connectionCount;
 
     Connections(TransportConfig.Admission admission, FrameHandler handler) {
         this.admission = admission;
@@ -45,10 +45,10 @@ final class Connections {
     }
 
     /** Replaces the handler and reports all connected peers to it, atomically with respect to connection changes. */
-    void handle(FrameHandler next) {
+    void setHandler(FrameHandler next) {
         synchronized (lock) {
             handler = next;
-            byNode.keySet().forEach(peer -> tell(peer, true));
+            byNode.keySet().forEach(peer -> notifyHandler(peer, true));
         }
     }
 
@@ -58,13 +58,13 @@ final class Connections {
 
     int size() {
         synchronized (lock) {
-            return total;
+            return connectionCount;
         }
     }
 
     /** Closes all current connections. */
     void closeAll(Incident incident) {
-        byNode.values().forEach(present -> present.forEach(connection -> connection.closeSoon(incident)));
+        byNode.values().forEach(present -> present.forEach(connection -> connection.closeAsync(incident)));
     }
 
     /** Registers a connection and reports its peer as up. Returns false if the limit for clients is reached. */
@@ -79,17 +79,17 @@ final class Connections {
                         .min(Comparator.comparingLong(PeerConnection::lastReadNanos))
                         .orElseThrow();
                 present.remove(replaced);
-                counted(peer, -1);
-            } else if (peer.isClient() && ofClients >= admission.connectionsMax()) {
+                adjustCounts(peer, -1);
+            } else if (peer.isClient() && clientConnectionCount >= admission.connectionsMax()) {
                 return false;
             }
             present.add(connection);
             byNode.put(peer, List.copyOf(present));
-            counted(peer, 1);
-            report(peer, true);
+            adjustCounts(peer, 1);
+            logAndNotify(peer, true);
         }
         if (replaced != null) {
-            replaced.closeSoon(Incident.CLOSED_REPLACED);
+            replaced.closeAsync(Incident.CLOSED_REPLACED);
         }
         return true;
     }
@@ -102,10 +102,10 @@ final class Connections {
             if (!present.remove(connection)) {
                 return;
             }
-            counted(peer, -1);
+            adjustCounts(peer, -1);
             if (present.isEmpty()) {
                 byNode.remove(peer);
-                report(peer, false);
+                logAndNotify(peer, false);
             } else {
                 byNode.put(peer, List.copyOf(present));
             }
@@ -114,12 +114,12 @@ final class Connections {
 
     /** Notifies the handler. Its exceptions are only logged, so that a connection is never left half registered. */
     @GuardedBy("lock")
-    private void report(NodeId peer, boolean up) {
+    private void logAndNotify(NodeId peer, boolean up) {
         LOG.atLevel(peer.isReplica() ? Level.INFO : Level.DEBUG).log("{} is {}", peer, up ? "up" : "down");
-        tell(peer, up);
+        notifyHandler(peer, up);
     }
 
-    private void tell(NodeId peer, boolean up) {
+    private void notifyHandler(NodeId peer, boolean up) {
         try {
             handler.onPeer(peer, up);
         } catch (RuntimeException e) {
@@ -128,8 +128,8 @@ final class Connections {
     }
 
     @GuardedBy("lock")
-    private void counted(NodeId peer, int change) {
-        total += change;
-        ofClients += peer.isClient() ? change : 0;
+    private void adjustCounts(NodeId peer, int change) {
+        connectionCount += change;
+        clientConnectionCount += peer.isClient() ? change : 0;
     }
 }

@@ -28,7 +28,7 @@ final class Dialer {
     private final Executor resolver;
     private final Executor eventLoop;
     private volatile boolean stopped;
-    private volatile boolean once;
+    private volatile boolean singleAttempt;
 
     /** @param resolver the executor for blocking DNS lookups */
     Dialer(
@@ -54,7 +54,7 @@ final class Dialer {
 
     /** Dials a single time, without reconnecting. */
     void startOnce() {
-        once = true;
+        singleAttempt = true;
         resolve();
     }
 
@@ -63,7 +63,7 @@ final class Dialer {
     }
 
     /** Returns whether this dialer connects to the given replica at the given address. */
-    boolean isFor(NodeId replica, @Nullable InetSocketAddress where) {
+    boolean hasTarget(NodeId replica, @Nullable InetSocketAddress where) {
         return peer.equals(replica) && address.equals(where);
     }
 
@@ -90,29 +90,29 @@ final class Dialer {
         ChannelFuture connecting = bootstrap.connect(resolved);
         connecting.addListener(done -> {
             if (done.isSuccess()) {
-                connected(connecting.channel());
+                onConnected(connecting.channel());
             } else {
                 counters.count(Incident.DIAL_FAILED);
                 LOG.debug("cannot dial {} at {}: {}", peer, resolved, String.valueOf(done.cause()));
-                again(connecting.channel());
+                scheduleRedial(connecting.channel());
             }
         });
     }
 
-    private void connected(Channel channel) {
+    private void onConnected(Channel channel) {
         if (stopped) {
             channel.close();
             return;
         }
         long since = System.nanoTime();
         channel.closeFuture().addListener(closed -> {
-            backoff.connectionLived(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - since));
-            again(channel);
+            backoff.onConnectionClosed(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - since));
+            scheduleRedial(channel);
         });
     }
 
-    private void again(Channel channel) {
-        if (stopped || once || channel.eventLoop().isShuttingDown()) {
+    private void scheduleRedial(Channel channel) {
+        if (stopped || singleAttempt || channel.eventLoop().isShuttingDown()) {
             return;
         }
         channel.eventLoop().schedule(this::resolve, backoff.nextMillis(), TimeUnit.MILLISECONDS);

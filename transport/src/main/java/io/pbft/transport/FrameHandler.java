@@ -37,8 +37,8 @@ public interface FrameHandler {
     default void onKeyRejected(NodeId peer) {}
 
     /** Reports that an unauthenticated peer held a handshake slot until the timeout while other peers were rejected. */
-    default void onStranger(InetAddress address) {}
+    default void onHandshakeSlotAbuse(InetAddress address) {}
 
     /** Reports, once per keep-alive interval, that {@code client} has a large backlog and read none of it. */
-    default void onUnread(NodeId client) {}
+    default void onClientNotReading(NodeId client) {}
 }

@@ -18,15 +18,15 @@ public interface Inbound {
      * Sends a frame on this connection only, because several processes may share a client's key and only one of them
      * sent the request. Returns false if the connection is closed.
      */
-    default boolean answer(Lane lane, Bytes frame) {
+    default boolean respond(Lane lane, Bytes frame) {
         return false;
     }
 
     /**
-     * Records that a request with this ID arrived here, so that {@link Transport#answer} routes its replies to this
+     * Records that a request with this ID arrived here, so that {@link Transport#respond} routes its replies to this
      * connection instead of the peer's other connections.
      */
-    default void asked(long question) {}
+    default void recordRequest(long question) {}
 
     /** Returns whether the connection is closed, in which case it never needs to be resumed. */
     default boolean isClosed() {

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * An authenticated connection. It splits incoming data into frames, and drains its {@link SendQueue} while the channel
- * is writable. It is confined to the channel's event loop, except for {@link #send}, {@link #closeSoon} and the methods
+ * is writable. It is confined to the channel's event loop, except for {@link #send}, {@link #closeAsync} and the methods
  * of {@link Inbound}, which are thread-safe.
  *
  * <p><b>Writing.</b> {@code send} queues a frame and schedules a write pass unless one is already scheduled. A pass
@@ -42,13 +42,13 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     private static final int PACK_BYTES = 16 << 10;
 
     /** How long a connection with a retired key stays open to deliver replies. */
-    private static final long RETIRED_MILLIS = 1_000;
+    private static final long RETIRED_KEY_GRACE_MILLIS = 1_000;
 
     private final NodeId peer;
     private final boolean dialled;
     private final int frameBytesMax;
     private final TransportConfig.Timing timing;
-    private final SendQueue outbox;
+    private final SendQueue sendQueue;
 
     /** The backlog in bytes at which this node stops reading from the peer. */
     private final long unreadBytesMax;
@@ -58,32 +58,32 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     private final Bytes greeting;
 
     /** Whether this connection's key is still registered for its peer. */
-    private final BooleanSupplier registered;
+    private final BooleanSupplier isKeyRegistered;
 
-    private final AtomicBoolean passAsked = new AtomicBoolean();
+    private final AtomicBoolean flushScheduled = new AtomicBoolean();
 
     private volatile @Nullable ChannelHandlerContext context;
     private volatile long lastReadNanos = System.nanoTime();
 
-    private final AskedQuestions questions = new AskedQuestions();
+    private final RecentRequestIds requestIds = new RecentRequestIds();
 
-    private boolean up;
+    private boolean established;
     private volatile boolean closed;
     private boolean paused;
 
     /** Whether reading is suspended because the client has too many unread replies. */
-    private boolean behind;
+    private boolean backlogged;
 
     /** The partially received frame, or null between frames. */
-    private @Nullable ComingFrame coming;
+    private @Nullable FrameAssembler partialFrame;
 
     private long lastWriteNanos = System.nanoTime();
 
     /** Set synchronously when the key is retired, so that even data that has already arrived is discarded. */
-    private volatile boolean retired;
+    private volatile boolean keyRetired;
 
     private boolean wroteSinceTick;
-    private @Nullable Future<?> ticks;
+    private @Nullable Future<?> keepAliveTask;
 
     PeerConnection(
             NodeId peer,
@@ -91,20 +91,20 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             TransportConfig config,
             Connections connections,
             TransportCounters counters,
-            SharedRoom room,
+            SharedSendBudget room,
             Bytes greeting,
-            BooleanSupplier registered) {
+            BooleanSupplier isKeyRegistered) {
         this.peer = peer;
         this.dialled = dialled;
         this.frameBytesMax = config.acceptedBytesMax(peer);
         this.timing = config.timing();
-        this.outbox = new SendQueue(config.queueTo(peer), room);
+        this.sendQueue = new SendQueue(config.queueTo(peer), room);
         // Only clients are throttled. Replicas always need each other's votes, and clients read from every replica.
         this.unreadBytesMax = !dialled && peer.isClient() ? config.queueTo(peer).bytesMax() / 2 : Long.MAX_VALUE;
         this.connections = connections;
         this.counters = counters;
         this.greeting = greeting;
-        this.registered = registered;
+        this.isKeyRegistered = isKeyRegistered;
     }
 
     @Override
@@ -113,12 +113,12 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     }
 
     @Override
-    public void asked(long question) {
-        questions.add(question);
+    public void recordRequest(long question) {
+        requestIds.add(question);
     }
 
-    boolean hasAsked(long question) {
-        return questions.has(question);
+    boolean hasRequest(long question) {
+        return requestIds.contains(question);
     }
 
     /** Returns the {@link System#nanoTime} of the last read from the peer. */
@@ -130,7 +130,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     /** Queues a frame in its lane. Returns false if the connection is closed. */
     boolean send(Lane lane, Bytes frame) {
-        int dropped = outbox.offer(lane, frame);
+        int dropped = sendQueue.offer(lane, frame);
         if (dropped < 0) {
             return false;
         }
@@ -138,35 +138,35 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             counters.count(
                     lane == Lane.PRIORITY ? Incident.DROPPED_PRIORITY_FULL : Incident.DROPPED_BULK_FULL, dropped);
         }
-        if (outbox.bulkBytes() >= unreadBytesMax) {
-            onEventLoop(this::fallBehind);
+        if (sendQueue.bulkBytes() >= unreadBytesMax) {
+            onEventLoop(this::pauseIfBacklogged);
         }
-        askForPass();
+        scheduleFlush();
         return true;
     }
 
     @Override
-    public boolean answer(Lane lane, Bytes frame) {
+    public boolean respond(Lane lane, Bytes frame) {
         return send(lane, frame);
     }
 
-    private void askForPass() {
+    private void scheduleFlush() {
         ChannelHandlerContext current = context;
-        if (current != null && passAsked.compareAndSet(false, true)) {
-            current.executor().execute(this::pass);
+        if (current != null && flushScheduled.compareAndSet(false, true)) {
+            current.executor().execute(this::flushQueue);
         }
     }
 
-    private void pass() {
+    private void flushQueue() {
         // Clear the flag first, so that any frame queued from now on schedules a new pass.
-        passAsked.set(false);
+        flushScheduled.set(false);
         ChannelHandlerContext current = context;
         if (current == null || closed) {
             return;
         }
         boolean wrote = false;
         while (current.channel().isWritable()) {
-            Bytes frame = outbox.poll(Integer.MAX_VALUE);
+            Bytes frame = sendQueue.poll(Integer.MAX_VALUE);
             if (frame == null) {
                 break;
             }
@@ -183,16 +183,16 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             lastWriteNanos = System.nanoTime();
             current.flush();
         }
-        if (behind && outbox.bulkBytes() < unreadBytesMax / 2) {
-            behind = false;
-            readOn(current);
+        if (backlogged && sendQueue.bulkBytes() < unreadBytesMax / 2) {
+            backlogged = false;
+            continueReading(current);
         }
     }
 
-    private void fallBehind() {
+    private void pauseIfBacklogged() {
         ChannelHandlerContext current = context;
-        if (!behind && !closed && current != null && outbox.bulkBytes() >= unreadBytesMax) {
-            behind = true;
+        if (!backlogged && !closed && current != null && sendQueue.bulkBytes() >= unreadBytesMax) {
+            backlogged = true;
             current.channel().config().setAutoRead(false);
         }
     }
@@ -215,16 +215,16 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             packed.writeBytes(frame.asReadOnlyBuffer());
             counters.frameOut(frame.size());
             int room = PACK_BYTES - packed.readableBytes() - HEADER_BYTES;
-            frame = room > 0 ? outbox.poll(room) : null;
+            frame = room > 0 ? sendQueue.poll(room) : null;
         }
         return packed;
     }
 
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext current) {
-        if (current.channel().isWritable() && !outbox.isEmpty()) {
+        if (current.channel().isWritable() && !sendQueue.isEmpty()) {
             // Schedule the pass, because this callback may run inside a write.
-            askForPass();
+            scheduleFlush();
         }
         current.fireChannelWritabilityChanged();
     }
@@ -235,24 +235,24 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
         lastReadNanos = System.nanoTime();
-        ticks = added.executor()
+        keepAliveTask = added.executor()
                 .scheduleAtFixedRate(this::tick, timing.pingMillis(), timing.pingMillis(), TimeUnit.MILLISECONDS);
         if (!dialled) {
-            comeUp();
+            establish();
             if (!closed) {
                 added.writeAndFlush(emptyFrame());
             }
         }
     }
 
-    private void comeUp() {
-        up = true;
-        if (registered.getAsBoolean()) {
+    private void establish() {
+        established = true;
+        if (isKeyRegistered.getAsBoolean()) {
             connections.handler().onGreeting(peer, greeting);
         }
         if (!connections.add(this)) {
             close(Incident.REFUSED_CONNECTIONS_FULL);
-        } else if (!registered.getAsBoolean()) {
+        } else if (!isKeyRegistered.getAsBoolean()) {
             // Retiring a key closes only registered connections, and this one may have been registered just after.
             close(Incident.CLOSED_KEY_RETIRED);
         }
@@ -270,14 +270,14 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         wroteSinceTick = false;
         long now = System.nanoTime();
         long silentMillis = TimeUnit.NANOSECONDS.toMillis(now - lastReadNanos);
-        if (!up && silentMillis > timing.handshakeMillisMax()) {
+        if (!established && silentMillis > timing.handshakeMillisMax()) {
             close(Incident.HANDSHAKE_TIMEOUT);
-        } else if (behind) {
+        } else if (backlogged) {
             long unreadMillis = TimeUnit.NANOSECONDS.toMillis(now - lastWriteNanos);
             if (unreadMillis > timing.readIdleMillisMax()) {
                 close(Incident.CLOSED_UNREAD);
             } else if (unreadMillis >= timing.pingMillis()) {
-                connections.handler().onUnread(peer);
+                connections.handler().onClientNotReading(peer);
             }
         } else if (!paused && silentMillis > timing.readIdleMillisMax()) {
             close(Incident.CLOSED_READ_IDLE);
@@ -292,17 +292,18 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
      * Stops delivering frames because the peer's key was retired. The connection stays open briefly for pending
      * replies, such as the reply to the request that rotated the key.
      */
-    void retire() {
-        retired = true;
+    void retireKey() {
+        keyRetired = true;
         ChannelHandlerContext current = context;
         if (current != null) {
             var unused = current.executor()
-                    .schedule(() -> close(Incident.CLOSED_KEY_RETIRED), RETIRED_MILLIS, TimeUnit.MILLISECONDS);
+                    .schedule(
+                            () -> close(Incident.CLOSED_KEY_RETIRED), RETIRED_KEY_GRACE_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
     /** Closes the connection. Thread-safe. */
-    void closeSoon(Incident incident) {
+    void closeAsync(Incident incident) {
         onEventLoop(() -> close(incident));
     }
 
@@ -311,20 +312,20 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         if (closed || current == null) {
             return;
         }
-        forget(incident);
+        unregister(incident);
         current.close();
     }
 
     /** Unregisters the connection immediately, even if its socket is still closing. */
-    private void forget(Incident incident) {
+    private void unregister(Incident incident) {
         closed = true;
         counters.count(incident);
-        int waiting = outbox.close();
+        int waiting = sendQueue.close();
         if (waiting > 0) {
             counters.count(Incident.DROPPED_CONNECTION_CLOSED, waiting);
         }
-        if (ticks != null) {
-            ticks.cancel(false);
+        if (keepAliveTask != null) {
+            keepAliveTask.cancel(false);
         }
         connections.remove(this);
         LOG.debug("connection with {} closed: {}", peer, incident);
@@ -335,7 +336,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         // Deliver the remaining complete frames before reporting the disconnection.
         super.channelInactive(current);
         if (!closed) {
-            forget(up ? Incident.CLOSED_BY_PEER : Incident.CLOSED_BEFORE_ACCEPTED);
+            unregister(established ? Incident.CLOSED_BY_PEER : Incident.CLOSED_BEFORE_ACCEPTED);
         }
     }
 
@@ -343,7 +344,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     public void exceptionCaught(ChannelHandlerContext current, Throwable cause) {
         if (cause instanceof IOException || cause.getCause() instanceof IOException) {
             // A connection reset or a TLS error. Before the connection is up, it means that the peer rejected it.
-            close(up ? Incident.CLOSED_IO_ERROR : Incident.CLOSED_BEFORE_ACCEPTED);
+            close(established ? Incident.CLOSED_IO_ERROR : Incident.CLOSED_BEFORE_ACCEPTED);
             return;
         }
         LOG.error("the handler of frames from {} failed; the connection is closed", peer, cause);
@@ -352,7 +353,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext current, Object event) throws Exception {
-        if (event == TlsHandler.Alert.KEY_REJECTED && !up) {
+        if (event == TlsHandler.Alert.KEY_REJECTED && !established) {
             connections.handler().onKeyRejected(peer);
         }
         super.userEventTriggered(current, event);
@@ -375,14 +376,14 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     @Override
     protected void decode(ChannelHandlerContext current, ByteBuf in, List<Object> out) {
-        if (closed || retired) {
+        if (closed || keyRetired) {
             in.skipBytes(in.readableBytes());
             return;
         }
-        if (paused || behind) {
+        if (paused || backlogged) {
             return;
         }
-        ComingFrame frame = coming;
+        FrameAssembler frame = partialFrame;
         if (frame == null) {
             if (in.readableBytes() < HEADER_BYTES) {
                 return;
@@ -397,22 +398,22 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
                 return;
             }
             in.skipBytes(HEADER_BYTES);
-            frame = new ComingFrame(size, in.readableBytes());
+            frame = new FrameAssembler(size, in.readableBytes());
         }
-        boolean whole = frame.take(in);
-        coming = whole ? null : frame;
+        boolean whole = frame.readFrom(in);
+        partialFrame = whole ? null : frame;
         if (whole) {
-            take(frame);
+            deliverFrame(frame);
         }
     }
 
-    private void take(ComingFrame frame) {
-        if (!up) {
-            comeUp();
+    private void deliverFrame(FrameAssembler frame) {
+        if (!established) {
+            establish();
         }
         if (frame.size() > 0 && !closed) {
             counters.frameIn(frame.size());
-            connections.handler().onFrame(this, Bytes.wrap(frame.whole()));
+            connections.handler().onFrame(this, Bytes.wrap(frame.completeFrame()));
         }
     }
 
@@ -447,12 +448,12 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             return;
         }
         paused = false;
-        readOn(current);
+        continueReading(current);
     }
 
     /** Decodes the buffered data and resumes reading, unless reading is still suspended for another reason. */
-    private void readOn(ChannelHandlerContext current) {
-        if (paused || behind) {
+    private void continueReading(ChannelHandlerContext current) {
+        if (paused || backlogged) {
             return;
         }
         lastReadNanos = System.nanoTime();
@@ -461,7 +462,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         } catch (Exception e) {
             exceptionCaught(current, e);
         }
-        if (!paused && !behind) {
+        if (!paused && !backlogged) {
             current.channel().config().setAutoRead(true);
         }
     }

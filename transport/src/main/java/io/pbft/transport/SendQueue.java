@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class SendQueue {
     private final Object lock = new Object();
     private final TransportConfig.Queue limits;
-    private final SharedRoom room;
+    private final SharedSendBudget sharedBudget;
 
     @GuardedBy("lock")
     private final ArrayDeque<Bytes> priority = new ArrayDeque<>();
@@ -32,11 +32,11 @@ final class SendQueue {
     @GuardedBy("lock")
     private boolean closed;
 
-    /** @param room the memory budget that the bulk lane shares with other connections */
-    SendQueue(TransportConfig.Queue limits, SharedRoom room) {
+    /** @param sharedBudget the memory budget that the bulk lane shares with other connections */
+    SendQueue(TransportConfig.Queue limits, SharedSendBudget sharedBudget) {
         this.limits = limits;
-        this.room = room;
-        room.enter(this);
+        this.sharedBudget = sharedBudget;
+        sharedBudget.register(this);
     }
 
     /**
@@ -46,7 +46,7 @@ final class SendQueue {
      *     closed
      */
     int offer(Lane lane, Bytes frame) {
-        int elsewhere = lane == Lane.BULK ? room.make(frame.size()) : 0;
+        int elsewhere = lane == Lane.BULK ? sharedBudget.evictToFit(frame.size()) : 0;
         synchronized (lock) {
             if (closed) {
                 return -1;
@@ -77,7 +77,7 @@ final class SendQueue {
         }
         bulk.addLast(frame);
         bulkBytes += frame.size();
-        room.add(frame.size());
+        sharedBudget.add(frame.size());
         return dropped;
     }
 
@@ -102,7 +102,7 @@ final class SendQueue {
     @GuardedBy("lock")
     private void removeBulk(Bytes frame) {
         bulkBytes -= frame.size();
-        room.add(-frame.size());
+        sharedBudget.add(-frame.size());
     }
 
     /** Removes and returns the next frame, or null if there is none or it is larger than {@code sizeMax}. */
@@ -136,14 +136,14 @@ final class SendQueue {
      * @return the number of discarded frames
      */
     int close() {
-        room.leave(this);
+        sharedBudget.unregister(this);
         synchronized (lock) {
             int waiting = priority.size() + bulk.size();
             closed = true;
             priority.clear();
             bulk.clear();
             priorityBytes = 0;
-            room.add(-bulkBytes);
+            sharedBudget.add(-bulkBytes);
             bulkBytes = 0;
             return waiting;
         }

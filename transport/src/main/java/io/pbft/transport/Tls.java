@@ -75,7 +75,7 @@ final class Tls {
             new ASN1ObjectIdentifier("2.25.180542637169126751259920706748495824072");
 
     private final NodeId self;
-    private volatile Set<NodeId> dialled;
+    private volatile Set<NodeId> dialledNodes;
 
     /** The identity that this node presents in handshakes. */
     private volatile Identity identity;
@@ -84,21 +84,21 @@ final class Tls {
     private volatile Map<Bytes, NodeId> nodesByKey;
 
     /** The frames to send to a peer that connects with a retired key, by key. */
-    private volatile Map<Bytes, List<Bytes>> farewells = Map.of();
+    private volatile Map<Bytes, List<Bytes>> retiredKeyFrames = Map.of();
 
     /** The encoding of the last unregistered key that a peer presented. */
     private volatile Bytes lastUnknownKey = Bytes.EMPTY;
 
-    /** @param dialled the nodes that this node dials */
-    Tls(NodeId self, Bytes privateKey, Map<NodeId, PublicKey> keys, Bytes greeting, Set<NodeId> dialled) {
+    /** @param dialledNodes the nodes that this node dials */
+    Tls(NodeId self, Bytes privateKey, Map<NodeId, PublicKey> keys, Bytes greeting, Set<NodeId> dialledNodes) {
         this.self = self;
-        this.dialled = dialled;
+        this.dialledNodes = dialledNodes;
         this.nodesByKey = byKey(keys);
         this.identity = new Identity(self, privateKey, greeting);
     }
 
     /** The credentials that authenticate this node. */
-    private record Proof(PrivateKey privateKey, X509Certificate certificate) {}
+    private record Credentials(PrivateKey privateKey, X509Certificate certificate) {}
 
     /**
      * Creates the credentials lazily, so that a reconfiguration that needs no new connections does not wait for them.
@@ -109,7 +109,7 @@ final class Tls {
         private final Bytes greeting;
 
         @GuardedBy("this")
-        private @Nullable Proof proof;
+        private @Nullable Credentials credentials;
 
         Identity(NodeId self, Bytes privateKey, Bytes greeting) {
             this.self = self;
@@ -117,18 +117,18 @@ final class Tls {
             this.greeting = greeting;
         }
 
-        synchronized Proof proof() {
-            Proof made = proof;
+        synchronized Credentials credentials() {
+            Credentials made = credentials;
             if (made == null) {
-                made = make();
-                proof = made;
+                made = createCredentials();
+                credentials = made;
             }
             return made;
         }
 
-        private Proof make() {
+        private Credentials createCredentials() {
             try {
-                return new Proof(
+                return new Credentials(
                         KeyFactory.getInstance("Ed25519")
                                 .generatePrivate(new PKCS8EncodedKeySpec(
                                         KeyFiles.privateKeyDer(privateKey).toByteArray())),
@@ -158,45 +158,45 @@ final class Tls {
     }
 
     /** Replaces the registered keys. */
-    void register(Map<NodeId, PublicKey> keys) {
+    void registerKeys(Map<NodeId, PublicKey> keys) {
         nodesByKey = byKey(keys);
     }
 
     /** Replaces this node's key, its greeting and the set of nodes that it dials. */
-    void present(Bytes privateKey, Bytes greeting, Set<NodeId> dials) {
-        dialled = dials;
+    void setIdentity(Bytes privateKey, Bytes greeting, Set<NodeId> dials) {
+        dialledNodes = dials;
         identity = new Identity(self, privateKey, greeting);
     }
 
-    /** See {@link Transport#tellFormer}. */
-    void tellFormer(Map<PublicKey, List<Bytes>> frames) {
+    /** See {@link Transport#setRetiredKeyFrames}. */
+    void setRetiredKeyFrames(Map<PublicKey, List<Bytes>> frames) {
         Map<Bytes, List<Bytes>> next = new TreeMap<>();
         frames.forEach((key, said) -> next.put(KeyFiles.publicKeyDer(key), List.copyOf(said)));
-        farewells = Collections.unmodifiableMap(next);
+        retiredKeyFrames = Collections.unmodifiableMap(next);
     }
 
     /** Returns the frames for a session whose peer used a retired key, or an empty list. */
-    List<Bytes> farewell(SSLSession session) {
+    List<Bytes> framesForRetiredKey(SSLSession session) {
         try {
             Certificate[] chain = session.getPeerCertificates();
-            return chain.length == 1 ? farewell(chain[0]) : List.of();
+            return chain.length == 1 ? framesForRetiredKey(chain[0]) : List.of();
         } catch (SSLPeerUnverifiedException e) {
             return List.of();
         }
     }
 
-    private List<Bytes> farewell(Certificate presented) {
+    private List<Bytes> framesForRetiredKey(Certificate presented) {
         Bytes key = Bytes.wrap(presented.getPublicKey().getEncoded());
-        return nodesByKey.containsKey(key) ? List.of() : farewells.getOrDefault(key, List.of());
+        return nodesByKey.containsKey(key) ? List.of() : retiredKeyFrames.getOrDefault(key, List.of());
     }
 
     /** Returns a factory of server engines, which accept any registered node that may dial this one. */
-    Supplier<SSLEngine> server() {
+    Supplier<SSLEngine> serverEngines() {
         return engines(this::mayDialUs, false);
     }
 
     /** Returns a factory of client engines, which accept only {@code peer}. */
-    Supplier<SSLEngine> client(NodeId peer) {
+    Supplier<SSLEngine> clientEngines(NodeId peer) {
         return engines(peer::equals, true);
     }
 
@@ -205,7 +205,10 @@ final class Tls {
         SSLContext context;
         try {
             context = SSLContext.getInstance("TLS");
-            context.init(new KeyManager[] {new OwnKey()}, new TrustManager[] {new PinnedKeys(expected)}, null);
+            context.init(
+                    new KeyManager[] {new NodeKeyManager()},
+                    new TrustManager[] {new PinnedKeyTrustManager(expected)},
+                    null);
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("cannot set up TLS 1.3 with an Ed25519 certificate", e);
         }
@@ -221,7 +224,7 @@ final class Tls {
 
     /** Returns whether {@code peer} may dial this node. Only one node of each pair dials. */
     boolean mayDialUs(NodeId peer) {
-        return !peer.equals(self) && !dialled.contains(peer);
+        return !peer.equals(self) && !dialledNodes.contains(peer);
     }
 
     /** Returns the session's peer, or null if its key is not registered. */
@@ -229,16 +232,16 @@ final class Tls {
     NodeId peer(SSLSession session) {
         try {
             Certificate[] chain = session.getPeerCertificates();
-            return chain.length == 1 ? owner(chain[0]) : null;
+            return chain.length == 1 ? keyOwner(chain[0]) : null;
         } catch (SSLPeerUnverifiedException e) {
             return null;
         }
     }
 
-    private @Nullable NodeId owner(Certificate presented) {
+    private @Nullable NodeId keyOwner(Certificate presented) {
         NodeId owner = nodesByKey.get(Bytes.wrap(presented.getPublicKey().getEncoded()));
-        return owner != null && owner.isReplica() && greeting(presented).startsWith(TransportConfig.PROOFS_ONLY)
-                ? NodeId.client(Learners.client(owner.index()))
+        return owner != null && owner.isReplica() && greeting(presented).startsWith(TransportConfig.PROOFS_ONLY_PREFIX)
+                ? NodeId.client(Learners.clientId(owner.index()))
                 : owner;
     }
 
@@ -326,7 +329,7 @@ final class Tls {
      * Always selects this node's key. The default key manager would need a password-encrypted key store for each
      * context, which takes longer to create than a handshake.
      */
-    private final class OwnKey extends X509ExtendedKeyManager {
+    private final class NodeKeyManager extends X509ExtendedKeyManager {
         private static final String ALIAS = "own";
 
         @Override
@@ -363,20 +366,20 @@ final class Tls {
 
         @Override
         public X509Certificate[] getCertificateChain(String alias) {
-            return new X509Certificate[] {identity.proof().certificate()};
+            return new X509Certificate[] {identity.credentials().certificate()};
         }
 
         @Override
         public PrivateKey getPrivateKey(String alias) {
-            return identity.proof().privateKey();
+            return identity.credentials().privateKey();
         }
     }
 
     /** Extends the extended trust manager, because the JDK wraps a plain one with host name and date checks. */
-    private final class PinnedKeys extends X509ExtendedTrustManager {
+    private final class PinnedKeyTrustManager extends X509ExtendedTrustManager {
         private final Predicate<NodeId> expected;
 
-        PinnedKeys(Predicate<NodeId> expected) {
+        PinnedKeyTrustManager(Predicate<NodeId> expected) {
             this.expected = expected;
         }
 
@@ -384,8 +387,8 @@ final class Tls {
             if (chain.length != 1) {
                 throw new UnknownKeyException("expected one certificate, got " + chain.length);
             }
-            NodeId owner = owner(chain[0]);
-            if (owner == null && !farewell(chain[0]).isEmpty()) {
+            NodeId owner = keyOwner(chain[0]);
+            if (owner == null && !framesForRetiredKey(chain[0]).isEmpty()) {
                 // Authentication sends this peer the farewell frames and discards its input.
                 return;
             }

@@ -17,7 +17,7 @@ import javax.net.ssl.SSLException;
  */
 final class TlsHandler extends SslHandler {
     /** The size of a record's type, version and length fields (RFC 8446, section 5.1). */
-    private static final int RECORD_HEAD_BYTES = 5;
+    private static final int RECORD_HEADER_BYTES = 5;
 
     private static final int SHORT_RECORD_BYTES_MAX = 1 << 10;
 
@@ -65,7 +65,7 @@ final class TlsHandler extends SslHandler {
      */
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws SSLException {
-        int size = wholeRecordBytes(in);
+        int size = completeRecordBytes(in);
         if (size <= SHORT_RECORD_BYTES_MAX || !handshakeFuture().isSuccess()) {
             super.decode(context, in, out);
             return;
@@ -81,11 +81,11 @@ final class TlsHandler extends SslHandler {
     }
 
     /** Returns the size of the next record according to its header, or 0 if the record is incomplete. */
-    private static int wholeRecordBytes(ByteBuf in) {
-        if (in.readableBytes() < RECORD_HEAD_BYTES) {
+    private static int completeRecordBytes(ByteBuf in) {
+        if (in.readableBytes() < RECORD_HEADER_BYTES) {
             return 0;
         }
-        int size = RECORD_HEAD_BYTES + in.getUnsignedShort(in.readerIndex() + RECORD_HEAD_BYTES - Short.BYTES);
+        int size = RECORD_HEADER_BYTES + in.getUnsignedShort(in.readerIndex() + RECORD_HEADER_BYTES - Short.BYTES);
         return size <= in.readableBytes() ? size : 0;
     }
 }

@@ -71,13 +71,13 @@ public final class Transport implements AutoCloseable {
     private volatile TransportConfig config;
     private final Tls tls;
     private final TransportCounters counters = new TransportCounters();
-    private final SharedRoom toClients = new SharedRoom(TransportConfig.TO_CLIENTS_BYTES_MAX);
+    private final SharedSendBudget clientSendBudget = new SharedSendBudget(TransportConfig.CLIENT_QUEUES_BYTES_MAX);
     private final Connections connections;
-    private final Handshakes handshakes;
-    private final ReplicaAddresses replicaAddresses;
+    private final HandshakeLimiter handshakes;
+    private final ReplicaAddressResolver replicaAddresses;
     private final TransportThreads threads;
-    private final boolean ownThreads;
-    private final EventLoop home;
+    private final boolean ownsThreads;
+    private final EventLoop homeEventLoop;
     private final ChannelGroup channels = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE, true);
 
     private final Object lifecycle = new Object();
@@ -87,13 +87,13 @@ public final class Transport implements AutoCloseable {
 
     /** The currently registered keys. */
     @GuardedBy("lifecycle")
-    private Map<NodeId, PublicKey> served;
+    private Map<NodeId, PublicKey> registeredKeys;
 
     @GuardedBy("lifecycle")
     private final List<Dialer> dialers = new ArrayList<>();
 
     @GuardedBy("lifecycle")
-    private @Nullable Channel listener;
+    private @Nullable Channel serverChannel;
 
     /** Creates a transport with its own threads. It does not use the network until {@link #start}. */
     public Transport(TransportConfig config, FrameHandler handler) {
@@ -108,16 +108,16 @@ public final class Transport implements AutoCloseable {
         this(config, handler, threads, false);
     }
 
-    private Transport(TransportConfig config, FrameHandler handler, TransportThreads threads, boolean ownThreads) {
+    private Transport(TransportConfig config, FrameHandler handler, TransportThreads threads, boolean ownsThreads) {
         this.config = config;
-        this.tls = new Tls(config.self(), config.privateKey(), config.keys(), config.greeting(), config.dialled());
-        this.served = config.keys();
+        this.tls = new Tls(config.self(), config.privateKey(), config.keys(), config.greeting(), config.dialledNodes());
+        this.registeredKeys = config.keys();
         this.connections = new Connections(config.admission(), handler);
-        this.handshakes = new Handshakes(config.admission());
-        this.replicaAddresses = new ReplicaAddresses(threads.resolver(), handshakes::replicasAreAt);
+        this.handshakes = new HandshakeLimiter(config.admission());
+        this.replicaAddresses = new ReplicaAddressResolver(threads.resolver(), handshakes::setReplicaAddresses);
         this.threads = threads;
-        this.ownThreads = ownThreads;
-        this.home = threads.eventLoops().next();
+        this.ownsThreads = ownsThreads;
+        this.homeEventLoop = threads.eventLoops().next();
     }
 
     /**
@@ -125,12 +125,12 @@ public final class Transport implements AutoCloseable {
      * handle those frames without locks or thread switches. It stops with the transport's threads.
      */
     public ScheduledExecutorService executor() {
-        return home;
+        return homeEventLoop;
     }
 
     /** Returns whether the calling thread is the thread of {@link #executor}. */
     public boolean isOnExecutor() {
-        return home.inEventLoop();
+        return homeEventLoop.inEventLoop();
     }
 
     /**
@@ -153,7 +153,7 @@ public final class Transport implements AutoCloseable {
     @GuardedBy("lifecycle")
     private void dial() {
         config.replicas().forEach((replica, address) -> {
-            if (config.dials(replica) && dialers.stream().noneMatch(dialer -> dialer.isFor(replica, address))) {
+            if (config.dials(replica) && dialers.stream().noneMatch(dialer -> dialer.hasTarget(replica, address))) {
                 Dialer dialer = dialer(replica, address);
                 dialers.add(dialer);
                 dialer.start();
@@ -170,13 +170,13 @@ public final class Transport implements AutoCloseable {
 
     /**
      * Dials, once, each disconnected replica that would normally dial this node. A replica that has retired this node's
-     * key responds with the frames given to {@link #tellFormer}; any other replica rejects the connection.
+     * key responds with the frames given to {@link #setRetiredKeyFrames}; any other replica rejects the connection.
      */
     public void probeUndialledReplicas() {
         synchronized (lifecycle) {
             config.replicas().forEach((replica, address) -> {
                 boolean undialled = !replica.equals(config.self()) && !config.dials(replica);
-                if (state == State.STARTED && undialled && !isUp(replica)) {
+                if (state == State.STARTED && undialled && !isConnected(replica)) {
                     dialer(replica, address).startOnce();
                 }
             });
@@ -187,35 +187,35 @@ public final class Transport implements AutoCloseable {
      * Sets the frames to send to a peer that connects with a retired key, so that a node that was offline learns about
      * the change. The connection is then closed, and the peer's frames are discarded.
      */
-    public void tellFormer(Map<PublicKey, List<Bytes>> frames) {
-        tls.tellFormer(frames);
+    public void setRetiredKeyFrames(Map<PublicKey, List<Bytes>> frames) {
+        tls.setRetiredKeyFrames(frames);
     }
 
     /** Replaces the handler, and reports all connected peers to {@code next} before returning. */
-    public void handle(FrameHandler next) {
-        connections.handle(next);
+    public void setHandler(FrameHandler next) {
+        connections.setHandler(next);
     }
 
     /**
      * Switches to the replicas, key and greeting in {@code next}. The listen address is unchanged, and so are the
-     * clients until {@link #serve} replaces them. A connection to a replica stays open if neither side's key changes.
+     * clients until {@link #setClients} replaces them. A connection to a replica stays open if neither side's key changes.
      *
      * @throws IllegalArgumentException if {@code next} is for a different node
      */
-    public void goOn(TransportConfig next) {
+    public void reconfigure(TransportConfig next) {
         synchronized (lifecycle) {
             if (!next.self().equals(config.self())) {
                 throw new IllegalArgumentException(config.self() + " cannot change its identity to " + next.self());
             }
             boolean newKey = !next.privateKey().equals(config.privateKey());
-            Map<NodeId, PublicKey> clients = new TreeMap<>(served);
+            Map<NodeId, PublicKey> clients = new TreeMap<>(registeredKeys);
             clients.keySet().removeIf(NodeId::isReplica);
-            tls.present(next.privateKey(), next.greeting(), next.dialled());
+            tls.setIdentity(next.privateKey(), next.greeting(), next.dialledNodes());
             config = next;
-            serve(clients);
+            setClients(clients);
             dialers.removeIf(dialer -> {
                 boolean stays = next.dials(dialer.peer)
-                        && dialer.isFor(dialer.peer, next.replicas().get(dialer.peer));
+                        && dialer.hasTarget(dialer.peer, next.replicas().get(dialer.peer));
                 if (!stays) {
                     dialer.stop();
                 }
@@ -226,7 +226,7 @@ public final class Transport implements AutoCloseable {
                         .keySet()
                         .forEach(replica -> connections
                                 .of(replica)
-                                .forEach(connection -> connection.closeSoon(Incident.CLOSED_KEY_RETIRED)));
+                                .forEach(connection -> connection.closeAsync(Incident.CLOSED_KEY_RETIRED)));
             }
             dial();
         }
@@ -242,9 +242,9 @@ public final class Transport implements AutoCloseable {
         return send(to, lane, frame, connection -> true);
     }
 
-    /** Works like {@link #send}, but only on the connections that received the request. See {@link Inbound#asked}. */
-    public boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
-        return send(to, lane, frame, connection -> connection.hasAsked(question));
+    /** Works like {@link #send}, but only on the connections that received the request. See {@link Inbound#recordRequest}. */
+    public boolean respond(NodeId to, long question, Lane lane, Bytes frame) {
+        return send(to, lane, frame, connection -> connection.hasRequest(question));
     }
 
     private boolean send(NodeId to, Lane lane, Bytes frame, Predicate<PeerConnection> over) {
@@ -267,9 +267,9 @@ public final class Transport implements AutoCloseable {
      * Replaces the registered clients. If a client was removed or its key changed, its frames are discarded and its
      * connections are closed. Replica keys are not affected.
      */
-    public void serve(Map<NodeId, PublicKey> clients) {
+    public void setClients(Map<NodeId, PublicKey> clients) {
         synchronized (lifecycle) {
-            Map<NodeId, PublicKey> before = served;
+            Map<NodeId, PublicKey> before = registeredKeys;
             Map<NodeId, PublicKey> all = new TreeMap<>(clients);
             config.keys().forEach((node, key) -> {
                 if (node.isReplica()) {
@@ -278,15 +278,15 @@ public final class Transport implements AutoCloseable {
                     all.put(node, key);
                 }
             });
-            tls.register(all);
-            served = all;
+            tls.registerKeys(all);
+            registeredKeys = all;
             before.forEach((node, key) -> {
                 if (!key.equals(all.get(node))) {
-                    connections.of(node).forEach(PeerConnection::retire);
+                    connections.of(node).forEach(PeerConnection::retireKey);
                     if (node.isReplica()) {
                         connections
-                                .of(NodeId.client(Learners.client(node.index())))
-                                .forEach(PeerConnection::retire);
+                                .of(NodeId.client(Learners.clientId(node.index())))
+                                .forEach(PeerConnection::retireKey);
                     }
                 }
             });
@@ -294,17 +294,17 @@ public final class Transport implements AutoCloseable {
     }
 
     /** Returns whether {@code peer} is currently connected. */
-    boolean isUp(NodeId peer) {
+    boolean isConnected(NodeId peer) {
         return !connections.of(peer).isEmpty();
     }
 
     /** Returns the bound address, with the actual port if port 0 was configured. */
     public InetSocketAddress listenAddress() {
         synchronized (lifecycle) {
-            if (listener == null) {
+            if (serverChannel == null) {
                 throw new IllegalStateException(config.self() + " does not listen");
             }
-            return (InetSocketAddress) listener.localAddress();
+            return (InetSocketAddress) serverChannel.localAddress();
         }
     }
 
@@ -339,7 +339,7 @@ public final class Transport implements AutoCloseable {
         if (!threads.inEventLoop()) {
             closed.awaitUninterruptibly(2 * CLOSE_NOTIFY_MILLIS_MAX, TimeUnit.MILLISECONDS);
         }
-        if (ownThreads) {
+        if (ownsThreads) {
             threads.close();
         }
     }
@@ -347,7 +347,7 @@ public final class Transport implements AutoCloseable {
     // Accepting
 
     private void listen(InetSocketAddress address) {
-        Supplier<SSLEngine> engines = tls.server();
+        Supplier<SSLEngine> engines = tls.serverEngines();
         ServerBootstrap bootstrap = new ServerBootstrap()
                 .group(threads.eventLoops())
                 .channelFactory(Sockets::server)
@@ -367,15 +367,15 @@ public final class Transport implements AutoCloseable {
         ChannelFuture bound = bootstrap.bind(address).awaitUninterruptibly();
         if (!bound.isSuccess()) {
             close();
-            throw cannotListen(address, bound.cause());
+            throw listenFailure(address, bound.cause());
         }
         synchronized (lifecycle) {
-            listener = bound.channel();
+            serverChannel = bound.channel();
         }
         channels.add(bound.channel());
     }
 
-    private TransportException cannotListen(InetSocketAddress address, Throwable cause) {
+    private TransportException listenFailure(InetSocketAddress address, Throwable cause) {
         // Match the message, because the NIO and epoll transports throw different exception types.
         String advice = String.valueOf(cause.getMessage()).contains("in use")
                 ? "Another process, perhaps an earlier " + config.self() + ", holds this port: stop it, or give "
@@ -392,7 +392,7 @@ public final class Transport implements AutoCloseable {
 
     private void accept(SocketChannel channel, Supplier<SSLEngine> engines) {
         InetAddress address = channel.remoteAddress().getAddress();
-        Incident refused = handshakes.enter(address);
+        Incident refused = handshakes.acquire(address);
         if (refused != null) {
             counters.count(refused);
             if (refused == Incident.REFUSED_HANDSHAKES_FULL) {
@@ -404,14 +404,14 @@ public final class Transport implements AutoCloseable {
         AtomicBoolean inside = new AtomicBoolean(true);
         Runnable leave = () -> {
             if (inside.compareAndSet(true, false)) {
-                handshakes.leave(address);
+                handshakes.release(address);
             }
         };
-        long refusedBefore = handshakes.refused();
+        long refusedBefore = handshakes.rejectedCount();
         Runnable inVain = () -> {
             leave.run();
-            if (handshakes.refused() > refusedBefore) {
-                connections.handler().onStranger(address);
+            if (handshakes.rejectedCount() > refusedBefore) {
+                connections.handler().onHandshakeSlotAbuse(address);
             }
         };
         var timeIsUp =
@@ -420,11 +420,11 @@ public final class Transport implements AutoCloseable {
         Predicate<NodeId> welcome = peer -> {
             boolean may = tls.mayDialUs(peer);
             if (may) {
-                handshakes.authenticated(address);
+                handshakes.recordAuthenticated(address);
             }
             return may;
         };
-        install(channel, engines, welcome, false, () -> {
+        installPipeline(channel, engines, welcome, false, () -> {
             timeIsUp.cancel(false);
             leave.run();
         });
@@ -433,8 +433,8 @@ public final class Transport implements AutoCloseable {
     // Dialling
 
     private Dialer dialer(NodeId peer, InetSocketAddress address) {
-        Supplier<SSLEngine> engines = tls.client(peer);
-        EventLoop eventLoop = config.listen().isPresent() ? threads.eventLoops().next() : home;
+        Supplier<SSLEngine> engines = tls.clientEngines(peer);
+        EventLoop eventLoop = config.listen().isPresent() ? threads.eventLoops().next() : homeEventLoop;
         Bootstrap bootstrap = new Bootstrap()
                 .group(eventLoop)
                 .channelFactory(Sockets::client)
@@ -448,13 +448,13 @@ public final class Transport implements AutoCloseable {
                     @Override
                     protected void initChannel(SocketChannel channel) {
                         channels.add(channel);
-                        install(channel, engines, peer::equals, true, () -> {});
+                        installPipeline(channel, engines, peer::equals, true, () -> {});
                     }
                 });
         return new Dialer(peer, address, bootstrap, config.timing(), counters, threads.resolver(), eventLoop);
     }
 
-    private void install(
+    private void installPipeline(
             SocketChannel channel,
             Supplier<SSLEngine> engines,
             Predicate<NodeId> expected,
@@ -478,13 +478,13 @@ public final class Transport implements AutoCloseable {
                                         config,
                                         connections,
                                         counters,
-                                        roomTo(peer),
+                                        sendBudgetFor(peer),
                                         greeting,
                                         () -> peer.equals(tls.peer(ssl.engine().getSession()))),
                                 authenticated));
     }
 
-    private SharedRoom roomTo(NodeId peer) {
-        return peer.isClient() ? toClients : SharedRoom.unlimited();
+    private SharedSendBudget sendBudgetFor(NodeId peer) {
+        return peer.isClient() ? clientSendBudget : SharedSendBudget.unlimited();
     }
 }

@@ -49,10 +49,10 @@ public record TransportConfig(
 
     /**
      * The start of the greeting with which a replica connects only to fetch era transition proofs. Its peer treats such a
-     * connection as one from the client {@link Learners#client}, so that either replica of a pair may dial it and it does not
+     * connection as one from the client {@link Learners#clientId}, so that either replica of a pair may dial it and it does not
      * replace their regular connection.
      */
-    public static final Bytes PROOFS_ONLY = Bytes.utf8("purpose=proofs\n");
+    public static final Bytes PROOFS_ONLY_PREFIX = Bytes.utf8("purpose=proofs\n");
 
     /** The largest frame that a client may send, in bytes. It fits a request of the maximum size and its envelope. */
     static final int CLIENT_FRAME_BYTES_MAX = 2 * Limits.REQUEST_BYTES_MAX;
@@ -60,8 +60,8 @@ public record TransportConfig(
     /** A recovery agent has a small heap, and its largest message is a page of about 2 MiB of transition proofs. */
     static final int TO_AGENT_FRAME_BYTES_MAX = 4 << 20;
 
-    /** The limit on the bytes queued for all clients together. See {@link SharedRoom}. */
-    static final long TO_CLIENTS_BYTES_MAX = 32L << 20;
+    /** The limit on the bytes queued for all clients together. See {@link SharedSendBudget}. */
+    static final long CLIENT_QUEUES_BYTES_MAX = 32L << 20;
 
     /**
      * Timeouts and intervals, in milliseconds.
@@ -310,7 +310,7 @@ public record TransportConfig(
      * Returns the nodes that must not dial this one. The set is empty for a joining replica, because greater replicas
      * may already consider it a member and dial it.
      */
-    Set<NodeId> dialled() {
+    Set<NodeId> dialledNodes() {
         return !replicas.containsKey(self)
                 ? Set.of()
                 : replicas.keySet().stream().filter(this::dials).collect(Collectors.toUnmodifiableSet());
@@ -328,7 +328,9 @@ public record TransportConfig(
 
     /** Returns the largest frame that this node accepts from {@code peer}, in bytes. */
     int acceptedBytesMax(NodeId peer) {
-        return self.isClient() && RecoveryAgents.has(self.index()) ? TO_AGENT_FRAME_BYTES_MAX : frameBytesMaxFrom(peer);
+        return self.isClient() && RecoveryAgents.isAgent(self.index())
+                ? TO_AGENT_FRAME_BYTES_MAX
+                : frameBytesMaxFrom(peer);
     }
 
     /** Describes the configuration. The private key is deliberately omitted. */

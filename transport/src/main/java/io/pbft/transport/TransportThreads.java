@@ -32,11 +32,11 @@ public final class TransportThreads implements AutoCloseable {
      */
     public TransportThreads(String name, int eventLoops) {
         this.eventLoops = Sockets.eventLoops(eventLoops, new DefaultThreadFactory(name + "-net", true));
-        this.resolver = onDemand(name + "-dns");
-        this.handshaker = onDemand(name + "-tls");
+        this.resolver = onDemandExecutor(name + "-dns");
+        this.handshaker = onDemandExecutor(name + "-tls");
     }
 
-    private static ExecutorService onDemand(String name) {
+    private static ExecutorService onDemandExecutor(String name) {
         ThreadPoolExecutor one = new ThreadPoolExecutor(
                 1,
                 1,

@@ -22,9 +22,9 @@ class BackoffTest {
         for (int i = 0; i < 10; i++) {
             backoff.nextMillis();
         }
-        backoff.connectionLived(1_999);
+        backoff.onConnectionClosed(1_999);
         assertThat(backoff.nextMillis()).isBetween(1_000, 2_000);
-        backoff.connectionLived(2_000);
+        backoff.onConnectionClosed(2_000);
         assertThat(backoff.nextMillis()).isBetween(25, 50);
     }
 

@@ -1,7 +1,7 @@
 package io.pbft.transport;
 
-import static io.pbft.transport.Net.C0;
-import static io.pbft.transport.Net.R0;
+import static io.pbft.transport.TransportFixture.C0;
+import static io.pbft.transport.TransportFixture.R0;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -25,11 +25,13 @@ class CloseInHandshakeTest {
         ListAppender<ILoggingEvent> said = new ListAppender<>();
         said.start();
         netty.addAppender(said);
-        try (Net net = new Net()) {
-            net.start(R0, new Recorder());
-            net.keys.put(R0, Net.publicKey(Digest.of(Bytes.utf8("another")).toBytes()));
+        try (TransportFixture net = new TransportFixture()) {
+            net.start(R0, new RecordingHandler());
+            net.keys.put(
+                    R0,
+                    TransportFixture.publicKey(Digest.of(Bytes.utf8("another")).toBytes()));
             for (int i = 0; i < TIMES; i++) {
-                Transport client = net.start(C0, new Recorder());
+                Transport client = net.start(C0, new RecordingHandler());
                 LockSupport.parkNanos(i * STEP_NANOS);
                 client.close();
             }

@@ -1,8 +1,8 @@
 package io.pbft.transport;
 
-import static io.pbft.transport.Net.C0;
-import static io.pbft.transport.Net.R0;
-import static io.pbft.transport.Net.R1;
+import static io.pbft.transport.TransportFixture.C0;
+import static io.pbft.transport.TransportFixture.R0;
+import static io.pbft.transport.TransportFixture.R1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class CrowdTest {
     private static final int FOR_GOOD_MILLIS = 3_600_000;
 
-    private final Net net = new Net();
+    private final TransportFixture net = new TransportFixture();
     private final List<Socket> strangers = new ArrayList<>();
 
     @AfterEach
@@ -40,7 +40,7 @@ class CrowdTest {
     private Socket comeTo(Transport replica) throws IOException {
         Socket stranger = new Socket(
                 replica.listenAddress().getAddress(), replica.listenAddress().getPort());
-        stranger.setSoTimeout(1_000 * Recorder.PATIENCE_SECONDS);
+        stranger.setSoTimeout(1_000 * RecordingHandler.PATIENCE_SECONDS);
         strangers.add(stranger);
         return stranger;
     }
@@ -48,19 +48,19 @@ class CrowdTest {
     @Test
     void replicaConnectsForTheFirstTimeDespiteFullSlots() throws Exception {
         net.addresses.put(R1, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-        Transport replica = start(new Recorder(), FOR_GOOD_MILLIS);
+        Transport replica = start(new RecordingHandler(), FOR_GOOD_MILLIS);
         comeTo(replica);
         RawPeer.readToEnd(comeTo(replica));
         assertThat(replica.stats().count(Incident.REFUSED_HANDSHAKES_FULL)).isEqualTo(1);
 
-        Recorder at1 = new Recorder();
+        RecordingHandler at1 = new RecordingHandler();
         net.start(R1, at1);
         at1.await(R0, true);
     }
 
     @Test
     void knownClientReconnectsDespiteFullSlots() throws Exception {
-        Transport replica = start(new Recorder(), FOR_GOOD_MILLIS);
+        Transport replica = start(new RecordingHandler(), FOR_GOOD_MILLIS);
         RawPeer.accepted(replica.listenAddress(), C0).close();
         comeTo(replica);
 
@@ -71,7 +71,7 @@ class CrowdTest {
     /** A load balancer's port check is an example of such a peer. */
     @Test
     void harmlessUnauthenticatedPeerIsNotReported() throws Exception {
-        Recorder at0 = new Recorder();
+        RecordingHandler at0 = new RecordingHandler();
         Transport replica = start(at0, 100);
         RawPeer.readToEnd(comeTo(replica));
         assertThat(replica.stats().handshakes()).isZero();

@@ -13,28 +13,28 @@ import org.junit.jupiter.api.Test;
 class HalfFrameTest {
     private static final int FRAME_BYTES = 1 << 20;
 
-    private final Net net = new Net();
+    private final TransportFixture net = new TransportFixture();
 
     /** Many clients could exhaust the heap, so their partial frames stay in Netty's buffers. */
     @Test
     void partialClientFrameStaysOffTheHeap() {
-        assertThat(isTaken(Net.C0)).isFalse();
+        assertThat(isTaken(TransportFixture.C0)).isFalse();
     }
 
     @Test
     void partialReplicaFrameIsCopiedToTheHeap() {
-        assertThat(isTaken(Net.R1)).isTrue();
+        assertThat(isTaken(TransportFixture.R1)).isTrue();
     }
 
     private boolean isTaken(NodeId peer) {
-        TransportConfig config = net.config(Net.R0);
+        TransportConfig config = net.config(TransportFixture.R0);
         PeerConnection connection = new PeerConnection(
                 peer,
                 false,
                 config,
-                new Connections(config.admission(), new Recorder()),
+                new Connections(config.admission(), new RecordingHandler()),
                 new TransportCounters(),
-                new SharedRoom(FRAME_BYTES),
+                new SharedSendBudget(FRAME_BYTES),
                 Bytes.EMPTY,
                 () -> true);
         EmbeddedChannel channel = new EmbeddedChannel(connection);

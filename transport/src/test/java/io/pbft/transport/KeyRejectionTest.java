@@ -1,7 +1,7 @@
 package io.pbft.transport;
 
-import static io.pbft.transport.Net.C0;
-import static io.pbft.transport.Net.R0;
+import static io.pbft.transport.TransportFixture.C0;
+import static io.pbft.transport.TransportFixture.R0;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.NodeId;
@@ -14,19 +14,19 @@ class KeyRejectionTest {
     @Test
     void clientLearnsThatItsKeyIsNoLongerAccepted() throws Exception {
         CompletableFuture<NodeId> rejectedBy = new CompletableFuture<>();
-        Recorder client = new Recorder() {
+        RecordingHandler client = new RecordingHandler() {
             @Override
             public void onKeyRejected(NodeId peer) {
                 rejectedBy.complete(peer);
             }
         };
-        try (Net net = new Net()) {
-            Transport replica = net.start(R0, new Recorder());
+        try (TransportFixture net = new TransportFixture()) {
+            Transport replica = net.start(R0, new RecordingHandler());
             net.start(C0, client);
             client.awaitUp(R0);
             assertThat(rejectedBy).isNotDone();
-            replica.serve(Map.of());
-            assertThat(rejectedBy.get(Recorder.PATIENCE_SECONDS, TimeUnit.SECONDS))
+            replica.setClients(Map.of());
+            assertThat(rejectedBy.get(RecordingHandler.PATIENCE_SECONDS, TimeUnit.SECONDS))
                     .isEqualTo(R0);
         }
     }

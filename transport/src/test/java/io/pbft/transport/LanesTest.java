@@ -1,9 +1,9 @@
 package io.pbft.transport;
 
-import static io.pbft.transport.Net.C0;
-import static io.pbft.transport.Net.R0;
-import static io.pbft.transport.Net.R1;
-import static io.pbft.transport.Net.R2;
+import static io.pbft.transport.TransportFixture.C0;
+import static io.pbft.transport.TransportFixture.R0;
+import static io.pbft.transport.TransportFixture.R1;
+import static io.pbft.transport.TransportFixture.R2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class LanesTest {
     private static final int CHUNK_BYTES = 64 << 10;
 
-    private final Net net = new Net();
+    private final TransportFixture net = new TransportFixture();
 
     @AfterEach
     void closeAll() {
@@ -23,7 +23,7 @@ class LanesTest {
     }
 
     /** Stops reading at its first frame. */
-    private static final class Stalling extends Recorder {
+    private static final class StallingHandler extends RecordingHandler {
         private boolean stalled;
 
         @Override
@@ -49,8 +49,8 @@ class LanesTest {
 
     @Test
     void priorityFrameOvertakesQueuedBulkFrames() throws Exception {
-        Stalling receiver = new Stalling();
-        Recorder sending = new Recorder();
+        StallingHandler receiver = new StallingHandler();
+        RecordingHandler sending = new RecordingHandler();
         net.start(R0, receiver);
         Transport sender = net.start(R1, sending);
         sending.await(R0, true);
@@ -78,9 +78,9 @@ class LanesTest {
 
     @Test
     void slowPeerLosesItsOldestFramesWithoutDelayingOtherPeers() throws Exception {
-        Stalling slow = new Stalling();
-        Recorder quick = new Recorder();
-        Recorder sending = new Recorder();
+        StallingHandler slow = new StallingHandler();
+        RecordingHandler quick = new RecordingHandler();
+        RecordingHandler sending = new RecordingHandler();
         net.start(R0, slow);
         net.start(R1, quick);
         TransportConfig.Queue small = new TransportConfig.Queue(16 * CHUNK_BYTES, 1_000);
@@ -110,18 +110,18 @@ class LanesTest {
     }
 
     /** Replies to each frame with the chunk that has the same number. */
-    private static final class Answering extends Recorder {
+    private static final class RespondingHandler extends RecordingHandler {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
-            from.answer(Lane.BULK, chunk(number(frame)));
+            from.respond(Lane.BULK, chunk(number(frame)));
         }
     }
 
     @Test
     void slowClientReceivesAllReplies() throws Exception {
         TransportConfig.Queue small = new TransportConfig.Queue(16 * CHUNK_BYTES, 1_000);
-        Transport replica = net.start(R0, new Answering(), config -> config.withQueues(small, small));
-        Stalling late = new Stalling();
+        Transport replica = net.start(R0, new RespondingHandler(), config -> config.withQueues(small, small));
+        StallingHandler late = new StallingHandler();
         Transport client = net.start(C0, late);
         late.await(R0, true);
         int questions = 1_600; // The replies total 100 MB.
@@ -139,14 +139,14 @@ class LanesTest {
 
     @Test
     void aClientThatNeverReadsLosesItsConnection() throws Exception {
-        Answering answering = new Answering();
+        RespondingHandler answering = new RespondingHandler();
         Transport replica = net.start(
                 R0, answering, config -> config.withTiming(new TransportConfig.Timing(60_000, 50, 3_000, 10, 100)));
         ByteBuffer questions = ByteBuffer.allocate(1_600 * (Integer.BYTES + 2)); // The replies total 100 MB.
         while (questions.hasRemaining()) {
             questions.putInt(2).putShort((short) 1);
         }
-        try (RawPeer deaf = RawPeer.dial(replica.listenAddress(), C0, Net.seed(C0))) {
+        try (RawPeer deaf = RawPeer.dial(replica.listenAddress(), C0, TransportFixture.seed(C0))) {
             deaf.out.write(questions.array());
             answering.await(C0, true);
             answering.await(C0, false);
@@ -157,8 +157,8 @@ class LanesTest {
 
     @Test
     void framesQueuedAtCloseAreCountedAsDropped() throws Exception {
-        Stalling receiver = new Stalling();
-        Recorder sending = new Recorder();
+        StallingHandler receiver = new StallingHandler();
+        RecordingHandler sending = new RecordingHandler();
         Transport receiving = net.start(R0, receiver);
         Transport sender = net.start(R1, sending);
         sending.await(R0, true);

@@ -29,7 +29,7 @@ final class RawPeer implements AutoCloseable {
 
     private RawPeer(SSLSocket socket) throws IOException {
         this.socket = socket;
-        socket.setSoTimeout(1_000 * Recorder.PATIENCE_SECONDS);
+        socket.setSoTimeout(1_000 * RecordingHandler.PATIENCE_SECONDS);
         this.in = new DataInputStream(socket.getInputStream());
         this.out = new DataOutputStream(socket.getOutputStream());
     }
@@ -46,7 +46,7 @@ final class RawPeer implements AutoCloseable {
 
     /** Connects and waits for the empty frame that confirms acceptance. */
     static RawPeer accepted(InetSocketAddress address, NodeId name) throws IOException {
-        RawPeer peer = dial(address, name, Net.seed(name));
+        RawPeer peer = dial(address, name, TransportFixture.seed(name));
         int size = peer.in.readInt();
         if (size != 0) {
             throw new IOException("the first frame is not empty but has " + size + " bytes");
@@ -67,7 +67,7 @@ final class RawPeer implements AutoCloseable {
             KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
             keys.init(store, new char[0]);
             SSLContext context = SSLContext.getInstance("TLSv1.3");
-            context.init(keys.getKeyManagers(), new TrustManager[] {new Gullible()}, null);
+            context.init(keys.getKeyManagers(), new TrustManager[] {new TrustAllManager()}, null);
             return context;
         } catch (GeneralSecurityException | IOException e) {
             throw new IllegalStateException(e);
@@ -118,10 +118,10 @@ final class RawPeer implements AutoCloseable {
     }
 
     static X509TrustManager trustingAll() {
-        return new Gullible();
+        return new TrustAllManager();
     }
 
-    private static final class Gullible implements X509TrustManager {
+    private static final class TrustAllManager implements X509TrustManager {
         @Override
         public void checkClientTrusted(X509Certificate[] chain, String authType) {}
 

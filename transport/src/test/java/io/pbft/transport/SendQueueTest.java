@@ -8,7 +8,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class SendQueueTest {
-    private final SendQueue outbox = new SendQueue(new TransportConfig.Queue(10, 3), SharedRoom.unlimited());
+    private final SendQueue outbox = new SendQueue(new TransportConfig.Queue(10, 3), SharedSendBudget.unlimited());
 
     @Test
     void priorityOvertakesBulkAndEachLaneKeepsItsOrder() {
@@ -61,7 +61,7 @@ class SendQueueTest {
     void readingPeerIsServedDespiteManyStalledPeers() {
         int kilobyte = 1_000;
         Bytes frame = Bytes.utf8("x".repeat(kilobyte));
-        SharedRoom room = new SharedRoom(100L * kilobyte);
+        SharedSendBudget room = new SharedSendBudget(100L * kilobyte);
         List<SendQueue> unread = new ArrayList<>();
         for (int i = 0; i < 40; i++) {
             SendQueue outbox = new SendQueue(new TransportConfig.Queue(100 * kilobyte, 1_000), room);
@@ -70,23 +70,23 @@ class SendQueueTest {
             }
             unread.add(outbox);
         }
-        assertThat(room.used()).as("usage is capped by the budget").isEqualTo(100L * kilobyte);
+        assertThat(room.usedBytes()).as("usage is capped by the budget").isEqualTo(100L * kilobyte);
 
         SendQueue read = new SendQueue(new TransportConfig.Queue(100 * kilobyte, 1_000), room);
         for (int i = 0; i < 200; i++) {
             read.offer(Lane.BULK, frame);
             assertThat(read.poll(kilobyte)).isEqualTo(frame);
         }
-        assertThat(room.used()).isEqualTo(99L * kilobyte);
+        assertThat(room.usedBytes()).isEqualTo(99L * kilobyte);
         assertThat(unread).allSatisfy(outbox -> assertThat(outbox.bulkBytes()).isPositive());
 
         unread.forEach(SendQueue::close);
-        assertThat(room.used()).as("closed queues release their budget").isZero();
+        assertThat(room.usedBytes()).as("closed queues release their budget").isZero();
     }
 
     @Test
     void frameLargerThanTheSharedBudgetDisplacesAllOthers() {
-        SharedRoom room = new SharedRoom(10);
+        SharedSendBudget room = new SharedSendBudget(10);
         SendQueue one = new SendQueue(new TransportConfig.Queue(1_000, 10), room);
         SendQueue other = new SendQueue(new TransportConfig.Queue(1_000, 10), room);
         one.offer(Lane.BULK, Bytes.utf8("1"));

@@ -11,17 +11,18 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class TlsTest {
-    private final Signer signer = new Ed25519().signer(Net.seed(Net.R0));
+    private final Signer signer = new Ed25519().signer(TransportFixture.seed(TransportFixture.R0));
 
     @Test
     void theCertificateIsTheSameAtEveryStart() throws Exception {
-        assertThat(Tls.selfSigned(Net.R0, signer, Bytes.EMPTY).getEncoded())
-                .isEqualTo(Tls.selfSigned(Net.R0, signer, Bytes.EMPTY).getEncoded());
+        assertThat(Tls.selfSigned(TransportFixture.R0, signer, Bytes.EMPTY).getEncoded())
+                .isEqualTo(
+                        Tls.selfSigned(TransportFixture.R0, signer, Bytes.EMPTY).getEncoded());
     }
 
     @Test
     void theCertificateNamesItsNodeCarriesItsKeyAndIsSignedByIt() throws Exception {
-        X509Certificate certificate = Tls.selfSigned(Net.R0, signer, Bytes.EMPTY);
+        X509Certificate certificate = Tls.selfSigned(TransportFixture.R0, signer, Bytes.EMPTY);
         assertThat(certificate.getSubjectX500Principal().getName()).isEqualTo("CN=replica-0");
         assertThat(certificate.getPublicKey().getEncoded())
                 .isEqualTo(KeyFiles.publicKeyDer(signer.publicKey()).toByteArray());
@@ -32,10 +33,15 @@ class TlsTest {
 
     @Test
     void theGreaterNodeDialsTheLesser() {
-        Tls tls = new Tls(Net.R1, Net.seed(Net.R1), new Net().keys, Bytes.EMPTY, Set.of(Net.R0));
-        assertThat(tls.mayDialUs(Net.R0)).isFalse();
-        assertThat(tls.mayDialUs(Net.R1)).isFalse();
-        assertThat(tls.mayDialUs(Net.R2)).isTrue();
-        assertThat(tls.mayDialUs(Net.C0)).isTrue();
+        Tls tls = new Tls(
+                TransportFixture.R1,
+                TransportFixture.seed(TransportFixture.R1),
+                new TransportFixture().keys,
+                Bytes.EMPTY,
+                Set.of(TransportFixture.R0));
+        assertThat(tls.mayDialUs(TransportFixture.R0)).isFalse();
+        assertThat(tls.mayDialUs(TransportFixture.R1)).isFalse();
+        assertThat(tls.mayDialUs(TransportFixture.R2)).isTrue();
+        assertThat(tls.mayDialUs(TransportFixture.C0)).isTrue();
     }
 }

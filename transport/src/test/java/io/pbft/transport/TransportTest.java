@@ -1,9 +1,9 @@
 package io.pbft.transport;
 
-import static io.pbft.transport.Net.C0;
-import static io.pbft.transport.Net.R0;
-import static io.pbft.transport.Net.R1;
-import static io.pbft.transport.Net.R2;
+import static io.pbft.transport.TransportFixture.C0;
+import static io.pbft.transport.TransportFixture.R0;
+import static io.pbft.transport.TransportFixture.R1;
+import static io.pbft.transport.TransportFixture.R2;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -28,9 +28,9 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the transport between correct nodes. */
 class TransportTest {
-    private final Net net = new Net();
-    private final Recorder at0 = new Recorder();
-    private final Recorder at1 = new Recorder();
+    private final TransportFixture net = new TransportFixture();
+    private final RecordingHandler at0 = new RecordingHandler();
+    private final RecordingHandler at1 = new RecordingHandler();
 
     @AfterEach
     void closeAll() {
@@ -38,8 +38,8 @@ class TransportTest {
     }
 
     /** Returns a handler that pauses reading after every frame. */
-    private static Recorder pausing() {
-        return new Recorder() {
+    private static RecordingHandler pausing() {
+        return new RecordingHandler() {
             @Override
             public void onFrame(Inbound from, Bytes frame) {
                 from.pauseReading();
@@ -50,7 +50,7 @@ class TransportTest {
 
     @Test
     void replicasAndClientsExchangeFrames() throws Exception {
-        Recorder atClient = new Recorder();
+        RecordingHandler atClient = new RecordingHandler();
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
         Transport client = net.start(C0, atClient);
@@ -59,13 +59,13 @@ class TransportTest {
         atClient.awaitUp(R0, R1);
 
         assertThat(replica0.send(R1, Lane.BULK, Bytes.utf8("0 to 1"))).isTrue();
-        assertThat(at1.takeFrame()).isEqualTo(new Recorder.Frame(R0, Bytes.utf8("0 to 1")));
+        assertThat(at1.takeFrame()).isEqualTo(new RecordingHandler.Frame(R0, Bytes.utf8("0 to 1")));
         assertThat(replica1.send(R0, Lane.PRIORITY, Bytes.utf8("1 to 0"))).isTrue();
-        assertThat(at0.takeFrame()).isEqualTo(new Recorder.Frame(R1, Bytes.utf8("1 to 0")));
+        assertThat(at0.takeFrame()).isEqualTo(new RecordingHandler.Frame(R1, Bytes.utf8("1 to 0")));
         assertThat(client.send(R1, Lane.BULK, Bytes.utf8("request"))).isTrue();
-        assertThat(at1.takeFrame()).isEqualTo(new Recorder.Frame(C0, Bytes.utf8("request")));
+        assertThat(at1.takeFrame()).isEqualTo(new RecordingHandler.Frame(C0, Bytes.utf8("request")));
         assertThat(replica1.send(C0, Lane.BULK, Bytes.utf8("reply"))).isTrue();
-        assertThat(atClient.takeFrame()).isEqualTo(new Recorder.Frame(R1, Bytes.utf8("reply")));
+        assertThat(atClient.takeFrame()).isEqualTo(new RecordingHandler.Frame(R1, Bytes.utf8("reply")));
 
         TransportStats stats = replica1.stats();
         assertThat(stats.connections()).isEqualTo(2);
@@ -84,8 +84,8 @@ class TransportTest {
         at0.awaitUp(R1);
         at1.awaitUp(R0);
         // The greeting is delivered before the peer is reported as up.
-        assertThat(at0.greetings).containsExactly(new Recorder.Frame(R1, Bytes.EMPTY));
-        assertThat(at1.greetings).containsExactly(new Recorder.Frame(R0, longest));
+        assertThat(at0.greetings).containsExactly(new RecordingHandler.Frame(R1, Bytes.EMPTY));
+        assertThat(at1.greetings).containsExactly(new RecordingHandler.Frame(R0, longest));
     }
 
     /** The next era changes the key of one member. */
@@ -93,19 +93,19 @@ class TransportTest {
     void connectionsSurviveAReconfiguration() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
-        Recorder at2 = new Recorder();
+        RecordingHandler at2 = new RecordingHandler();
         Transport replica2 = net.start(R2, at2);
-        Recorder atClient = new Recorder();
+        RecordingHandler atClient = new RecordingHandler();
         net.start(C0, atClient);
         at1.awaitUp(R0, R2, C0);
         at0.awaitUp(R1, R2, C0);
         long before = replica1.stats().count(Incident.CLOSED_BY_PEER);
 
-        Bytes next = Net.seed(NodeId.replica(9));
-        net.keys.put(R2, Net.publicKey(next));
-        Recorder later = new Recorder();
-        replica1.goOn(net.config(R1));
-        replica1.handle(later);
+        Bytes next = TransportFixture.seed(NodeId.replica(9));
+        net.keys.put(R2, TransportFixture.publicKey(next));
+        RecordingHandler later = new RecordingHandler();
+        replica1.reconfigure(net.config(R1));
+        replica1.setHandler(later);
         later.awaitUp(R0, C0);
         assertThat(replica1.send(R0, Lane.BULK, Bytes.utf8("still there"))).isTrue();
         assertThat(at0.takeFrame().content()).isEqualTo(Bytes.utf8("still there"));
@@ -115,16 +115,17 @@ class TransportTest {
         assertThat(replica1.stats().count(Incident.CLOSED_BY_PEER)).isEqualTo(before);
 
         // Replica 2 reconnects with its new key once its peers have registered it.
-        replica0.goOn(net.config(R0));
-        replica2.goOn(net.config(R2, next).withGreeting(Bytes.utf8("in another era")));
-        while (!later.greetings.contains(new Recorder.Frame(R2, Bytes.utf8("in another era")))) {
+        replica0.reconfigure(net.config(R0));
+        replica2.reconfigure(net.config(R2, next).withGreeting(Bytes.utf8("in another era")));
+        while (!later.greetings.contains(new RecordingHandler.Frame(R2, Bytes.utf8("in another era")))) {
             later.takeNews();
         }
         while (!replica2.send(R1, Lane.BULK, Bytes.utf8("with the new key"))) {
             at2.takeNews();
         }
-        assertThat(later.takeFrame()).isEqualTo(new Recorder.Frame(R2, Bytes.utf8("with the new key")));
-        assertThatThrownBy(() -> replica1.goOn(net.config(R0))).hasMessageContaining("cannot change its identity to");
+        assertThat(later.takeFrame()).isEqualTo(new RecordingHandler.Frame(R2, Bytes.utf8("with the new key")));
+        assertThatThrownBy(() -> replica1.reconfigure(net.config(R0)))
+                .hasMessageContaining("cannot change its identity to");
     }
 
     /** A replica that missed a key rotation presents its retired key, both when it dials and when it is dialled. */
@@ -132,16 +133,16 @@ class TransportTest {
     void peerWithARetiredKeyReceivesTheFarewellButIsIgnored() throws Exception {
         Transport replica0 = net.start(R0, at0);
         Transport replica1 = net.start(R1, at1);
-        Recorder at2 = new Recorder();
+        RecordingHandler at2 = new RecordingHandler();
         Transport replica2 = net.start(R2, at2);
         at1.awaitUp(R0, R2);
         PublicKey former = net.keys.get(R1);
-        net.keys.put(R1, Net.publicKey(Net.seed(NodeId.replica(9))));
+        net.keys.put(R1, TransportFixture.publicKey(TransportFixture.seed(NodeId.replica(9))));
         for (Transport other : List.of(replica0, replica2)) {
-            other.tellFormer(Map.of(former, List.of(Bytes.utf8("what you"), Bytes.utf8("have missed"))));
-            other.goOn(net.config(other == replica0 ? R0 : R2));
+            other.setRetiredKeyFrames(Map.of(former, List.of(Bytes.utf8("what you"), Bytes.utf8("have missed"))));
+            other.reconfigure(net.config(other == replica0 ? R0 : R2));
         }
-        Set<Recorder.Frame> heard = new HashSet<>();
+        Set<RecordingHandler.Frame> heard = new HashSet<>();
         while (heard.size() < 4) {
             replica1.send(R0, Lane.BULK, Bytes.utf8("from before"));
             replica1.send(R2, Lane.BULK, Bytes.utf8("from before"));
@@ -149,8 +150,8 @@ class TransportTest {
         }
         assertThat(heard)
                 .contains(
-                        new Recorder.Frame(R0, Bytes.utf8("have missed")),
-                        new Recorder.Frame(R2, Bytes.utf8("what you")));
+                        new RecordingHandler.Frame(R0, Bytes.utf8("have missed")),
+                        new RecordingHandler.Frame(R2, Bytes.utf8("what you")));
         assertThat(at0.frames).isEmpty();
         assertThat(at2.frames).isEmpty();
     }
@@ -159,7 +160,7 @@ class TransportTest {
     void bufferedFramesAreDiscardedOnceTheKeyIsRetired() throws Exception {
         CountDownLatch hears = new CountDownLatch(1);
         CompletableFuture<Void> changed = new CompletableFuture<>();
-        Recorder slow = new Recorder() {
+        RecordingHandler slow = new RecordingHandler() {
             @Override
             public void onFrame(Inbound from, Bytes frame) {
                 super.onFrame(from, frame);
@@ -176,28 +177,29 @@ class TransportTest {
                 replica1.send(R0, Lane.BULK, Bytes.utf8("frame " + i));
             }
         });
-        assertThat(hears.await(Recorder.PATIENCE_SECONDS, TimeUnit.SECONDS)).isTrue();
-        net.keys.put(R1, Net.publicKey(Net.seed(NodeId.replica(9))));
-        replica0.goOn(net.config(R0));
+        assertThat(hears.await(RecordingHandler.PATIENCE_SECONDS, TimeUnit.SECONDS))
+                .isTrue();
+        net.keys.put(R1, TransportFixture.publicKey(TransportFixture.seed(NodeId.replica(9))));
+        replica0.reconfigure(net.config(R0));
         changed.complete(null);
         slow.await(R1, false);
-        assertThat(slow.frames).containsExactly(new Recorder.Frame(R1, Bytes.utf8("frame 0")));
+        assertThat(slow.frames).containsExactly(new RecordingHandler.Frame(R1, Bytes.utf8("frame 0")));
     }
 
     /** Otherwise a few such connections could occupy all handshake slots. */
     @Test
     void stalledPeerWithARetiredKeyLosesItsSlotAtTheHandshakeTimeout() throws Exception {
         Transport replica0 = net.start(R0, at0);
-        Recorder deaf = pausing();
+        RecordingHandler deaf = pausing();
         PublicKey former = net.keys.get(R1);
-        replica0.tellFormer(Map.of(former, List.of(Bytes.utf8("first"), Bytes.wrap(new byte[16 << 20]))));
-        net.keys.put(R1, Net.publicKey(Net.seed(NodeId.replica(9))));
-        replica0.goOn(net.config(R0));
+        replica0.setRetiredKeyFrames(Map.of(former, List.of(Bytes.utf8("first"), Bytes.wrap(new byte[16 << 20]))));
+        net.keys.put(R1, TransportFixture.publicKey(TransportFixture.seed(NodeId.replica(9))));
+        replica0.reconfigure(net.config(R0));
         // Replica 1 has missed the key rotation.
         net.keys.put(R1, former);
         net.start(R1, deaf);
         assertThat(deaf.takeFrame().content()).isEqualTo(Bytes.utf8("first"));
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(Recorder.PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(RecordingHandler.PATIENCE_SECONDS);
         while (replica0.stats().handshakes() > 0) {
             assertThat(System.nanoTime())
                     .as("the handshake slot is released before the deadline")
@@ -250,11 +252,11 @@ class TransportTest {
         assertThat(replica0.stats().count(Incident.CLOSED_HERE)).isEqualTo(1);
         at1.await(R0, false);
         assertThat(replica1.stats().count(Incident.CLOSED_BY_PEER)).isEqualTo(1);
-        assertThat(replica1.isUp(R0)).isFalse();
+        assertThat(replica1.isConnected(R0)).isFalse();
         assertThat(replica1.send(R0, Lane.BULK, Bytes.utf8("lost"))).isFalse();
         assertThat(replica1.stats().count(Incident.DROPPED_NOT_CONNECTED)).isEqualTo(1);
 
-        Recorder again = new Recorder();
+        RecordingHandler again = new RecordingHandler();
         net.start(R0, again);
         again.await(R1, true);
         at1.await(R0, true);
@@ -271,7 +273,7 @@ class TransportTest {
         net.start(R0, at0);
         at1.await(R0, true);
         at0.await(R1, true);
-        assertThat(replica1.isUp(R0)).isTrue();
+        assertThat(replica1.isConnected(R0)).isTrue();
     }
 
     @Test
@@ -298,7 +300,7 @@ class TransportTest {
 
     @Test
     void aHandlerThatPausesGetsOneFrameAtATime() throws Exception {
-        Recorder pausing = pausing();
+        RecordingHandler pausing = pausing();
         net.start(R0, pausing);
         Transport replica1 = net.start(R1, at1);
         at1.awaitUp(R0);
@@ -314,7 +316,7 @@ class TransportTest {
 
     @Test
     void aPausedConnectionIsClosedOnceItsPeerIsGone() throws Exception {
-        Recorder pausing = pausing();
+        RecordingHandler pausing = pausing();
         net.start(R0, pausing);
         Transport replica1 = net.start(R1, at1);
         at1.awaitUp(R0);
@@ -339,7 +341,7 @@ class TransportTest {
 
     @Test
     void handlerExceptionClosesOnlyTheConnection() throws Exception {
-        Recorder failing = new Recorder() {
+        RecordingHandler failing = new RecordingHandler() {
             @Override
             public void onFrame(Inbound from, Bytes frame) {
                 if (frame.equals(Bytes.utf8("poison"))) {
@@ -379,8 +381,8 @@ class TransportTest {
 
     @Test
     void recoveryAgentAcceptsOnlyFramesThatFitItsSmallHeap() throws Exception {
-        NodeId self = NodeId.client(RecoveryAgents.client(0));
-        net.keys.put(self, Net.publicKey(Net.seed(self)));
+        NodeId self = NodeId.client(RecoveryAgents.clientId(0));
+        net.keys.put(self, TransportFixture.publicKey(TransportFixture.seed(self)));
         Transport replica0 = net.start(R0, at0);
         Transport agent = net.start(self, at1);
         at0.awaitUp(self);
@@ -437,20 +439,20 @@ class TransportTest {
     @Test
     void inconsistentConfigurationIsRejected() {
         TransportConfig good = net.config(R1);
-        assertThat(good.toString()).doesNotContain(Net.seed(R1).toHex());
-        assertThatThrownBy(() -> TransportConfig.client(R1, Net.seed(R2), net.addresses, net.keys))
+        assertThat(good.toString()).doesNotContain(TransportFixture.seed(R1).toHex());
+        assertThatThrownBy(() -> TransportConfig.client(R1, TransportFixture.seed(R2), net.addresses, net.keys))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("registered for replica-1");
         net.keys.put(R2, net.keys.get(R1));
-        assertThatThrownBy(() -> TransportConfig.client(R1, Net.seed(R1), net.addresses, net.keys))
+        assertThatThrownBy(() -> TransportConfig.client(R1, TransportFixture.seed(R1), net.addresses, net.keys))
                 .hasMessageContaining("replica-1 and replica-2 share one");
         net.keys.remove(R2);
         net.addresses.put(R2, new InetSocketAddress("127.0.0.1", 1));
-        assertThatThrownBy(() -> TransportConfig.client(R1, Net.seed(R1), net.addresses, net.keys))
+        assertThatThrownBy(() -> TransportConfig.client(R1, TransportFixture.seed(R1), net.addresses, net.keys))
                 .hasMessageContaining("a key for replica-2");
         net.addresses.remove(R2);
         net.addresses.put(C0, new InetSocketAddress("127.0.0.1", 1));
-        assertThatThrownBy(() -> TransportConfig.client(R1, Net.seed(R1), net.addresses, net.keys))
+        assertThatThrownBy(() -> TransportConfig.client(R1, TransportFixture.seed(R1), net.addresses, net.keys))
                 .hasMessageContaining("not of client-0");
         assertThatThrownBy(() -> new TransportConfig.Timing(1, 100, 150, 1, 1))
                 .hasMessageContaining("timing.readIdleMillisMax");

@@ -4,9 +4,9 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.Parts;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.SplitTransaction;
 import io.pbft.checkpoint.nodelog.Change;
-import io.pbft.checkpoint.nodelog.Cleaning;
+import io.pbft.checkpoint.nodelog.CleaningPolicy;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.nodelog.LogWriter;
 import io.pbft.checkpoint.nodelog.NodeRef;
@@ -27,14 +27,14 @@ import org.slf4j.LoggerFactory;
 /**
  * Writes checkpoints. It appends the changed nodes to the log, and then commits the key index and the new root in one
  * transaction. A crash before that commit leaves only unreferenced blocks. If many keys were added or removed, the index
- * changes in several transactions, which the next start completes after a crash; see {@link StateInstalls}. Confined to
+ * changes in several transactions, which the next start completes after a crash; see {@link StateInstaller}. Confined to
  * the writer thread.
  */
 final class CheckpointWriter {
     private static final Logger LOG = LoggerFactory.getLogger(CheckpointWriter.class);
 
     /** LMDB buffers a transaction in native memory, so a large checkpoint commits its blocks in parts. */
-    private static final PartSize PART = new PartSize(8 << 20, () -> {});
+    private static final PartSize PART_SIZE = new PartSize(8 << 20, () -> {});
 
     /** An estimate of the log bytes that a change needs besides its key and value. */
     private static final int NODE_BYTES_PER_CHANGE = 700;
@@ -46,31 +46,31 @@ final class CheckpointWriter {
 
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final StateInstalls installs;
-    private final Reclaimer reclaimer;
+    private final StateInstaller installs;
+    private final SpaceReclaimer reclaimer;
     private final long indexPartBytes;
-    private final Consumer<Runnable> grow;
+    private final Consumer<Runnable> growMap;
 
     /** See {@link TreeUpdate#changedNodeBytes}. It is known only afterwards, so it paces the next checkpoint. */
     private long lastNodeBytes;
 
     /**
      * @param indexPartBytes the limit for the index pages changed in each transaction
-     * @param grow enlarges the map while no read transaction is open
+     * @param growMap enlarges the map while no read transaction is open
      */
     CheckpointWriter(
             LmdbEnvironment env,
             StateTables tables,
-            StateInstalls installs,
-            Reclaimer reclaimer,
+            StateInstaller installs,
+            SpaceReclaimer reclaimer,
             long indexPartBytes,
-            Consumer<Runnable> grow) {
+            Consumer<Runnable> growMap) {
         this.env = env;
         this.tables = tables;
         this.installs = installs;
         this.reclaimer = reclaimer;
         this.indexPartBytes = indexPartBytes;
-        this.grow = grow;
+        this.growMap = growMap;
     }
 
     /**
@@ -82,26 +82,26 @@ final class CheckpointWriter {
      */
     Digest write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
         Change.sort(changes);
-        return new Write(seq, changes, firstKept, onCorrupt).run();
+        return new PendingWrite(seq, changes, firstKept, onCorrupt).run();
     }
 
     /** The writing of one checkpoint. */
-    private final class Write {
+    private final class PendingWrite {
         private final long seq;
         private final List<Change> changes;
-        private final long firstKept;
+        private final long firstRetained;
         private final Consumer<CorruptRecord> onCorrupt;
         private final long changedBytes;
 
         // The results of the last attempt to append.
-        private final List<IndexChange> keys = new ArrayList<>();
+        private final List<IndexChange> indexChanges = new ArrayList<>();
         private long liveBytesAdded;
-        private @Nullable Versions next;
+        private @Nullable StoredCheckpoints nextVersions;
 
-        Write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
+        PendingWrite(long seq, List<Change> changes, long firstRetained, Consumer<CorruptRecord> onCorrupt) {
             this.seq = seq;
             this.changes = changes;
-            this.firstKept = firstKept;
+            this.firstRetained = firstRetained;
             this.onCorrupt = onCorrupt;
             this.changedBytes = changes.stream()
                     .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.bytes())
@@ -109,30 +109,31 @@ final class CheckpointWriter {
         }
 
         Digest run() {
-            long indexBytes = Math.min(env.read(tables::indexBytes), (long) changes.size() * Parts.PAGE_BYTES);
+            long indexBytes =
+                    Math.min(env.read(tables::indexBytes), (long) changes.size() * SplitTransaction.PAGE_BYTES);
             try {
-                reclaimer.prepare(firstKept, changedBytes + indexBytes);
+                reclaimer.reclaimIfNearlyFull(firstRetained, changedBytes + indexBytes);
                 append(reclaimer.spareBytes() > CLEANING_FACTOR * changedBytes + indexBytes);
             } catch (StorageFailure failure) {
-                if (!FullDisk.caused(failure)) {
+                if (!FullDisk.isCauseOf(failure)) {
                     throw failure;
                 }
-                LOG.warn("{}: the disk is full. Reclaiming space for checkpoint {}", env.data(), seq);
-                reclaimer.recover(firstKept, changedBytes + indexBytes, liveBytesAdded);
+                LOG.warn("{}: the disk is full. Reclaiming space for checkpoint {}", env.dataFile(), seq);
+                reclaimer.recoverFromFullDisk(firstRetained, changedBytes + indexBytes, liveBytesAdded);
                 append(false);
             }
-            Versions versions = Objects.requireNonNull(next);
+            StoredCheckpoints versions = Objects.requireNonNull(nextVersions);
             if (!keysFitOneTransaction()) {
                 // A failed switch cannot be repeated while the replica runs.
                 reclaimer.useReserveIfShrinking(liveBytesAdded);
-                installs.switchInUse(parts -> {
-                    tables.putSwitching(parts.txn(), versions);
-                    for (IndexChange key : keys) {
+                installs.switchWhileReading(parts -> {
+                    tables.putSwitchTarget(parts.txn(), versions);
+                    for (IndexChange key : indexChanges) {
                         write(parts.txn(), key);
-                        parts.wrote(KeyIndex.pagesChanged(key.key()), 0);
+                        parts.recordWrite(KeyIndex.pagesChanged(key.key()), 0);
                     }
                     tables.putVersions(parts.txn(), versions);
-                    tables.deleteSwitching(parts.txn());
+                    tables.deleteSwitchTarget(parts.txn());
                 });
             }
             reclaimer.growReserve(changedBytes);
@@ -140,10 +141,10 @@ final class CheckpointWriter {
         }
 
         private boolean keysFitOneTransaction() {
-            long pages = keys.stream()
+            long pages = indexChanges.stream()
                     .mapToLong(key -> KeyIndex.pagesChanged(key.key()))
                     .sum();
-            return pages * Parts.PAGE_BYTES <= indexPartBytes;
+            return pages * SplitTransaction.PAGE_BYTES <= indexPartBytes;
         }
 
         private void write(Txn<ByteBuffer> txn, IndexChange key) {
@@ -153,41 +154,41 @@ final class CheckpointWriter {
         /** Appends the new tree, and completes the checkpoint in the same transaction if its keys fit. */
         private void append(boolean cleans) {
             // Without separate transactions, the file would have to be larger by the size of two checkpoints.
-            boolean freesFirst = changedBytes >= PART.bytes();
+            boolean freesFirst = changedBytes >= PART_SIZE.bytes();
             if (freesFirst) {
-                reclaimer.free(txn -> reclaimer.discard(txn, firstKept, changedBytes));
+                reclaimer.commitAndFreePages(txn -> reclaimer.discard(txn, firstRetained, changedBytes));
             }
             env.writeInParts(
-                    PART,
+                    PART_SIZE,
                     parts -> {
                         if (!freesFirst) {
-                            reclaimer.discard(parts.txn(), firstKept, changedBytes);
+                            reclaimer.discard(parts.txn(), firstRetained, changedBytes);
                         }
-                        Versions versions = update(parts, cleans);
-                        next = versions;
+                        StoredCheckpoints versions = update(parts, cleans);
+                        nextVersions = versions;
                         if (keysFitOneTransaction()) {
-                            keys.forEach(key -> write(parts.txn(), key));
+                            indexChanges.forEach(key -> write(parts.txn(), key));
                             tables.putVersions(parts.txn(), versions);
                         }
                     },
-                    grow);
+                    growMap);
         }
 
-        private Versions update(Parts parts, boolean cleans) {
-            Versions retained = tables.versions(parts.txn());
-            Version before = retained.current();
-            Cleaning cleaning = cleans
+        private StoredCheckpoints update(SplitTransaction parts, boolean cleans) {
+            StoredCheckpoints retained = tables.versions(parts.txn());
+            StoredCheckpoint before = retained.current();
+            CleaningPolicy cleaning = cleans
                     ? tables.log()
-                            .cleaning(parts.txn(), before.root(), retained.liveBytes(), changedBytes, lastNodeBytes)
-                    : Cleaning.NONE;
-            keys.clear();
+                            .planCleaning(parts.txn(), before.root(), retained.liveBytes(), changedBytes, lastNodeBytes)
+                    : CleaningPolicy.NONE;
+            indexChanges.clear();
             try (Txn<ByteBuffer> old = env.read()) {
                 LogWriter log = new LogWriter(tables.log(), parts);
                 TreeUpdate update = new TreeUpdate(
                         tables.tree(old),
                         log,
                         cleaning,
-                        KeyIndex.changes((key, record) -> keys.add(new IndexChange(key, record))),
+                        KeyIndex.changes((key, record) -> indexChanges.add(new IndexChange(key, record))),
                         onCorrupt);
                 NodeRef root;
                 try {
@@ -197,10 +198,10 @@ final class CheckpointWriter {
                 }
                 log.flush();
                 lastNodeBytes = update.changedNodeBytes();
-                keys.sort(Comparator.comparing(IndexChange::key));
-                return retained.then(new Version(seq, root, before.liveBytes() + liveBytesAdded));
+                indexChanges.sort(Comparator.comparing(IndexChange::key));
+                return retained.withCurrent(new StoredCheckpoint(seq, root, before.liveBytes() + liveBytesAdded));
             } catch (CorruptRecord corrupt) {
-                throw env.damaged(corrupt.getMessage());
+                throw env.corruption(corrupt.getMessage());
             }
         }
     }

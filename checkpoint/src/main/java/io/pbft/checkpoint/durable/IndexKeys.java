@@ -20,14 +20,14 @@ import java.util.List;
  * places the records of one key close together.
  */
 final class IndexKeys {
-    static final Bytes TOP = Bytes.EMPTY;
+    static final Bytes ROOT_GROUP = Bytes.EMPTY;
 
     private static final int PART_BYTES = LongKeys.PREFIX_BYTES;
-    private static final Bytes NESTED = Bytes.wrap(new byte[] {2});
-    private static final Bytes LINK = Bytes.wrap(new byte[1]);
+    private static final Bytes NESTED_PREFIX = Bytes.wrap(new byte[] {2});
+    private static final Bytes LINK_SUFFIX = Bytes.wrap(new byte[1]);
     private static final int LOCALITY_BYTES = 8;
     private static final int HASH_BYTES = 20;
-    private static final int NAME_BYTES = 1 + LOCALITY_BYTES + HASH_BYTES;
+    private static final int GROUP_NAME_BYTES = 1 + LOCALITY_BYTES + HASH_BYTES;
 
     private IndexKeys() {}
 
@@ -37,41 +37,44 @@ final class IndexKeys {
             return List.of(key);
         }
         List<Bytes> path = new ArrayList<>();
-        path.add(first(TOP, key));
-        for (Bytes rest = rest(key); !rest.isEmpty(); rest = rest(rest)) {
-            path.add(first(target(path.get(path.size() - 1)), rest));
+        path.add(firstPartKey(ROOT_GROUP, key));
+        for (Bytes rest = remainingParts(key); !rest.isEmpty(); rest = remainingParts(rest)) {
+            path.add(firstPartKey(linkTarget(path.get(path.size() - 1)), rest));
         }
         return path;
     }
 
-    static Bytes last(Bytes key) {
+    static Bytes lastPartKey(Bytes key) {
         List<Bytes> path = path(key);
         return path.get(path.size() - 1);
     }
 
     /** Returns the LMDB key for the first part of {@code parts} in a group. */
-    static Bytes first(Bytes group, Bytes parts) {
-        return group.concat(LongKeys.isLong(parts) ? parts.view(0, PART_BYTES).concat(LINK) : parts);
+    static Bytes firstPartKey(Bytes group, Bytes parts) {
+        return group.concat(LongKeys.isLong(parts) ? parts.view(0, PART_BYTES).concat(LINK_SUFFIX) : parts);
     }
 
     /** Returns the bytes after the first part. */
-    static Bytes rest(Bytes parts) {
+    static Bytes remainingParts(Bytes parts) {
         return LongKeys.isLong(parts) ? parts.view(PART_BYTES, parts.size()) : Bytes.EMPTY;
     }
 
     static Bytes group(Bytes lmdbKey) {
-        return lmdbKey.size() > NAME_BYTES && lmdbKey.startsWith(NESTED) ? lmdbKey.view(0, NAME_BYTES) : TOP;
+        return lmdbKey.size() > GROUP_NAME_BYTES && lmdbKey.startsWith(NESTED_PREFIX)
+                ? lmdbKey.view(0, GROUP_NAME_BYTES)
+                : ROOT_GROUP;
     }
 
     static boolean isLink(Bytes lmdbKey) {
-        return lmdbKey.size() == group(lmdbKey).size() + PART_BYTES + LINK.size();
+        return lmdbKey.size() == group(lmdbKey).size() + PART_BYTES + LINK_SUFFIX.size();
     }
 
     /** Returns the group that a link leads to. */
-    static Bytes target(Bytes link) {
+    static Bytes linkTarget(Bytes link) {
         Bytes hash = Digest.of(link).toBytes();
-        Bytes start =
-                group(link).isEmpty() ? NESTED.concat(hash.view(0, LOCALITY_BYTES)) : link.view(0, 1 + LOCALITY_BYTES);
+        Bytes start = group(link).isEmpty()
+                ? NESTED_PREFIX.concat(hash.view(0, LOCALITY_BYTES))
+                : link.view(0, 1 + LOCALITY_BYTES);
         return start.concat(hash.view(LOCALITY_BYTES, LOCALITY_BYTES + HASH_BYTES));
     }
 

@@ -5,35 +5,35 @@ package io.pbft.checkpoint.durable;
  * the result. All steps have equal weight, which is accurate enough for display.
  */
 final class InstallProgress {
-    /** See {@link StateInstalls}. */
+    /** See {@link StateInstaller}. */
     private static final int STEPS = 3;
 
     private int step;
-    private long pieces;
-    private long done;
+    private long unitCount;
+    private long unitsDone;
 
-    private volatile double part;
+    private volatile double fractionDone;
 
     /** Resets the progress because no install is running. */
-    void none() {
-        enter(0, 1);
+    void reset() {
+        startStep(0, 1);
     }
 
     /** Starts a step. Steps are numbered from 0. */
-    void enter(int number, long ofPieces) {
+    void startStep(int number, long ofPieces) {
         step = number;
-        pieces = Math.max(1, ofPieces);
-        done = 0;
-        part = (double) step / STEPS;
+        unitCount = Math.max(1, ofPieces);
+        unitsDone = 0;
+        fractionDone = (double) step / STEPS;
     }
 
-    void piece() {
-        done++;
-        part = (step + Math.min(1, (double) done / pieces)) / STEPS;
+    void completeUnit() {
+        unitsDone++;
+        fractionDone = (step + Math.min(1, (double) unitsDone / unitCount)) / STEPS;
     }
 
     /** Returns the completed fraction, from 0 to 1. */
-    double part() {
-        return part;
+    double fractionDone() {
+        return fractionDone;
     }
 }

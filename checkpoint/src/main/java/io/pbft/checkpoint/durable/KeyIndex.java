@@ -25,14 +25,14 @@ import org.lmdbjava.Txn;
  */
 final class KeyIndex {
     /** The number of keys that a conversion holds in memory. */
-    private static final int CONVERSION_STEP = 256;
+    private static final int CONVERSION_BATCH_KEYS = 256;
 
     private final LmdbEnvironment env;
     private final Dbi<ByteBuffer> table;
     private final LmdbEnvironment.KeyBuffer buffer = new LmdbEnvironment.KeyBuffer();
 
     /** Whether this instance has written a long key, whose nested groups sort after all keys that follow. */
-    private boolean nested;
+    private boolean hasNestedGroups;
 
     private long recordsScanned;
 
@@ -57,7 +57,7 @@ final class KeyIndex {
     }
 
     private static Bytes record(Bytes key) {
-        return CheckedRecords.encode(IndexKeys.last(key), LongKeys.isLong(key) ? key : Bytes.EMPTY);
+        return CheckedRecords.encode(IndexKeys.lastPartKey(key), LongKeys.isLong(key) ? key : Bytes.EMPTY);
     }
 
     /** Returns the key that a record stands for, an empty key for a link, or null if the record is corrupt. */
@@ -74,13 +74,15 @@ final class KeyIndex {
             return Bytes.EMPTY;
         }
         Bytes key = content.isEmpty() ? stored : content;
-        return stored.equals(IndexKeys.isHashed(stored) ? LongKeys.lmdbKey(key) : IndexKeys.last(key)) ? key : null;
+        return stored.equals(IndexKeys.isHashed(stored) ? LongKeys.lmdbKey(key) : IndexKeys.lastPartKey(key))
+                ? key
+                : null;
     }
 
     private Bytes checkedKey(Bytes stored, ByteBuffer record) {
         Bytes key = keyOf(stored, record);
         if (key == null) {
-            throw env.damaged("key " + stored + " of the key index", "its checksum is wrong");
+            throw env.corruption("key " + stored + " of the key index", "its checksum is wrong");
         }
         return key;
     }
@@ -96,18 +98,18 @@ final class KeyIndex {
         int last = path.size() - 1;
         if (record == null) {
             table.delete(txn, buffer.of(path.get(last)));
-            for (int i = last - 1; i >= 0 && isEmpty(txn, IndexKeys.target(path.get(i))); i--) {
+            for (int i = last - 1; i >= 0 && isEmpty(txn, IndexKeys.linkTarget(path.get(i))); i--) {
                 table.delete(txn, buffer.of(path.get(i)));
             }
             return;
         }
-        nested |= last > 0;
+        hasNestedGroups |= last > 0;
         for (Bytes link : path.subList(0, last)) {
             if (!exists(txn, link)) {
                 put(txn, link, CheckedRecords.encode(link, Bytes.EMPTY));
             }
         }
-        if (append && !nested) {
+        if (append && !hasNestedGroups) {
             put(txn, key, record, PutFlags.MDB_APPEND);
         } else {
             put(txn, path.get(last), record);
@@ -157,14 +159,14 @@ final class KeyIndex {
      */
     void scan(Txn<ByteBuffer> txn, Bytes prefix, Bytes first, Predicate<Bytes> sink) {
         if (first.startsWith(prefix)) {
-            scan(txn, IndexKeys.TOP, prefix, first, sink);
+            scan(txn, IndexKeys.ROOT_GROUP, prefix, first, sink);
         }
     }
 
     /** Scans one group, and returns whether the sink accepts more. The bounds omit the parts that lead to the group. */
     private boolean scan(Txn<ByteBuffer> txn, Bytes group, Bytes prefix, Bytes first, Predicate<Bytes> sink) {
-        Bytes wanted = IndexKeys.first(group, prefix);
-        Bytes start = IndexKeys.first(group, first);
+        Bytes wanted = IndexKeys.firstPartKey(group, prefix);
+        Bytes start = IndexKeys.firstPartKey(group, first);
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             for (boolean found = cursor.get(buffer.of(start), GetOp.MDB_SET_RANGE); found; found = cursor.next()) {
                 recordsScanned++;
@@ -174,9 +176,9 @@ final class KeyIndex {
                 if (!stored.startsWith(wanted)) {
                     break;
                 }
-                Bytes rest = stored.equals(start) ? IndexKeys.rest(first) : Bytes.EMPTY;
+                Bytes rest = stored.equals(start) ? IndexKeys.remainingParts(first) : Bytes.EMPTY;
                 boolean more = IndexKeys.isLink(stored)
-                        ? scan(txn, IndexKeys.target(stored), IndexKeys.rest(prefix), rest, sink)
+                        ? scan(txn, IndexKeys.linkTarget(stored), IndexKeys.remainingParts(prefix), rest, sink)
                         : sink.test(key);
                 if (!more) {
                     return false;
@@ -194,12 +196,12 @@ final class KeyIndex {
      * Moves the long keys that release 0.3.0 indexed by their hash into the trie. Each key moves within one transaction,
      * so the index stays complete, and an interrupted conversion continues at the next start.
      */
-    void convertHashedKeys(LmdbEnvironment.Parts parts) {
+    void convertHashedKeys(LmdbEnvironment.SplitTransaction parts) {
         for (Bytes next = Bytes.wrap(new byte[1]); next != null; ) {
             List<Bytes> hashed = new ArrayList<>();
             try (Cursor<ByteBuffer> cursor = table.openCursor(parts.txn())) {
                 boolean found = cursor.get(buffer.of(next), GetOp.MDB_SET_RANGE);
-                for (; found && hashed.size() < CONVERSION_STEP; found = cursor.next()) {
+                for (; found && hashed.size() < CONVERSION_BATCH_KEYS; found = cursor.next()) {
                     Bytes stored = LmdbEnvironment.copy(cursor.key());
                     if (IndexKeys.isHashed(stored)) {
                         hashed.add(checkedKey(stored, cursor.val()));
@@ -210,7 +212,7 @@ final class KeyIndex {
             for (Bytes key : hashed) {
                 table.delete(parts.txn(), buffer.of(LongKeys.lmdbKey(key)));
                 add(parts.txn(), key);
-                parts.wrote(1 + IndexKeys.path(key).size(), key.size());
+                parts.recordWrite(1 + IndexKeys.path(key).size(), key.size());
             }
         }
     }

@@ -3,16 +3,16 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.durable.CurrentVersion.View;
+import io.pbft.checkpoint.durable.CurrentVersionReader.View;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
-import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
-import io.pbft.checkpoint.lmdb.LmdbPages;
+import io.pbft.checkpoint.lmdb.LmdbFileCheck;
 import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
-import io.pbft.checkpoint.store.KeptCheckpoints;
+import io.pbft.checkpoint.store.RetainedCheckpoints;
 import io.pbft.checkpoint.store.StateLimits;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.tree.CheckpointId;
@@ -44,13 +44,13 @@ import org.slf4j.LoggerFactory;
 /**
  * The {@link StateStore} on LMDB, for states larger than memory.
  *
- * <p><b>Reads and writes.</b> Operations write to an in-memory {@link Overlay}. A checkpoint passes the changes since
+ * <p><b>Reads and writes.</b> Operations write to an in-memory {@link WriteOverlay}. A checkpoint passes the changes since
  * the previous checkpoint to the {@link CheckpointWriter}, which appends the changed tree nodes to a log. Execution
  * continues meanwhile, and several checkpoints may be in flight. The tree is the only copy of the values, and the
  * {@link KeyIndex} orders its keys for scans. {@link StateTables} describes the layout.
  *
  * <p><b>Earlier checkpoints.</b> A checkpoint overwrites nothing, so earlier ones remain readable from their roots. The
- * store serves them to peers, also after a restart, and can roll back to them. {@link KeptCheckpoints} selects the
+ * store serves them to peers, also after a restart, and can roll back to them. {@link RetainedCheckpoints} selects the
  * checkpoints to retain.
  *
  * <p><b>Growth.</b> LMDB's map may be enlarged only while no read transaction is open. The store has one long-lived
@@ -60,7 +60,7 @@ import org.slf4j.LoggerFactory;
  * verified against the tree, so their source need not be trusted. Corrupt pages are not repaired in place.
  *
  * <p><b>Threads.</b> One thread calls the store. The owner's executor must run the callbacks on that thread. Writes run
- * on the {@link StateWriterThread}, and reads go through the {@link CurrentVersion}.
+ * on the {@link StateWriterThread}, and reads go through the {@link CurrentVersionReader}.
  */
 public final class LmdbStateStore implements StateStore {
     private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
@@ -73,64 +73,66 @@ public final class LmdbStateStore implements StateStore {
     private final LmdbEnvironment env;
     private final Executor callbacks;
     private final StateWriterThread writer;
-    private final CurrentVersion current;
+    private final CurrentVersionReader currentReader;
 
     // Confined to the owner's thread.
-    private final Overlay state;
-    private final KeptCheckpoints kept;
-    private long seqTaken;
-    private int underWay;
+    private final WriteOverlay state;
+    private final RetainedCheckpoints retained;
+    private long lastTakenSeq;
+    private int checkpointsInFlight;
     private @Nullable TreeInstall install;
 
     /** The first checkpoint that became stable since the store was opened, or negative if there is none yet. */
     private long firstStable = -1;
 
     /** The last certified checkpoint. */
-    private @Nullable CheckpointId certified;
+    private @Nullable CheckpointId lastCertified;
 
     /** Reads quarantined states during a transfer into an empty state. */
-    private @Nullable QuarantineReader copies;
+    private @Nullable QuarantineReader quarantineReader;
 
     private boolean closed;
 
-    /** See {@link #pauses}. */
-    private volatile Runnable pause = () -> {};
+    /** See {@link #setPauseHook}. */
+    private volatile Runnable pauseHook = () -> {};
 
     /** Whether quarantined states may remain that a later checkpoint will supersede. */
-    private volatile boolean othersAside = true;
+    private volatile boolean hasQuarantinedStates = true;
 
     // Confined to the writer thread.
     private final StateTables writerTables;
-    private final CheckpointWriter checkpoints;
-    private final Reclaimer reclaimer;
-    private final DamagedRecords damaged;
+    private final CheckpointWriter checkpointWriter;
+    private final SpaceReclaimer reclaimer;
+    private final CorruptRecords corruptRecords;
     private final StagingArea staging;
-    private final StateInstalls installs;
+    private final StateInstaller installer;
 
     // Confined to the scrub thread.
-    private final StateScrub scrub;
+    private final StateScrubber scrub;
 
-    /** Held while the scrub has a read transaction open. Acquired before the lock of {@link #current}. */
-    private final ReentrantLock scrubbing = new ReentrantLock();
+    /** Held while the scrub has a read transaction open. Acquired before the lock of {@link #currentReader}. */
+    private final ReentrantLock scrubLock = new ReentrantLock();
 
     private LmdbStateStore(
             StateTables.Databases databases, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
         this.env = databases.env();
         this.callbacks = callbacks;
         this.writer = new StateWriterThread(callbacks, onFailure);
-        this.current = new CurrentVersion(databases);
+        this.currentReader = new CurrentVersionReader(databases);
         this.writerTables = new StateTables(databases);
-        this.reclaimer = new Reclaimer(env, writerTables, this::grow, current::renew);
-        this.damaged = new DamagedRecords(env, writerTables, this::grow, current::renew);
-        this.state = new Overlay(current);
+        this.reclaimer = new SpaceReclaimer(env, writerTables, this::growMap, currentReader::refresh);
+        this.corruptRecords = new CorruptRecords(env, writerTables, this::growMap, currentReader::refresh);
+        this.state = new WriteOverlay(currentReader);
         this.staging = new StagingArea(writer::submit, this::stage);
-        this.installs = new StateInstalls(env, writerTables, part, this::grow, () -> pause.run());
-        this.checkpoints = new CheckpointWriter(env, writerTables, installs, reclaimer, part.bytes(), this::grow);
-        this.scrub = new StateScrub(env, new StateTables(databases));
-        current.renew();
-        Versions found = current.read(View::versions);
-        this.seqTaken = found.current().seq();
-        this.kept = new KeptCheckpoints(found.all().stream().map(Version::seq).toList());
+        this.installer = new StateInstaller(env, writerTables, part, this::growMap, () -> pauseHook.run());
+        this.checkpointWriter =
+                new CheckpointWriter(env, writerTables, installer, reclaimer, part.bytes(), this::growMap);
+        this.scrub = new StateScrubber(env, new StateTables(databases));
+        currentReader.refresh();
+        StoredCheckpoints found = currentReader.read(View::versions);
+        this.lastTakenSeq = found.current().seq();
+        this.retained = new RetainedCheckpoints(
+                found.all().stream().map(StoredCheckpoint::seq).toList());
     }
 
     /**
@@ -149,7 +151,7 @@ public final class LmdbStateStore implements StateStore {
             Path folder, long mapBytes, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
         StateCheck check = new StateCheck();
         LmdbEnvironment env =
-                LmdbEnvironment.open(folder(folder), "the state", mapBytes, StateTables.TABLES_MAX, check);
+                LmdbEnvironment.open(directory(folder), "the state", mapBytes, StateTables.TABLES_MAX, check);
         try {
             LmdbStateStore store = new LmdbStateStore(StateSetup.prepare(env, check, part), part, callbacks, onFailure);
             store.writer.start();
@@ -161,8 +163,8 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Releases part of the reserved space if the disk is full. Call this before anything writes to the directory. */
-    public static void makeRoomToStart(Path replica) {
-        new SpaceReserve(folder(replica)).releaseFirstIfDiskIsFull();
+    public static void freeSpaceForStartup(Path replica) {
+        new SpaceReserve(directory(replica)).releaseFirstIfDiskIsFull();
     }
 
     /**
@@ -171,9 +173,9 @@ public final class LmdbStateStore implements StateStore {
      *
      * @throws StorageFailure if the state cannot be moved
      */
-    public static void putAside(Path replica) {
-        new SpaceReserve(folder(replica)).delete();
-        Folders.putAside(folder(replica), "the state", file -> file.endsWith(LmdbEnvironment.DATA_FILE), null);
+    public static void quarantine(Path replica) {
+        new SpaceReserve(directory(replica)).delete();
+        Directories.quarantine(directory(replica), "the state", file -> file.endsWith(LmdbEnvironment.DATA_FILE), null);
     }
 
     /**
@@ -182,9 +184,9 @@ public final class LmdbStateStore implements StateStore {
      * @param bytes the size of the data file, or 0 if there is none
      * @param seq the sequence number of the current checkpoint, or -1 if there is none
      * @param root the root of that checkpoint
-     * @param damages a description of each problem found
+     * @param problems a description of each problem found
      */
-    public record Contents(long bytes, long seq, Digest root, long entries, List<String> damages) {}
+    public record StateSummary(long bytes, long seq, Digest root, long entries, List<String> problems) {}
 
     /**
      * Checks a state that no process has open, without modifying it.
@@ -192,22 +194,22 @@ public final class LmdbStateStore implements StateStore {
      * @throws StorageFailure if the state is in use or cannot be read
      */
     @SuppressWarnings("try")
-    public static Contents inspect(Path replica) {
-        Path own = folder(replica);
+    public static StateSummary inspect(Path replica) {
+        Path own = directory(replica);
         Path data = own.resolve(LmdbEnvironment.DATA_FILE);
         StateCheck check = new StateCheck();
         List<String> damages = new ArrayList<>();
-        try (DirectoryLock.Probe probe = DirectoryLock.probe(own, "the state")) {
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(own, "the state")) {
             long bytes = Files.exists(data) ? Files.size(data) : 0;
             try {
-                LmdbPages.check(data, check);
+                LmdbFileCheck.check(data, check);
                 if (check.hasTree()) {
                     inspectTree(own, check).ifPresent(damages::add);
                 }
-            } catch (LmdbPages.Damage damage) {
+            } catch (LmdbFileCheck.CorruptionException damage) {
                 damages.add(data.toAbsolutePath() + ": " + damage.getMessage());
             }
-            return new Contents(bytes, check.seq(), check.root(), check.entries(), damages);
+            return new StateSummary(bytes, check.seq(), check.root(), check.entries(), damages);
         } catch (IOException e) {
             throw new StorageFailure(
                     "the state " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
@@ -228,63 +230,63 @@ public final class LmdbStateStore implements StateStore {
         }
     }
 
-    static Path folder(Path replica) {
+    static Path directory(Path replica) {
         return replica.resolve("state");
     }
 
     /** The number of corrupt records that were found while the state was in use, and the number repaired. */
-    public record Repairs(long found, long repaired) {}
+    public record RepairCounts(long found, long repaired) {}
 
     /** Returns the repair counters. Thread-safe. */
-    public Repairs repairs() {
-        return damaged.repairs();
+    public RepairCounts repairs() {
+        return corruptRecords.repairs();
     }
 
     long recordsRead() {
-        return current.recordsRead();
+        return currentReader.recordsRead();
     }
 
     long fileBytes() throws IOException {
-        return Files.size(env.data());
+        return Files.size(env.dataFile());
     }
 
     /**
      * Checks the next few pages. Corrupt records are repaired locally if possible, and are otherwise added to {@link
-     * #lost}. Only one thread may call this, which need not be the owner's thread.
+     * #lostNodes}. Only one thread may call this, which need not be the owner's thread.
      *
      * @return whether the pass is complete, in which case the next call starts a new pass
      * @throws StorageFailure if the page structure is corrupt, so that its contents cannot be trusted
      */
     public boolean scrub() {
-        List<Place> found;
-        scrubbing.lock();
+        List<RecordLocation> found;
+        scrubLock.lock();
         try {
             if (writer.isStopped()) {
                 return true;
             }
             found = scrub.step();
         } catch (LmdbException e) {
-            throw env.failed("cannot be read", e);
+            throw env.operationFailure("cannot be read", e);
         } finally {
-            scrubbing.unlock();
+            scrubLock.unlock();
         }
         if (!found.isEmpty()) {
-            writer.submit(() -> damaged.found(found));
+            writer.submit(() -> corruptRecords.reportCorrupt(found));
         }
         return scrub.isAtEnd();
     }
 
     @Override
-    public Lost lost() {
-        return damaged.lost();
+    public LostNodes lostNodes() {
+        return corruptRecords.lostNodes();
     }
 
     @Override
-    public void restore(StateNodes.Node node) {
+    public void restoreNode(StateNodes.Node node) {
         requireHealthy();
         writer.submit(() -> {
             reclaimer.discardSweep();
-            damaged.putBack(node);
+            corruptRecords.repairFromPeer(node);
         });
     }
 
@@ -305,96 +307,98 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public long seq() {
-        return current.read(view -> view.versions().current().seq());
+        return currentReader.read(view -> view.versions().current().seq());
     }
 
     @Override
     public Digest root() {
-        return current.read(view -> view.root().digest());
+        return currentReader.read(view -> view.root().digest());
     }
 
     @Override
     public List<StateView.Entry> systemEntries() {
         List<StateView.Entry> entries = new ArrayList<>();
         Bytes prefix = StateTree.key(StateTree.SYSTEM, Bytes.EMPTY);
-        current.scan(
-                prefix, prefix, (key, value) -> entries.add(new StateView.Entry(StateTree.bare(key), value.get())));
+        currentReader.scan(
+                prefix,
+                prefix,
+                (key, value) -> entries.add(new StateView.Entry(StateTree.stripKeyspace(key), value.get())));
         return entries;
     }
 
     @Override
     public Optional<Bytes> systemEntry(Bytes key) {
-        return current.get(StateTree.key(StateTree.SYSTEM, key));
+        return currentReader.get(StateTree.key(StateTree.SYSTEM, key));
     }
 
     @Override
     public void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
         requireHealthy();
-        if (install != null && !install.isFetching() && !install.isOver()) {
+        if (install != null && !install.isFetching() && !install.isFinished()) {
             throw new IllegalStateException("checkpoint " + seq + " while a state is being installed");
         }
-        if (seq <= seqTaken) {
-            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + seqTaken);
+        if (seq <= lastTakenSeq) {
+            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + lastTakenSeq);
         }
-        WriteSet written = state.take();
+        WriteSet written = state.sealWriteSet();
         List<Change> changes = new ArrayList<>(written.changes());
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
             changes.add(new Change(StateTree.SYSTEM, key, value.orElse(null)));
         });
-        long first = kept.first();
-        seqTaken = seq;
-        underWay++;
+        long first = retained.oldest();
+        lastTakenSeq = seq;
+        checkpointsInFlight++;
         writer.submit(() -> {
-            List<Place> corrupt = new ArrayList<>();
-            Digest root = checkpoints.write(seq, changes, first, record -> corrupt.add(Place.of(record)));
-            current.renew();
-            env.forgetDeadReaders();
+            List<RecordLocation> corrupt = new ArrayList<>();
+            Digest root = checkpointWriter.write(seq, changes, first, record -> corrupt.add(RecordLocation.of(record)));
+            currentReader.refresh();
+            env.clearStaleReaders();
             callbacks.execute(() -> {
                 if (closed) {
                     return;
                 }
-                underWay--;
-                kept.add(seq);
-                state.settle(written);
+                checkpointsInFlight--;
+                retained.add(seq);
+                state.dropDurable(written);
                 if (install != null) {
                     install.replan();
                 }
                 onDurable.accept(root);
             });
-            damaged.afterChange(corrupt);
+            corruptRecords.afterChange(corrupt);
         });
     }
 
-    private void grow(Runnable enlarge) {
-        scrubbing.lock();
+    private void growMap(Runnable enlarge) {
+        scrubLock.lock();
         try {
-            current.whileClosed(enlarge);
+            currentReader.whileClosed(enlarge);
         } finally {
-            scrubbing.unlock();
+            scrubLock.unlock();
         }
     }
 
     @Override
-    public boolean holds(long seq) {
-        return kept.holds(seq);
+    public boolean hasCheckpoint(long seq) {
+        return retained.contains(seq);
     }
 
     @Override
-    public void certified(long seq, Digest root) {
-        certified = new CheckpointId(seq, root);
+    public void markCertified(long seq, Digest root) {
+        lastCertified = new CheckpointId(seq, root);
     }
 
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
-        return current.read(view -> {
-            Version version = kept.holds(seq) ? view.versions().at(seq, certified) : null;
+        return currentReader.read(view -> {
+            StoredCheckpoint version = retained.contains(seq) ? view.versions().findBySeq(seq, lastCertified) : null;
             try {
                 return Optional.ofNullable(version == null ? null : view.tree().content(version.root(), path))
                         .map(content -> new StateNodes.Node(path, content));
             } catch (CorruptRecord corrupt) {
                 if (isInCurrentVersion(view, corrupt)) {
-                    writer.submit(() -> damaged.found(List.of(Place.of(corrupt))));
+                    writer.submit(() -> corruptRecords.reportCorrupt(List.of(RecordLocation.of(corrupt))));
                 } else {
                     // It is not repaired, because the checkpoint will expire.
                     LOG.warn("Cannot serve part of checkpoint {} to peers: {}", seq, corrupt.getMessage());
@@ -414,17 +418,17 @@ public final class LmdbStateStore implements StateStore {
     }
 
     @Override
-    public Optional<StateNodes.Node> arrived(long seq, Bytes path) {
-        return install == null ? Optional.empty() : install.arrived(seq, path);
+    public Optional<StateNodes.Node> fetchedNode(long seq, Bytes path) {
+        return install == null ? Optional.empty() : install.fetchedNode(seq, path);
     }
 
     @Override
     public void release(long seq, Set<Long> served) {
-        kept.release(seq, served);
-        if (othersAside) {
+        retained.release(seq, served);
+        if (hasQuarantinedStates) {
             firstStable = firstStable < 0 ? seq : firstStable;
             long first = firstStable;
-            writer.submit(() -> othersAside = StatesAside.deleteSuperseded(env.folder(), first, seq));
+            writer.submit(() -> hasQuarantinedStates = QuarantinedStates.deleteSuperseded(env.directory(), first, seq));
         }
     }
 
@@ -435,17 +439,17 @@ public final class LmdbStateStore implements StateStore {
         if (before != null) {
             before.abandon();
         }
-        if (copies == null && seq() == 0) {
-            copies = new QuarantineReader(env.folder());
+        if (quarantineReader == null && seq() == 0) {
+            quarantineReader = new QuarantineReader(env.directory());
         }
-        TreeInstall begun = new TreeInstall(seq, root, new InstallLocal(), before);
+        TreeInstall begun = new TreeInstall(seq, root, new InstallTarget(), before);
         install = begun;
         return begun;
     }
 
     @Override
-    public void pauses(Runnable between) {
-        pause = between;
+    public void setPauseHook(Runnable between) {
+        pauseHook = between;
     }
 
     private void requireHealthy() {
@@ -466,63 +470,66 @@ public final class LmdbStateStore implements StateStore {
             return;
         }
         closed = true;
-        closeCopies();
+        closeQuarantineReader();
         staging.flush();
         writer.stop();
-        scrubbing.lock();
+        scrubLock.lock();
         try {
-            current.close();
+            currentReader.close();
             env.close();
         } finally {
-            scrubbing.unlock();
+            scrubLock.unlock();
         }
     }
 
     /** Returns the number of quarantined states that are ready for lookups. */
-    int copiesRead() {
-        return copies == null ? 0 : copies.count();
+    int searchableCopyCount() {
+        return quarantineReader == null ? 0 : quarantineReader.indexedCopyCount();
     }
 
-    private void closeCopies() {
-        if (copies != null) {
-            copies.close();
-            copies = null;
+    private void closeQuarantineReader() {
+        if (quarantineReader != null) {
+            quarantineReader.close();
+            quarantineReader = null;
         }
     }
 
     /** Runs on the writer thread. */
     private void stage(Map<Bytes, Bytes> nodes) {
-        env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::grow);
+        env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::growMap);
         // LMDB reuses freed pages only once no reader sees them, so a transfer would otherwise keep growing the file.
-        current.renew();
+        currentReader.refresh();
     }
 
-    private final class InstallLocal implements TreeInstall.Local {
+    private final class InstallTarget implements TreeInstall.Target {
         @Override
-        public boolean holds(long seq, Digest root) {
+        public boolean hasCheckpoint(long seq, Digest root) {
             CheckpointId wanted = new CheckpointId(seq, root);
-            return kept.holds(seq) && current.read(view -> view.versions().find(wanted) != null);
+            return retained.contains(seq)
+                    && currentReader.read(view -> view.versions().find(wanted) != null);
         }
 
         @Override
         public @Nullable TreeNode node(Bytes path) {
-            return current.read(view -> Optional.ofNullable(view.tree().content(view.root(), path)))
+            return currentReader
+                    .read(view -> Optional.ofNullable(view.tree().content(view.root(), path)))
                     .map(TreeInstall::decodeChecked)
                     .orElse(null);
         }
 
         @Override
         public @Nullable Bytes value(Bytes key) {
-            return current.get(key).orElse(null);
+            return currentReader.get(key).orElse(null);
         }
 
         @Override
         public @Nullable Bytes staged(Bytes path) {
-            Bytes waiting = staging.waiting(path);
+            Bytes waiting = staging.bufferedNode(path);
             if (waiting != null) {
                 return waiting;
             }
-            return current.read(view -> {
+            return currentReader
+                    .read(view -> {
                         try (Txn<ByteBuffer> txn = env.read()) {
                             return Optional.ofNullable(view.tables().staged(txn, path));
                         }
@@ -531,18 +538,18 @@ public final class LmdbStateStore implements StateStore {
         }
 
         @Override
-        public @Nullable Bytes saved(Digest digest, boolean value) {
-            return copies == null ? null : copies.find(digest, value);
+        public @Nullable Bytes salvaged(Digest digest, boolean value) {
+            return quarantineReader == null ? null : quarantineReader.find(digest, value);
         }
 
         @Override
-        public int copies() {
-            return copiesRead();
+        public int indexedCopyCount() {
+            return searchableCopyCount();
         }
 
         @Override
-        public boolean readsCopies() {
-            return copies != null && copies.isReading();
+        public boolean isIndexingQuarantine() {
+            return quarantineReader != null && quarantineReader.isReading();
         }
 
         @Override
@@ -552,30 +559,30 @@ public final class LmdbStateStore implements StateStore {
         }
 
         @Override
-        public boolean keepsUp() {
-            return staging.keepsUp();
+        public boolean hasStagingCapacity() {
+            return staging.hasCapacity();
         }
 
         @Override
-        public boolean settled() {
-            return underWay == 0;
+        public boolean isIdle() {
+            return checkpointsInFlight == 0;
         }
 
         @Override
-        public double installed() {
-            return installs.part();
+        public double installProgress() {
+            return installer.fractionDone();
         }
 
         @Override
         public void install(TreeInstall complete) {
             staging.flush();
-            boolean goesBack = holds(complete.seq(), complete.root());
+            boolean goesBack = hasCheckpoint(complete.seq(), complete.root());
             writer.submit(() -> {
                 CheckpointId target = new CheckpointId(complete.seq(), complete.root());
                 reclaimer.discardSweep();
                 long liveBefore = env.read(writerTables::versions).liveBytes();
-                boolean installed = goesBack ? installs.goBack(target) : installs.replace(target);
-                long workBytes = installs.bytesImported()
+                boolean installed = goesBack ? installer.rollBack(target) : installer.installStaged(target);
+                long workBytes = installer.bytesImported()
                         + Math.max(
                                 0, liveBefore - env.read(writerTables::versions).liveBytes());
                 callbacks.execute(() -> {
@@ -583,9 +590,9 @@ public final class LmdbStateStore implements StateStore {
                         if (installed) {
                             makeCurrent(complete, goesBack, workBytes);
                         } else if (goesBack) {
-                            kept.replaced(seq());
+                            retained.resetTo(seq());
                         }
-                        complete.ended(installed);
+                        complete.onCommitEnded(installed);
                     }
                 });
             });
@@ -594,16 +601,16 @@ public final class LmdbStateStore implements StateStore {
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
     private void makeCurrent(TreeInstall installed, boolean wentBack, long workBytes) {
-        current.renew();
+        currentReader.refresh();
         if (!wentBack) {
             // Earlier checkpoints diverge from the certified history or are far behind it.
-            kept.replaced(installed.seq());
+            retained.resetTo(installed.seq());
             writer.submit(() -> reclaimer.afterInstall(workBytes));
         }
         state.clear();
-        seqTaken = installed.seq();
+        lastTakenSeq = installed.seq();
         install = null;
-        closeCopies();
-        writer.submit(() -> damaged.afterChange(List.of()));
+        closeQuarantineReader();
+        writer.submit(() -> corruptRecords.afterChange(List.of()));
     }
 }

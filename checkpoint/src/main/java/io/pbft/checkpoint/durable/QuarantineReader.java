@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.Threads;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Salvages nodes from quarantined states ({@link StatesAside}). A replica that lost its state searches them in addition
+ * Salvages nodes from quarantined states ({@link QuarantinedStates}). A replica that lost its state searches them in addition
  * to fetching from its peers, because the peers may have lost their states too.
  *
  * <p>A background thread indexes the copies, newest first, and each copy is usable as soon as it is indexed. Only one
@@ -28,45 +28,47 @@ final class QuarantineReader {
     private static final Logger LOG = LoggerFactory.getLogger(QuarantineReader.class);
 
     /** The indexes may use a quarter of the heap. The per-node size below includes the peak while a table grows. */
-    private static final int HEAP_PART = 4;
+    private static final int HEAP_DIVISOR = 4;
 
     private static final int BYTES_PER_NODE = 64;
 
-    private final Path state;
+    private final Path stateDirectory;
     private final AtomicBoolean stopping = new AtomicBoolean();
 
     /** The fully indexed copies, published by the background thread. */
-    private volatile List<SavedNodes> read = List.of();
+    private volatile List<SalvageIndex> indexedCopies = List.of();
 
-    private final Thread reader;
+    private final Thread readerThread;
 
-    /** Starts indexing the quarantined copies of the directory {@code state}. */
-    QuarantineReader(Path state) {
-        this.state = state.toAbsolutePath();
-        this.reader = new Thread(this::readAll, "pbft-copies");
-        reader.setDaemon(true);
-        reader.start();
+    /** Starts indexing the quarantined copies of the directory {@code stateDirectory}. */
+    QuarantineReader(Path stateDirectory) {
+        this.stateDirectory = stateDirectory.toAbsolutePath();
+        this.readerThread = new Thread(this::indexAll, "pbft-copies");
+        readerThread.setDaemon(true);
+        readerThread.start();
     }
 
-    private void readAll() {
-        long nodesMax = Math.min(Runtime.getRuntime().maxMemory() / HEAP_PART / BYTES_PER_NODE, 1 << 29);
+    private void indexAll() {
+        long nodesMax = Math.min(Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / BYTES_PER_NODE, 1 << 29);
         try {
-            for (Path folder : Folders.aside(state).descendingMap().values()) {
+            for (Path folder : Directories.quarantinedCopies(stateDirectory)
+                    .descendingMap()
+                    .values()) {
                 Path data = folder.resolve(LmdbEnvironment.DATA_FILE);
                 if (nodesMax > 0 && !stopping.get() && Files.isRegularFile(data)) {
-                    nodesMax -= read(data, (int) nodesMax);
+                    nodesMax -= indexCopy(data, (int) nodesMax);
                 }
             }
         } catch (IOException e) {
-            LOG.warn("Cannot list the quarantined copies of {} ({})", state, IoErrors.reason(e));
+            LOG.warn("Cannot list the quarantined copies of {} ({})", stateDirectory, IoErrors.reason(e));
         }
     }
 
     /** Indexes one copy and returns the number of nodes found. */
-    private int read(Path data, int nodesMax) {
+    private int indexCopy(Path data, int nodesMax) {
         try {
-            SavedNodes copy = new SavedNodes(data, nodesMax);
-            long unreadable = copy.read(stopping::get);
+            SalvageIndex copy = new SalvageIndex(data, nodesMax);
+            long unreadable = copy.indexFile(stopping::get);
             LOG.info(
                     "{}: salvaged {} nodes and large values for state transfer; {} pages are unreadable",
                     data,
@@ -75,9 +77,9 @@ final class QuarantineReader {
             if (copy.isFull()) {
                 LOG.warn("{}: not enough memory to index all nodes. Restart with a larger heap (-Xmx)", data);
             }
-            List<SavedNodes> more = new ArrayList<>(read);
+            List<SalvageIndex> more = new ArrayList<>(indexedCopies);
             more.add(copy);
-            read = List.copyOf(more);
+            indexedCopies = List.copyOf(more);
             return copy.count();
         } catch (IOException e) {
             LOG.warn("Cannot read the quarantined state {} ({})", data, IoErrors.reason(e));
@@ -86,18 +88,18 @@ final class QuarantineReader {
     }
 
     boolean isReading() {
-        return reader.isAlive();
+        return readerThread.isAlive();
     }
 
     /** Returns the number of usable copies. If it increases, earlier lookups are worth repeating. */
-    int count() {
-        return read.size();
+    int indexedCopyCount() {
+        return indexedCopies.size();
     }
 
     /** Returns the content with this digest from any copy, or null. */
     @Nullable
     Bytes find(Digest digest, boolean value) {
-        for (SavedNodes copy : read) {
+        for (SalvageIndex copy : indexedCopies) {
             try {
                 Bytes found = copy.find(digest);
                 if (found != null && digest.equals(value ? TreeNode.digestOfValue(found) : Digest.of(found))) {
@@ -112,14 +114,14 @@ final class QuarantineReader {
 
     void close() {
         stopping.set(true);
-        Threads.awaitEnd(reader);
-        for (SavedNodes copy : read) {
+        Threads.joinUninterruptibly(readerThread);
+        for (SalvageIndex copy : indexedCopies) {
             try {
                 copy.close();
             } catch (IOException e) {
                 LOG.debug("Cannot close {}", copy.path(), e);
             }
         }
-        read = List.of();
+        indexedCopies = List.of();
     }
 }

@@ -43,13 +43,13 @@ final class SortedChanges implements AutoCloseable {
     /** Receives the sorted changes. */
     interface Sink {
         /** Receives a change. A null {@code record} is a deletion. */
-        void take(Bytes place, @Nullable Bytes record);
+        void accept(Bytes place, @Nullable Bytes record);
     }
 
     private final Path file;
     private final int memoryBytes;
-    private TreeMap<Bytes, Optional<Bytes>> piece = new TreeMap<>();
-    private long pieceBytes;
+    private TreeMap<Bytes, Optional<Bytes>> currentRun = new TreeMap<>();
+    private long runBytes;
     private long count;
 
     /** Null until the first spill. */
@@ -57,7 +57,7 @@ final class SortedChanges implements AutoCloseable {
     FileChannel channel;
 
     /** The end offset of each run in the file. */
-    private final List<Long> ends = new ArrayList<>();
+    private final List<Long> runEnds = new ArrayList<>();
 
     /** Creates a sorter that spills to {@code file} if necessary. */
     SortedChanges(Path file) {
@@ -71,10 +71,10 @@ final class SortedChanges implements AutoCloseable {
 
     /** Adds a change. A null {@code record} is a deletion. Each key may be added only once. */
     void add(Bytes place, @Nullable Bytes record) {
-        piece.put(place, Optional.ofNullable(record));
+        currentRun.put(place, Optional.ofNullable(record));
         count++;
-        pieceBytes += BYTES_PER_CHANGE + place.size() + (record == null ? 0 : record.size());
-        if (pieceBytes >= memoryBytes) {
+        runBytes += BYTES_PER_CHANGE + place.size() + (record == null ? 0 : record.size());
+        if (runBytes >= memoryBytes) {
             spill();
         }
     }
@@ -96,17 +96,18 @@ final class SortedChanges implements AutoCloseable {
                         StandardOpenOption.DELETE_ON_CLOSE);
                 channel = out;
             }
-            DataOutputStream data = new DataOutputStream(new BufferedOutputStream(new Unclosed(out), READ_BYTES));
-            for (Map.Entry<Bytes, Optional<Bytes>> change : piece.entrySet()) {
+            DataOutputStream data =
+                    new DataOutputStream(new BufferedOutputStream(new NonClosingStream(out), READ_BYTES));
+            for (Map.Entry<Bytes, Optional<Bytes>> change : currentRun.entrySet()) {
                 write(data, change.getKey(), change.getValue().orElse(null));
             }
             data.flush();
-            ends.add(out.position());
+            runEnds.add(out.position());
         } catch (IOException e) {
             throw failure("cannot be written", e);
         }
-        piece = new TreeMap<>();
-        pieceBytes = 0;
+        currentRun = new TreeMap<>();
+        runBytes = 0;
     }
 
     private static void write(DataOutputStream out, Bytes place, @Nullable Bytes record) throws IOException {
@@ -132,22 +133,22 @@ final class SortedChanges implements AutoCloseable {
     /** Passes all changes to the sink in ascending key order. May be called only once. */
     void forEach(Sink sink) {
         if (channel == null) {
-            piece.forEach((place, record) -> sink.take(place, record.orElse(null)));
+            currentRun.forEach((place, record) -> sink.accept(place, record.orElse(null)));
             return;
         }
         spill();
-        PriorityQueue<Piece> pieces = new PriorityQueue<>();
+        PriorityQueue<RunCursor> pieces = new PriorityQueue<>();
         long from = 0;
-        for (long end : ends) {
-            Piece next = new Piece(channel, from, end);
+        for (long end : runEnds) {
+            RunCursor next = new RunCursor(channel, from, end);
             if (next.advance()) {
                 pieces.add(next);
             }
             from = end;
         }
         while (!pieces.isEmpty()) {
-            Piece least = pieces.remove();
-            sink.take(least.place, least.record);
+            RunCursor least = pieces.remove();
+            sink.accept(least.lmdbKey, least.record);
             if (least.advance()) {
                 pieces.add(least);
             }
@@ -174,13 +175,13 @@ final class SortedChanges implements AutoCloseable {
     }
 
     /** A cursor over one sorted run in the file. */
-    private final class Piece implements Comparable<Piece> {
+    private final class RunCursor implements Comparable<RunCursor> {
         private final DataInputStream in;
-        private Bytes place = Bytes.EMPTY;
+        private Bytes lmdbKey = Bytes.EMPTY;
         private @Nullable Bytes record;
 
-        Piece(FileChannel channel, long from, long to) {
-            this.in = new DataInputStream(new Section(channel, from, to));
+        RunCursor(FileChannel channel, long from, long to) {
+            this.in = new DataInputStream(new FileRangeStream(channel, from, to));
         }
 
         boolean advance() {
@@ -190,10 +191,10 @@ final class SortedChanges implements AutoCloseable {
                     return false;
                 }
                 int checksum = first << 24 | in.readUnsignedByte() << 16 | in.readUnsignedShort();
-                place = read(in.readUnsignedShort());
+                lmdbKey = read(in.readUnsignedShort());
                 int size = in.readInt();
                 record = size == DELETED ? null : read(size);
-                if (checksum != checksum(place, record)) {
+                if (checksum != checksum(lmdbKey, record)) {
                     throw new IOException("a checksum is wrong");
                 }
                 return true;
@@ -212,19 +213,19 @@ final class SortedChanges implements AutoCloseable {
         }
 
         @Override
-        public int compareTo(Piece other) {
-            return place.compareTo(other.place);
+        public int compareTo(RunCursor other) {
+            return lmdbKey.compareTo(other.lmdbKey);
         }
     }
 
     /** Reads a range of the file without moving the channel's position, which all runs share. */
-    private static final class Section extends InputStream {
+    private static final class FileRangeStream extends InputStream {
         private final FileChannel channel;
         private final long end;
         private final ByteBuffer buffer = ByteBuffer.allocate(READ_BYTES).limit(0);
         private long position;
 
-        Section(FileChannel channel, long from, long to) {
+        FileRangeStream(FileChannel channel, long from, long to) {
             this.channel = channel;
             this.position = from;
             this.end = to;
@@ -264,10 +265,10 @@ final class SortedChanges implements AutoCloseable {
     }
 
     /** Writes to the channel without closing it, because the runs are read from it later. */
-    private static final class Unclosed extends OutputStream {
+    private static final class NonClosingStream extends OutputStream {
         private final OutputStream out;
 
-        Unclosed(FileChannel channel) {
+        NonClosingStream(FileChannel channel) {
             this.out = Channels.newOutputStream(channel);
         }
 

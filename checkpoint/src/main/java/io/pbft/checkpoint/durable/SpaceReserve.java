@@ -21,37 +21,37 @@ final class SpaceReserve {
     private static final Logger LOG = LoggerFactory.getLogger(SpaceReserve.class);
 
     /** Each file has this fraction of the state file's size, up to {@link #FILE_BYTES_MAX}. */
-    private static final int DIVISOR = 8;
+    private static final int SIZE_DIVISOR = 8;
 
     private static final long FILE_BYTES_MAX = 256L << 20;
-    private static final int PIECE_BYTES = 1 << 20;
+    private static final int CHUNK_BYTES = 1 << 20;
 
-    private final Path folder;
-    private final File first;
-    private final File second;
+    private final Path directory;
+    private final File firstFile;
+    private final File secondFile;
 
-    SpaceReserve(Path folder) {
-        this.folder = folder;
-        this.first = folder.resolve("reserve-1").toFile();
-        this.second = folder.resolve("reserve-2").toFile();
+    SpaceReserve(Path directory) {
+        this.directory = directory;
+        this.firstFile = directory.resolve("reserve-1").toFile();
+        this.secondFile = directory.resolve("reserve-2").toFile();
     }
 
     long bytes() {
-        return first.length() + second.length();
+        return firstFile.length() + secondFile.length();
     }
 
     /** Returns the free space of the file system. */
     long freeBytes() {
-        return folder.toFile().getUsableSpace();
+        return directory.toFile().getUsableSpace();
     }
 
     /** Grows each file by about {@code bytesMax} at most, provided that more than the whole reserve remains free. */
     void grow(long stateBytes, long bytesMax) {
-        long full = Math.min(FILE_BYTES_MAX, stateBytes / DIVISOR);
-        for (File file : List.of(second, first)) {
+        long full = Math.min(FILE_BYTES_MAX, stateBytes / SIZE_DIVISOR);
+        for (File file : List.of(secondFile, firstFile)) {
             long size = file.length();
-            long end = Math.min(full, size + Math.max(PIECE_BYTES, bytesMax));
-            if (size + PIECE_BYTES <= end && freeBytes() - (end - size) > 3 * full) {
+            long end = Math.min(full, size + Math.max(CHUNK_BYTES, bytesMax));
+            if (size + CHUNK_BYTES <= end && freeBytes() - (end - size) > 3 * full) {
                 fill(file, size, end);
             }
         }
@@ -59,11 +59,11 @@ final class SpaceReserve {
 
     private static void fill(File file, long from, long end) {
         // A file system with compression would allocate nothing for zeros.
-        byte[] piece = new byte[PIECE_BYTES];
+        byte[] piece = new byte[CHUNK_BYTES];
         new SplittableRandom().nextBytes(piece);
         try (UninterruptibleFile open =
                 UninterruptibleFile.open(file.toPath(), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            for (long at = from; at + PIECE_BYTES <= end; at += PIECE_BYTES) {
+            for (long at = from; at + CHUNK_BYTES <= end; at += CHUNK_BYTES) {
                 open.write(ByteBuffer.wrap(piece), at);
             }
         } catch (IOException e) {
@@ -73,7 +73,7 @@ final class SpaceReserve {
 
     void releaseFirstIfDiskIsFull() {
         if (freeBytes() < bytes()) {
-            release(first);
+            release(firstFile);
         }
     }
 
@@ -84,8 +84,8 @@ final class SpaceReserve {
     }
 
     void release() {
-        release(first);
-        release(second);
+        release(firstFile);
+        release(secondFile);
     }
 
     private static void release(File file) {
@@ -101,7 +101,7 @@ final class SpaceReserve {
 
     /** Deletes the files without a warning. */
     void delete() {
-        first.delete();
-        second.delete();
+        firstFile.delete();
+        secondFile.delete();
     }
 }

@@ -14,33 +14,33 @@ import org.jspecify.annotations.Nullable;
  */
 final class StagingArea {
     /** The backpressure threshold. No further nodes are requested while this many bytes are waiting for the disk. */
-    static final long WAITING_BYTES_MAX = 16L << 20;
+    static final long QUEUED_BYTES_MAX = 16L << 20;
 
     /** The size at which a group is written. */
     static final long GROUP_BYTES = 4L << 20;
 
     private final Consumer<Runnable> writer;
-    private final Consumer<Map<Bytes, Bytes>> write;
-    private final ConcurrentSkipListMap<Bytes, Bytes> waiting = new ConcurrentSkipListMap<>();
+    private final Consumer<Map<Bytes, Bytes>> writeNodes;
+    private final ConcurrentSkipListMap<Bytes, Bytes> bufferedNodes = new ConcurrentSkipListMap<>();
     private TreeMap<Bytes, Bytes> group = new TreeMap<>();
     private long groupBytes;
 
     /** The size of the groups that are queued for the writer. */
-    private final AtomicLong handedOverBytes = new AtomicLong();
+    private final AtomicLong queuedBytes = new AtomicLong();
 
     /**
      * Creates the buffer.
      *
      * @param writer runs tasks on the writer thread, in order
-     * @param write persists nodes, on the writer thread
+     * @param writeNodes persists nodes, on the writer thread
      */
-    StagingArea(Consumer<Runnable> writer, Consumer<Map<Bytes, Bytes>> write) {
+    StagingArea(Consumer<Runnable> writer, Consumer<Map<Bytes, Bytes>> writeNodes) {
         this.writer = writer;
-        this.write = write;
+        this.writeNodes = writeNodes;
     }
 
     void add(Bytes path, Bytes content) {
-        waiting.put(path, content);
+        bufferedNodes.put(path, content);
         group.put(path, content);
         groupBytes += content.size();
         if (groupBytes >= GROUP_BYTES) {
@@ -50,13 +50,13 @@ final class StagingArea {
 
     /** Returns a node that is not on disk yet, or null. */
     @Nullable
-    Bytes waiting(Bytes path) {
-        return waiting.get(path);
+    Bytes bufferedNode(Bytes path) {
+        return bufferedNodes.get(path);
     }
 
     /** Returns whether the disk keeps up with the incoming nodes. */
-    boolean keepsUp() {
-        return handedOverBytes.get() < WAITING_BYTES_MAX;
+    boolean hasCapacity() {
+        return queuedBytes.get() < QUEUED_BYTES_MAX;
     }
 
     /** Queues the current group for writing. */
@@ -68,11 +68,11 @@ final class StagingArea {
         long bytes = groupBytes;
         group = new TreeMap<>();
         groupBytes = 0;
-        handedOverBytes.addAndGet(bytes);
+        queuedBytes.addAndGet(bytes);
         writer.accept(() -> {
-            write.accept(full);
-            full.keySet().forEach(waiting::remove);
-            handedOverBytes.addAndGet(-bytes);
+            writeNodes.accept(full);
+            full.keySet().forEach(bufferedNodes::remove);
+            queuedBytes.addAndGet(-bytes);
         });
     }
 }

@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
@@ -28,9 +28,9 @@ public final class StateCompaction {
     private static final Logger LOG = LoggerFactory.getLogger(StateCompaction.class);
 
     /** The subdirectory of the state in which the new file is built. */
-    static final String FOLDER = "compacting";
+    static final String WORK_DIRECTORY = "compacting";
 
-    private static final String WHAT = "the state";
+    private static final String DESCRIPTION = "the state";
 
     /** The sizes of the state file, and the current checkpoint, which is unchanged. */
     public record Result(long bytesBefore, long bytesAfter, long seq, long entries) {}
@@ -47,7 +47,7 @@ public final class StateCompaction {
     }
 
     static Result run(Path replica, PartSize part) {
-        Path folder = LmdbStateStore.folder(replica);
+        Path folder = LmdbStateStore.directory(replica);
         if (!Files.exists(folder.resolve(LmdbEnvironment.DATA_FILE))) {
             throw new StorageFailure("cannot compact " + folder.toAbsolutePath()
                     + ", because it contains no state. Run this on the replica's machine, as the replica's user");
@@ -74,15 +74,15 @@ public final class StateCompaction {
     }
 
     private static LmdbEnvironment open(Path folder, StateCheck check) {
-        return LmdbEnvironment.open(folder, WHAT, LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
+        return LmdbEnvironment.open(folder, DESCRIPTION, LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
     }
 
     /** The replica could not open a file that a different user created. */
     private static void requireOwner(LmdbEnvironment old) {
-        String action = "cannot compact " + old.folder().toAbsolutePath();
+        String action = "cannot compact " + old.directory().toAbsolutePath();
         try {
-            UserPrincipal owner = Files.getOwner(old.data());
-            if (!owner.equals(Files.getOwner(Files.createDirectory(old.file(FOLDER))))) {
+            UserPrincipal owner = Files.getOwner(old.dataFile());
+            if (!owner.equals(Files.getOwner(Files.createDirectory(old.file(WORK_DIRECTORY))))) {
                 throw new StorageFailure(
                         action + ", because it belongs to the user " + owner.getName() + ". Run this as that user");
             }
@@ -94,10 +94,10 @@ public final class StateCompaction {
     /** The estimate omits the differences between the checkpoints, so the copy can still fail for lack of space. */
     private static void requireSpace(LmdbEnvironment old, StateTables tables) {
         long needed = old.read(txn -> tables.versions(txn).liveBytes() + tables.indexBytes(txn));
-        SpaceReserve reserve = new SpaceReserve(old.folder());
+        SpaceReserve reserve = new SpaceReserve(old.directory());
         long available = reserve.freeBytes() + reserve.bytes();
         if (available < needed) {
-            throw new StorageFailure("cannot compact " + old.folder().toAbsolutePath()
+            throw new StorageFailure("cannot compact " + old.directory().toAbsolutePath()
                     + ", because the copy needs about "
                     + Math.floorDiv(needed + (1 << 20) - 1, 1 << 20) + " MiB and its disk has only " + (available >> 20)
                     + " MiB available. The state is unchanged. Free some space or enlarge the disk, and retry");
@@ -107,12 +107,13 @@ public final class StateCompaction {
     }
 
     private static void copy(LmdbEnvironment old, StateTables tables, PartSize part) {
-        Path target = old.file(FOLDER);
+        Path target = old.file(WORK_DIRECTORY);
         try (LmdbEnvironment fresh = open(target, new StateCheck());
                 Txn<ByteBuffer> txn = old.read()) {
-            Versions versions = tables.versions(txn);
+            StoredCheckpoints versions = tables.versions(txn);
             StoredTree tree = tables.tree(txn);
-            List<CheckpointId> ids = versions.all().stream().map(Version::id).toList();
+            List<CheckpointId> ids =
+                    versions.all().stream().map(StoredCheckpoint::id).toList();
             StateSetup.fill(
                     fresh,
                     part,
@@ -131,12 +132,13 @@ public final class StateCompaction {
         try {
             // A backup may still be reading the old file, and would keep that file's transaction ID in the lock file.
             for (String name : List.of(LmdbEnvironment.LOCK_FILE, LmdbEnvironment.DATA_FILE)) {
-                Files.move(old.file(FOLDER).resolve(name), old.file(name), StandardCopyOption.ATOMIC_MOVE);
+                Files.move(old.file(WORK_DIRECTORY).resolve(name), old.file(name), StandardCopyOption.ATOMIC_MOVE);
             }
-            Folders.forceFolder(old.folder());
+            Directories.fsync(old.directory());
         } catch (IOException e) {
             throw new StorageFailure(
-                    "cannot replace " + old.data().toAbsolutePath() + " with its compacted copy (" + IoErrors.reason(e)
+                    "cannot replace " + old.dataFile().toAbsolutePath() + " with its compacted copy ("
+                            + IoErrors.reason(e)
                             + "). No data is lost. Check the permissions and the health of the disk, and retry",
                     e);
         }
@@ -145,9 +147,9 @@ public final class StateCompaction {
     /** Deletes the remains of a compaction. The caller must have locked the state. */
     static void deleteUnfinished(Path folder) {
         try {
-            Folders.delete(folder.resolve(FOLDER));
+            Directories.delete(folder.resolve(WORK_DIRECTORY));
         } catch (IOException e) {
-            LOG.warn("Cannot delete {} ({}). Delete it by hand", folder.resolve(FOLDER), IoErrors.reason(e));
+            LOG.warn("Cannot delete {} ({}). Delete it by hand", folder.resolve(WORK_DIRECTORY), IoErrors.reason(e));
         }
     }
 }

@@ -28,24 +28,24 @@ import org.slf4j.LoggerFactory;
  */
 final class StateSetup {
     private static final Logger LOG = LoggerFactory.getLogger(StateSetup.class);
-    private static final KeyChanges IGNORED = KeyIndex.changes((key, record) -> {});
+    private static final KeyChanges IGNORE_KEY_CHANGES = KeyIndex.changes((key, record) -> {});
 
     /** Provides the content of the checkpoints to copy. */
-    interface Sources {
+    interface TreeSources {
         /** @param txn a read transaction of the file that receives the copy */
         TreeSource of(CheckpointId id, Txn<ByteBuffer> txn);
     }
 
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final PartSize part;
-    private final StateInstalls installs;
+    private final PartSize partSize;
+    private final StateInstaller installer;
 
-    private StateSetup(StateTables.Databases databases, PartSize part) {
+    private StateSetup(StateTables.Databases databases, PartSize partSize) {
         this.env = databases.env();
         this.tables = new StateTables(databases);
-        this.part = part;
-        this.installs = new StateInstalls(env, tables, part, Runnable::run, () -> {});
+        this.partSize = partSize;
+        this.installer = new StateInstaller(env, tables, partSize, Runnable::run, () -> {});
     }
 
     /** @param check the check that the file passed before LMDB opened it */
@@ -60,19 +60,19 @@ final class StateSetup {
         } else {
             check.verifyTree(databases);
             if (check.hasHashedKeys()) {
-                LOG.info("{}: converting the index of long keys", env.data());
+                LOG.info("{}: converting the index of long keys", env.dataFile());
                 env.writeInParts(part, setup.tables.keys()::convertHashedKeys, Runnable::run);
             }
-            StateCompaction.deleteUnfinished(env.folder());
-            setup.installs.finish();
+            StateCompaction.deleteUnfinished(env.directory());
+            setup.installer.finishInterrupted();
         }
         return databases;
     }
 
     /** Fills a new file with checkpoints from a different one. The last checkpoint becomes current. */
-    static void fill(LmdbEnvironment env, PartSize part, List<CheckpointId> checkpoints, Sources sources) {
+    static void fill(LmdbEnvironment env, PartSize part, List<CheckpointId> checkpoints, TreeSources sources) {
         StateSetup setup = new StateSetup(StateTables.Databases.open(env), part);
-        Versions versions = setup.copy(checkpoints, sources);
+        StoredCheckpoints versions = setup.copy(checkpoints, sources);
         env.write(txn -> {
             setup.tables.putVersions(txn, versions);
             setup.tables.putFormat(txn);
@@ -89,29 +89,33 @@ final class StateSetup {
                     root[0] = log.appendEmptyTree();
                     log.flush();
                     tables.putFormat(parts.txn());
-                    tables.putVersions(parts.txn(), Versions.only(new Version(0, root[0], LogWriter.EMPTY_TREE_BYTES)));
+                    tables.putVersions(
+                            parts.txn(),
+                            StoredCheckpoints.of(new StoredCheckpoint(0, root[0], LogWriter.EMPTY_TREE_BYTES)));
                 },
                 Runnable::run);
     }
 
     private void convert() {
-        LOG.info("{}: converting the state from format 1, which earlier releases can then no longer open", env.data());
+        LOG.info(
+                "{}: converting the state from format 1, which earlier releases can then no longer open",
+                env.dataFile());
         Format1State old = new Format1State(env);
-        installs.discardAfter(0);
-        Versions versions;
+        installer.discardAfter(0);
+        StoredCheckpoints versions;
         try {
             versions = copy(env.read(old::checkpoints), (id, txn) -> old.source(txn));
         } catch (StorageFailure failure) {
             // Return the space to the earlier release, which would never free it.
             try {
-                installs.discardAfter(0);
+                installer.discardAfter(0);
             } catch (StorageFailure too) {
                 failure.addSuppressed(too);
             }
             throw failure;
         }
         // Deleting a table closes its handle even if the transaction fails, so this one must not be repeated.
-        env.reserve(2, Runnable::run);
+        env.reserveMap(2, Runnable::run);
         env.write(txn -> {
             tables.putVersions(txn, versions);
             tables.putFormat(txn);
@@ -120,43 +124,43 @@ final class StateSetup {
     }
 
     /** Fills the log and the key index. */
-    private Versions copy(List<CheckpointId> checkpoints, Sources sources) {
-        Versions versions = importAll(checkpoints, sources);
+    private StoredCheckpoints copy(List<CheckpointId> checkpoints, TreeSources sources) {
+        StoredCheckpoints versions = importAll(checkpoints, sources);
         env.writeInParts(
-                part,
+                partSize,
                 parts -> {
-                    try (SortedChanges keys = new SortedChanges(env.file(StateInstalls.SORT_FILE))) {
-                        installs.compare(null, versions.current().root(), keys);
+                    try (SortedChanges keys = new SortedChanges(env.file(StateInstaller.SORT_FILE))) {
+                        installer.diffKeys(null, versions.current().root(), keys);
                         tables.keys().clear(parts.txn());
-                        installs.writeKeys(parts, keys);
+                        installer.writeKeys(parts, keys);
                     }
                 },
                 Runnable::run);
         return versions;
     }
 
-    private Versions importAll(List<CheckpointId> checkpoints, Sources sources) {
-        List<Version> versions = new ArrayList<>();
+    private StoredCheckpoints importAll(List<CheckpointId> checkpoints, TreeSources sources) {
+        List<StoredCheckpoint> versions = new ArrayList<>();
         for (int i = 0; i < checkpoints.size(); i++) {
             CheckpointId id = checkpoints.get(i);
             try {
                 versions.add(importOne(sources, id, versions.isEmpty() ? null : versions.get(versions.size() - 1)));
             } catch (TreeImport.SourceIncomplete e) {
                 if (i == checkpoints.size() - 1) {
-                    throw env.damaged("checkpoint " + id.seq(), String.valueOf(e.getMessage()));
+                    throw env.corruption("checkpoint " + id.seq(), String.valueOf(e.getMessage()));
                 }
-                LOG.warn("{}: discarding the earlier checkpoint {}: {}", env.data(), id.seq(), e.getMessage());
+                LOG.warn("{}: discarding the earlier checkpoint {}: {}", env.dataFile(), id.seq(), e.getMessage());
             }
         }
-        return new Versions(versions);
+        return new StoredCheckpoints(versions);
     }
 
-    private Version importOne(Sources sources, CheckpointId id, @Nullable Version previous) {
+    private StoredCheckpoint importOne(TreeSources sources, CheckpointId id, @Nullable StoredCheckpoint previous) {
         NodeRef local = previous == null ? null : previous.root();
-        NodeRef root = installs.importTree(local, id.root(), txn -> sources.of(id, txn));
+        NodeRef root = installer.importTree(local, id.root(), txn -> sources.of(id, txn));
         try (Txn<ByteBuffer> txn = env.read()) {
-            long added = new TreeDifference(tables.tree(txn), IGNORED, () -> {}).compare(local, root);
-            return new Version(id.seq(), root, added + (previous == null ? 0 : previous.liveBytes()));
+            long added = new TreeDifference(tables.tree(txn), IGNORE_KEY_CHANGES, () -> {}).compare(local, root);
+            return new StoredCheckpoint(id.seq(), root, added + (previous == null ? 0 : previous.liveBytes()));
         }
     }
 }

@@ -52,10 +52,10 @@ public final class StateSnapshot implements AutoCloseable {
      *     atWork} is false
      */
     public static Optional<StateSnapshot> open(Path replica, boolean atWork, long seq, Digest root) {
-        Path folder = LmdbStateStore.folder(replica);
+        Path folder = LmdbStateStore.directory(replica);
         StateCheck check = new StateCheck();
         LmdbEnvironment env = atWork
-                ? LmdbEnvironment.openBeside(folder, "the state", StateTables.TABLES_MAX)
+                ? LmdbEnvironment.openWhileInUse(folder, "the state", StateTables.TABLES_MAX)
                 : LmdbEnvironment.open(folder, "the state", LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
         Optional<StateSnapshot> found = Optional.empty();
         try {
@@ -65,7 +65,7 @@ public final class StateSnapshot implements AutoCloseable {
             }
             return found;
         } catch (LmdbException e) {
-            throw env.failed("cannot be read", e);
+            throw env.operationFailure("cannot be read", e);
         } finally {
             if (found.isEmpty()) {
                 env.close();
@@ -106,7 +106,7 @@ public final class StateSnapshot implements AutoCloseable {
     private TreeNode node(Bytes path, Digest digest) {
         Bytes content = source.node(path, digest);
         if (content == null) {
-            throw env.damaged("node " + path + " of the state tree", "it is missing or its digest is wrong");
+            throw env.corruption("node " + path + " of the state tree", "it is missing or its digest is wrong");
         }
         return TreeInstall.decodeChecked(content);
     }
@@ -115,10 +115,10 @@ public final class StateSnapshot implements AutoCloseable {
         LeafEntry entry = leaf.entries().get(index);
         Digest digest = entry.valueDigest();
         Bytes value = digest == null
-                ? entry.valueAtHand()
+                ? entry.requireValue()
                 : source.value(StateTree.valuePath(path, index), entry.key(), digest);
         if (value == null) {
-            throw env.damaged("the entry of key " + entry.key(), "its value does not match the tree");
+            throw env.corruption("the entry of key " + entry.key(), "its value does not match the tree");
         }
         return StateEntry.of(entry.key(), value);
     }
@@ -130,7 +130,7 @@ public final class StateSnapshot implements AutoCloseable {
 
     /** Returns the state file, which cannot reuse its pages while the snapshot is open. */
     public Path file() {
-        return env.data();
+        return env.dataFile();
     }
 
     /** Looks up a key in the system keyspace. */
@@ -140,7 +140,7 @@ public final class StateSnapshot implements AutoCloseable {
         Bytes path = Bytes.EMPTY;
         TreeNode node = root;
         while (node instanceof Inner inner) {
-            int step = StateTree.step(hash, path.size());
+            int step = StateTree.childIndex(hash, path.size());
             Child child = inner.child(step);
             path = StateTree.childPath(path, step);
             node = child == null ? Leaf.EMPTY : node(path, child.digest());
@@ -158,7 +158,7 @@ public final class StateSnapshot implements AutoCloseable {
      * @throws io.pbft.checkpoint.StorageFailure from the iterator, if the state is corrupt
      */
     public Iterator<StateEntry> entries() {
-        return new Entries();
+        return new EntryIterator();
     }
 
     /** Closes the snapshot. Idempotent. */
@@ -172,21 +172,21 @@ public final class StateSnapshot implements AutoCloseable {
         env.close();
     }
 
-    private final class Entries implements Iterator<StateEntry> {
+    private final class EntryIterator implements Iterator<StateEntry> {
         /** A subtree that has not been visited yet. */
-        private record Open(Bytes path, Child child) {}
+        private record Subtree(Bytes path, Child child) {}
 
-        private final ArrayDeque<Open> open = new ArrayDeque<>();
-        private final ArrayDeque<StateEntry> leaf = new ArrayDeque<>();
+        private final ArrayDeque<Subtree> unvisited = new ArrayDeque<>();
+        private final ArrayDeque<StateEntry> leafEntries = new ArrayDeque<>();
 
-        Entries() {
+        EntryIterator() {
             enter(Bytes.EMPTY, root);
         }
 
         private void enter(Bytes path, TreeNode node) {
             if (node instanceof Leaf entries) {
                 for (int i = 0; i < entries.entries().size(); i++) {
-                    leaf.add(entry(path, entries, i));
+                    leafEntries.add(entry(path, entries, i));
                 }
                 return;
             }
@@ -194,18 +194,18 @@ public final class StateSnapshot implements AutoCloseable {
             for (int i = StateTree.FANOUT - 1; i >= 0; i--) {
                 Child child = inner.child(i);
                 if (child != null) {
-                    open.push(new Open(StateTree.childPath(path, i), child));
+                    unvisited.push(new Subtree(StateTree.childPath(path, i), child));
                 }
             }
         }
 
         @Override
         public boolean hasNext() {
-            while (leaf.isEmpty() && !open.isEmpty()) {
-                Open next = open.pop();
+            while (leafEntries.isEmpty() && !unvisited.isEmpty()) {
+                Subtree next = unvisited.pop();
                 enter(next.path(), node(next.path(), next.child().digest()));
             }
-            return !leaf.isEmpty();
+            return !leafEntries.isEmpty();
         }
 
         @Override
@@ -213,7 +213,7 @@ public final class StateSnapshot implements AutoCloseable {
             if (!hasNext()) {
                 throw new NoSuchElementException();
             }
-            return leaf.remove();
+            return leafEntries.remove();
         }
     }
 }

@@ -17,7 +17,7 @@ import org.lmdbjava.Txn;
  *
  * <pre>
  * meta     "format" -> version (4)
- *          "versions" -> the retained checkpoints; see {@link Versions}
+ *          "versions" -> the retained checkpoints; see {@link StoredCheckpoints}
  *          "switching" -> while the key index changes in several transactions, the versions that follow
  *          (each is a {@linkplain CheckedRecords checked record})
  * blocks   the nodes and large values of all retained checkpoints; see {@link NodeLog}
@@ -38,7 +38,7 @@ final class StateTables {
     static final Bytes FORMAT = Bytes.utf8("format");
     static final Bytes VERSIONS = Bytes.utf8("versions");
     static final Bytes SWITCHING = Bytes.utf8("switching");
-    private static final Bytes STAGED = Bytes.utf8("n");
+    private static final Bytes STAGED_PREFIX = Bytes.utf8("n");
 
     /** The databases of an environment, shared by all threads. */
     record Databases(
@@ -75,10 +75,11 @@ final class StateTables {
             return Optional.empty();
         }
         try (Txn<ByteBuffer> txn = env.read()) {
-            Optional<Integer> format = checked(env, FORMAT, meta.get(txn, new LmdbEnvironment.KeyBuffer().of(FORMAT)))
+            Optional<Integer> format = decodeChecked(
+                            env, FORMAT, meta.get(txn, new LmdbEnvironment.KeyBuffer().of(FORMAT)))
                     .map(content -> content.getInt(0));
             if (format.isPresent() && (format.get() < 1 || format.get() > FORMAT_VERSION)) {
-                throw new StorageFailure("the state " + env.data().toAbsolutePath() + " has format " + format.get()
+                throw new StorageFailure("the state " + env.dataFile().toAbsolutePath() + " has format " + format.get()
                         + ", but this version reads formats up to " + FORMAT_VERSION
                         + ". Use the version that wrote it");
             }
@@ -108,27 +109,27 @@ final class StateTables {
         return new StoredTree(log, txn);
     }
 
-    Versions versions(Txn<ByteBuffer> txn) {
+    StoredCheckpoints versions(Txn<ByteBuffer> txn) {
         return meta(txn, VERSIONS)
-                .map(Versions::decode)
-                .orElseThrow(() -> databases.env().damaged("the record of the checkpoints", "it is missing"));
+                .map(StoredCheckpoints::decode)
+                .orElseThrow(() -> databases.env().corruption("the record of the checkpoints", "it is missing"));
     }
 
-    Optional<Versions> switching(Txn<ByteBuffer> txn) {
-        return meta(txn, SWITCHING).map(Versions::decode);
+    Optional<StoredCheckpoints> switchTarget(Txn<ByteBuffer> txn) {
+        return meta(txn, SWITCHING).map(StoredCheckpoints::decode);
     }
 
     private Optional<Bytes> meta(Txn<ByteBuffer> txn, Bytes key) {
-        return checked(databases.env(), key, databases.meta().get(txn, buffer.of(key)));
+        return decodeChecked(databases.env(), key, databases.meta().get(txn, buffer.of(key)));
     }
 
-    private static Optional<Bytes> checked(LmdbEnvironment env, Bytes key, @Nullable ByteBuffer record) {
+    private static Optional<Bytes> decodeChecked(LmdbEnvironment env, Bytes key, @Nullable ByteBuffer record) {
         if (record == null) {
             return Optional.empty();
         }
         Bytes content = CheckedRecords.decode(key, LmdbEnvironment.copy(record));
         if (content == null) {
-            throw env.damaged(key.toUtf8(), "its checksum is wrong");
+            throw env.corruption(key.toUtf8(), "its checksum is wrong");
         }
         return Optional.of(content);
     }
@@ -143,7 +144,7 @@ final class StateTables {
     }
 
     /** Records the retained checkpoints, and deletes the blocks that none of them needs. */
-    void putVersions(Txn<ByteBuffer> txn, Versions versions) {
+    void putVersions(Txn<ByteBuffer> txn, StoredCheckpoints versions) {
         putMeta(txn, VERSIONS, versions.encode());
         log.dropBefore(txn, versions.oldestBlock());
     }
@@ -153,11 +154,11 @@ final class StateTables {
         meta(txn, FORMAT).ifPresent(format -> putMeta(txn, FORMAT, format));
     }
 
-    void putSwitching(Txn<ByteBuffer> txn, Versions versions) {
+    void putSwitchTarget(Txn<ByteBuffer> txn, StoredCheckpoints versions) {
         putMeta(txn, SWITCHING, versions.encode());
     }
 
-    void deleteSwitching(Txn<ByteBuffer> txn) {
+    void deleteSwitchTarget(Txn<ByteBuffer> txn) {
         databases.meta().delete(txn, buffer.of(SWITCHING));
     }
 
@@ -171,12 +172,12 @@ final class StateTables {
 
     @Nullable
     Bytes staged(Txn<ByteBuffer> txn, Bytes path) {
-        ByteBuffer content = databases.staging().get(txn, buffer.of(STAGED.concat(path)));
+        ByteBuffer content = databases.staging().get(txn, buffer.of(STAGED_PREFIX.concat(path)));
         return content == null ? null : LmdbEnvironment.copy(content);
     }
 
     void stage(Txn<ByteBuffer> txn, Bytes path, Bytes content) {
-        put(txn, databases.staging(), STAGED.concat(path), content);
+        put(txn, databases.staging(), STAGED_PREFIX.concat(path), content);
     }
 
     /** Returns the number of staged nodes and large values. */

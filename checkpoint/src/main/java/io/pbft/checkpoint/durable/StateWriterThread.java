@@ -50,7 +50,7 @@ final class StateWriterThread {
     /** Runs the jobs submitted so far and waits for the thread to end. */
     void stop() {
         jobs.add(() -> stopping = true);
-        Threads.awaitEnd(thread);
+        Threads.joinUninterruptibly(thread);
     }
 
     /** Returns whether the thread has finished all jobs that were submitted before {@link #stop}. */

@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.format1;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbPages;
+import io.pbft.checkpoint.lmdb.LmdbFileCheck;
 import io.pbft.checkpoint.lmdb.LongKeys;
 import io.pbft.checkpoint.tree.CheckpointId;
 import io.pbft.checkpoint.tree.StateTree;
@@ -17,17 +17,17 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
- * Verifies the records of a {@link Format1State} as {@link LmdbPages} visits them. It checks each entry's checksum, which covers
- * the key, and each tree node's digest, starting from the checkpoint's root. It only needs memory for the nodes along
- * one path, because LMDB stores nodes in path order, with a parent before its children.
+ * Verifies the records of a {@link Format1State} as {@link LmdbFileCheck} visits them. It checks each entry's checksum,
+ * which covers the key, and each tree node's digest, starting from the checkpoint's root. It only needs memory for the nodes
+ * along one path, because LMDB stores nodes in path order, with a parent before its children.
  *
  * <p>It does not check that an entry with a valid checksum matches the tree. The conversion uses the tree.
  *
  * <p>Single use and not thread-safe.
  */
-public final class Format1Check implements LmdbPages.Values {
+public final class Format1Check implements LmdbFileCheck.RecordCheck {
     /** The expected digests of the nodes whose parents have been visited. */
-    private final TreeMap<Bytes, Digest> expected = new TreeMap<>();
+    private final TreeMap<Bytes, Digest> expectedDigests = new TreeMap<>();
 
     private long seq = -1;
     private Digest root = Digest.ZERO;
@@ -51,7 +51,7 @@ public final class Format1Check implements LmdbPages.Values {
     }
 
     @Override
-    public void check(String database, ByteBuffer place, ByteBuffer record) throws LmdbPages.Damage {
+    public void check(String database, ByteBuffer place, ByteBuffer record) throws LmdbFileCheck.CorruptionException {
         switch (database) {
             case "meta" -> checkMeta(LmdbEnvironment.copy(place), record);
             case Format1State.ENTRIES -> {
@@ -66,22 +66,24 @@ public final class Format1Check implements LmdbPages.Values {
     }
 
     @Override
-    public void end() throws LmdbPages.Damage {
+    public void end() throws LmdbFileCheck.CorruptionException {
         if (installing) {
             return;
         }
-        if (!expected.isEmpty()) {
-            throw new LmdbPages.Damage("node " + expected.firstKey() + " of the state tree: it is missing");
+        if (!expectedDigests.isEmpty()) {
+            throw new LmdbFileCheck.CorruptionException(
+                    "node " + expectedDigests.firstKey() + " of the state tree: it is missing");
         }
         if (entries != entriesInTree) {
-            throw new LmdbPages.Damage("its entries: there are " + entries + ", and the tree has " + entriesInTree);
+            throw new LmdbFileCheck.CorruptionException(
+                    "its entries: there are " + entries + ", and the tree has " + entriesInTree);
         }
     }
 
-    private void checkMeta(Bytes key, ByteBuffer record) throws LmdbPages.Damage {
+    private void checkMeta(Bytes key, ByteBuffer record) throws LmdbFileCheck.CorruptionException {
         ByteBuffer content = record.duplicate();
-        if (!isWhole(key.asReadOnlyBuffer(), content)) {
-            throw new LmdbPages.Damage("its " + key.toUtf8() + ": its checksum is wrong");
+        if (!isIntact(key.asReadOnlyBuffer(), content)) {
+            throw new LmdbFileCheck.CorruptionException("its " + key.toUtf8() + ": its checksum is wrong");
         }
         content.position(Integer.BYTES);
         boolean isTarget = key.equals(Format1State.INSTALLING);
@@ -89,26 +91,27 @@ public final class Format1Check implements LmdbPages.Values {
         if ((key.equals(Format1State.CHECKPOINT) || isTarget) && content.remaining() >= CheckpointId.BYTES) {
             seq = content.getLong();
             root = Digest.copyOf(LmdbEnvironment.copy(content).toByteArray(), 0, Digest.SIZE);
-            expected.put(Bytes.EMPTY, root);
+            expectedDigests.put(Bytes.EMPTY, root);
         }
     }
 
     /** Returns whether an entry's checksum is valid. */
-    private static boolean isWholeEntry(ByteBuffer place, ByteBuffer record) {
+    private static boolean isEntryIntact(ByteBuffer place, ByteBuffer record) {
         if (place.remaining() > LongKeys.PREFIX_BYTES) {
             // A long key is stored between its length and the value. The checksum excludes the length.
-            return record.remaining() >= Integer.BYTES + Short.BYTES && isWholeBehindSize(record);
+            return record.remaining() >= Integer.BYTES + Short.BYTES && isIntactAfterSize(record);
         }
-        return isWhole(place, record);
+        return isIntact(place, record);
     }
 
-    private static void checkEntry(ByteBuffer place, ByteBuffer record) throws LmdbPages.Damage {
-        if (!isWholeEntry(place, record)) {
-            throw new LmdbPages.Damage("the entry of key " + LmdbEnvironment.copy(place) + ": its checksum is wrong");
+    private static void checkEntry(ByteBuffer place, ByteBuffer record) throws LmdbFileCheck.CorruptionException {
+        if (!isEntryIntact(place, record)) {
+            throw new LmdbFileCheck.CorruptionException(
+                    "the entry of key " + LmdbEnvironment.copy(place) + ": its checksum is wrong");
         }
     }
 
-    private static boolean isWhole(ByteBuffer key, ByteBuffer record) {
+    private static boolean isIntact(ByteBuffer key, ByteBuffer record) {
         if (record.remaining() < Integer.BYTES) {
             return false;
         }
@@ -118,25 +121,25 @@ public final class Format1Check implements LmdbPages.Values {
         return record.duplicate().getInt(0) == (int) crc.getValue();
     }
 
-    private static boolean isWholeBehindSize(ByteBuffer record) {
+    private static boolean isIntactAfterSize(ByteBuffer record) {
         CRC32C crc = new CRC32C();
         crc.update(record.duplicate().position(Integer.BYTES + Short.BYTES));
         return record.duplicate().getInt(0) == (int) crc.getValue();
     }
 
-    private void checkNode(Bytes key, ByteBuffer content) throws LmdbPages.Damage {
+    private void checkNode(Bytes key, ByteBuffer content) throws LmdbFileCheck.CorruptionException {
         if (installing) {
             return;
         }
         Bytes path = key.slice(1, key.size());
-        Digest digest = expected.remove(path);
+        Digest digest = expectedDigests.remove(path);
         if (digest == null) {
-            throw new LmdbPages.Damage("node " + path + " of the state tree: no parent references it");
+            throw new LmdbFileCheck.CorruptionException("node " + path + " of the state tree: no parent references it");
         }
         try {
             TreeNode node = TreeNode.decode(LmdbEnvironment.copy(content));
             if (!node.digest().equals(digest)) {
-                throw new LmdbPages.Damage("node " + path + " of the state tree: its digest is wrong");
+                throw new LmdbFileCheck.CorruptionException("node " + path + " of the state tree: its digest is wrong");
             }
             if (node instanceof Leaf leaf) {
                 entriesInTree += leaf.entries().size();
@@ -146,11 +149,11 @@ public final class Format1Check implements LmdbPages.Values {
             for (int i = 0; i < StateTree.FANOUT; i++) {
                 Child child = parent.child(i);
                 if (child != null) {
-                    expected.put(StateTree.childPath(path, i), child.digest());
+                    expectedDigests.put(StateTree.childPath(path, i), child.digest());
                 }
             }
         } catch (MalformedNode e) {
-            throw new LmdbPages.Damage("node " + path + " of the state tree: " + e.getMessage());
+            throw new LmdbFileCheck.CorruptionException("node " + path + " of the state tree: " + e.getMessage());
         }
     }
 }

@@ -56,7 +56,7 @@ public final class Format1State {
     private final Dbi<ByteBuffer> entries;
     private final Dbi<ByteBuffer> nodes;
     private final Dbi<ByteBuffer> staging;
-    private final @Nullable Dbi<ByteBuffer> former;
+    private final @Nullable Dbi<ByteBuffer> undoTable;
 
     public Format1State(LmdbEnvironment env) {
         this.env = env;
@@ -64,7 +64,7 @@ public final class Format1State {
         this.entries = env.database(ENTRIES);
         this.nodes = env.database(NODES);
         this.staging = env.database("staging");
-        this.former = env.existingDatabase("former");
+        this.undoTable = env.existingDatabase("former");
     }
 
     private @Nullable Bytes get(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
@@ -72,24 +72,24 @@ public final class Format1State {
         return record == null ? null : LmdbEnvironment.copy(record);
     }
 
-    private @Nullable Bytes checked(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
+    private @Nullable Bytes getChecked(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
         Bytes record = get(txn, table, key);
         return record == null ? null : CheckedRecords.decode(key, record);
     }
 
     /** Returns the readable checkpoints, oldest first. After an interrupted install, that is only its target. */
     public List<CheckpointId> checkpoints(Txn<ByteBuffer> txn) {
-        Bytes target = checked(txn, meta, INSTALLING);
+        Bytes target = getChecked(txn, meta, INSTALLING);
         if (target != null) {
             return List.of(CheckpointId.read(target, 0));
         }
-        Bytes current = checked(txn, meta, CHECKPOINT);
+        Bytes current = getChecked(txn, meta, CHECKPOINT);
         if (current == null) {
-            throw env.damaged("the record of the checkpoint", "it is missing");
+            throw env.corruption("the record of the checkpoint", "it is missing");
         }
         List<CheckpointId> found = new ArrayList<>(List.of(CheckpointId.read(current, 0)));
         for (long number = lastStep(txn); number > 0; number--) {
-            Bytes step = checked(txn, former, undoKey(number, UNDO_STEP, Bytes.EMPTY));
+            Bytes step = getChecked(txn, undoTable, undoKey(number, UNDO_STEP, Bytes.EMPTY));
             if (step == null || !CheckpointId.read(step, 1 + CheckpointId.BYTES).equals(found.get(0))) {
                 break;
             }
@@ -99,10 +99,10 @@ public final class Format1State {
     }
 
     private long lastStep(Txn<ByteBuffer> txn) {
-        if (former == null) {
+        if (undoTable == null) {
             return 0;
         }
-        try (Cursor<ByteBuffer> cursor = former.openCursor(txn)) {
+        try (Cursor<ByteBuffer> cursor = undoTable.openCursor(txn)) {
             return cursor.seek(SeekOp.MDB_LAST) ? cursor.key().getLong(0) : 0;
         }
     }
@@ -128,8 +128,8 @@ public final class Format1State {
         }
         entries.drop(txn, true);
         nodes.drop(txn, true);
-        if (former != null) {
-            former.drop(txn, true);
+        if (undoTable != null) {
+            undoTable.drop(txn, true);
         }
     }
 
@@ -172,7 +172,7 @@ public final class Format1State {
                 return content.apply(current);
             }
             for (int back = 0; back < steps; back++) {
-                Bytes undo = get(txn, former, undoKey(lastStep - back, kind, key));
+                Bytes undo = get(txn, undoTable, undoKey(lastStep - back, kind, key));
                 Bytes earlier = undo == null ? null : content.apply(skip(undo, UNDO_HEADER_BYTES));
                 if (earlier != null && matches.test(earlier)) {
                     return earlier;

@@ -14,7 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A file that is being checked for corruption. {@link #uncached} uses direct I/O, because the page cache can hide
+ * A file that is being checked for corruption. {@link #openUncached} uses direct I/O, because the page cache can hide
  * corruption on disk. If the file system does not support direct I/O or needs too large a block size, reads fall back
  * to the page cache.
  *
@@ -30,9 +30,9 @@ public final class CheckedFile implements AutoCloseable {
     static final int BLOCK_BYTES_MAX = 65_536;
 
     /** The option for direct I/O, which not every JDK provides. */
-    private static final Optional<OpenOption> DIRECT = directOption();
+    private static final Optional<OpenOption> DIRECT_OPTION = directOption();
 
-    private static final AtomicBoolean TOLD = new AtomicBoolean();
+    private static final AtomicBoolean FALLBACK_LOGGED = new AtomicBoolean();
 
     /** Direct I/O. A read returns the number of bytes, or -1 at the end of the file. */
     interface DirectReads {
@@ -50,7 +50,7 @@ public final class CheckedFile implements AutoCloseable {
     /** The alignment of direct reads. It exceeds {@link #BLOCK_BYTES_MAX} once every size has failed. */
     private int blockBytes = BLOCK_BYTES_MIN;
 
-    private ByteBuffer aligned = ByteBuffer.allocate(0);
+    private ByteBuffer alignedBuffer = ByteBuffer.allocate(0);
 
     CheckedFile(Path path, UninterruptibleFile file, @Nullable DirectReads direct) {
         this.path = path;
@@ -58,23 +58,23 @@ public final class CheckedFile implements AutoCloseable {
         this.direct = direct;
     }
 
-    public static CheckedFile cached(Path path) throws IOException {
+    public static CheckedFile openCached(Path path) throws IOException {
         return new CheckedFile(path, UninterruptibleFile.open(path, StandardOpenOption.READ), null);
     }
 
-    public static CheckedFile uncached(Path path) throws IOException {
+    public static CheckedFile openUncached(Path path) throws IOException {
         // Open the file normally first, so that a problem with it is not mistaken for missing direct I/O support.
         UninterruptibleFile file = UninterruptibleFile.open(path, StandardOpenOption.READ);
         return new CheckedFile(path, file, openDirect(path));
     }
 
     private static @Nullable DirectReads openDirect(Path path) {
-        if (DIRECT.isEmpty()) {
-            tellRefused(path, "not supported by this JDK");
+        if (DIRECT_OPTION.isEmpty()) {
+            logDirectUnsupported(path, "not supported by this JDK");
             return null;
         }
         try {
-            UninterruptibleFile opened = UninterruptibleFile.open(path, StandardOpenOption.READ, DIRECT.get());
+            UninterruptibleFile opened = UninterruptibleFile.open(path, StandardOpenOption.READ, DIRECT_OPTION.get());
             return new DirectReads() {
                 @Override
                 public int read(ByteBuffer to, long at) throws IOException {
@@ -87,17 +87,17 @@ public final class CheckedFile implements AutoCloseable {
                 }
             };
         } catch (UnsupportedOperationException e) {
-            tellRefused(path, String.valueOf(e.getMessage()));
+            logDirectUnsupported(path, String.valueOf(e.getMessage()));
         } catch (NoSuchFileException e) {
             LOG.debug("{} was deleted while it was being opened", path, e);
         } catch (IOException e) {
-            tellRefused(path, IoErrors.reason(e));
+            logDirectUnsupported(path, IoErrors.reason(e));
         }
         return null;
     }
 
-    private static void tellRefused(Path path, String why) {
-        if (TOLD.compareAndSet(false, true)) {
+    private static void logDirectUnsupported(Path path, String why) {
+        if (FALLBACK_LOGGED.compareAndSet(false, true)) {
             LOG.info(
                     "{}: direct I/O is unavailable ({}), so the scrub reads through the page cache and may detect"
                             + " disk corruption only after a reboot",
@@ -125,10 +125,10 @@ public final class CheckedFile implements AutoCloseable {
     }
 
     /** Thrown if a file was opened but cannot be read, which indicates a media error. */
-    public static final class Unreadable extends IOException {
+    public static final class UnreadableException extends IOException {
         private static final long serialVersionUID = 1L;
 
-        Unreadable(IOException cause) {
+        UnreadableException(IOException cause) {
             super("it cannot be read (" + IoErrors.reason(cause) + ")", cause);
         }
     }
@@ -136,7 +136,7 @@ public final class CheckedFile implements AutoCloseable {
     /**
      * Reads from {@code offset} until {@code to} is full or the file ends.
      *
-     * @throws Unreadable if a read fails
+     * @throws UnreadableException if a read fails
      */
     public void read(long offset, ByteBuffer to) throws IOException {
         try {
@@ -146,7 +146,7 @@ public final class CheckedFile implements AutoCloseable {
         } catch (ClosedChannelException e) {
             throw e;
         } catch (IOException e) {
-            throw new Unreadable(e);
+            throw new UnreadableException(e);
         }
     }
 
@@ -159,13 +159,13 @@ public final class CheckedFile implements AutoCloseable {
             } catch (ClosedChannelException e) {
                 throw e;
             } catch (IOException e) {
-                if (isOneReadRight(from)) {
+                if (anyProbeSucceeds(from)) {
                     throw e;
                 }
                 blockBytes *= 2;
-                aligned = ByteBuffer.allocate(0);
+                alignedBuffer = ByteBuffer.allocate(0);
                 if (blockBytes > BLOCK_BYTES_MAX) {
-                    tellRefused(path, IoErrors.reason(e));
+                    logDirectUnsupported(path, IoErrors.reason(e));
                 }
             }
         }
@@ -173,7 +173,7 @@ public final class CheckedFile implements AutoCloseable {
     }
 
     /** Probes the block size. If any probe succeeds, a failed read is a media error and not an alignment error. */
-    private boolean isOneReadRight(DirectReads from) throws IOException {
+    private boolean anyProbeSucceeds(DirectReads from) throws IOException {
         long last = Math.max(0, size() - 1);
         for (long place : new long[] {0, last / 2, last}) {
             try {
@@ -192,19 +192,19 @@ public final class CheckedFile implements AutoCloseable {
         long begin = offset / blockBytes * blockBytes;
         long end = (offset + to.remaining() + blockBytes - 1) / blockBytes * blockBytes;
         int bytes = Math.toIntExact(end - begin);
-        if (aligned.capacity() < bytes) {
-            aligned = ByteBuffer.allocateDirect(bytes + blockBytes).alignedSlice(blockBytes);
+        if (alignedBuffer.capacity() < bytes) {
+            alignedBuffer = ByteBuffer.allocateDirect(bytes + blockBytes).alignedSlice(blockBytes);
         }
-        aligned.clear().limit(bytes);
+        alignedBuffer.clear().limit(bytes);
         int read = 0;
         // A read that ends inside a block has reached the end of the file.
-        while (aligned.hasRemaining() && read >= 0 && aligned.position() % blockBytes == 0) {
-            read = from.read(aligned, begin + aligned.position());
+        while (alignedBuffer.hasRemaining() && read >= 0 && alignedBuffer.position() % blockBytes == 0) {
+            read = from.read(alignedBuffer, begin + alignedBuffer.position());
         }
-        aligned.flip();
-        int skipped = (int) Math.min(offset - begin, aligned.limit());
-        aligned.position(skipped).limit(Math.min(aligned.limit(), skipped + to.remaining()));
-        to.put(aligned);
+        alignedBuffer.flip();
+        int skipped = (int) Math.min(offset - begin, alignedBuffer.limit());
+        alignedBuffer.position(skipped).limit(Math.min(alignedBuffer.limit(), skipped + to.remaining()));
+        to.put(alignedBuffer);
     }
 
     @Override

@@ -21,14 +21,14 @@ public final class DirectoryLock implements AutoCloseable {
      * The directories that this process has locked. Check this before opening a lock file, because POSIX locks belong
      * to the process, and closing any descriptor of the file releases the lock.
      */
-    private static final ConcurrentSkipListSet<Path> HELD = new ConcurrentSkipListSet<>();
+    private static final ConcurrentSkipListSet<Path> LOCKED_DIRECTORIES = new ConcurrentSkipListSet<>();
 
     private final FileChannel channel;
-    private final Path held;
+    private final Path lockedPath;
 
-    private DirectoryLock(FileChannel channel, Path held) {
+    private DirectoryLock(FileChannel channel, Path lockedPath) {
         this.channel = channel;
-        this.held = held;
+        this.lockedPath = lockedPath;
     }
 
     /**
@@ -42,15 +42,15 @@ public final class DirectoryLock implements AutoCloseable {
         @Nullable Path held = null;
         try {
             Path real = folder.toRealPath();
-            if (!HELD.add(real)) {
-                throw inUse(place);
+            if (!LOCKED_DIRECTORIES.add(real)) {
+                throw inUseFailure(place);
             }
             held = real;
             FileChannel channel =
                     FileChannel.open(folder.resolve(FILE_NAME), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             if (channel.tryLock() == null) {
                 channel.close();
-                throw inUse(place);
+                throw inUseFailure(place);
             }
             DirectoryLock lock = new DirectoryLock(channel, held);
             held = null;
@@ -62,13 +62,13 @@ public final class DirectoryLock implements AutoCloseable {
                     e);
         } finally {
             if (held != null) {
-                HELD.remove(held);
+                LOCKED_DIRECTORIES.remove(held);
             }
         }
     }
 
     /** Excludes other processes during an inspection. Holds no lock if the lock file is missing or read-only. */
-    public record Probe(@Nullable DirectoryLock lock) implements AutoCloseable {
+    public record InspectionLock(@Nullable DirectoryLock lock) implements AutoCloseable {
         @Override
         public void close() {
             if (lock != null) {
@@ -82,11 +82,11 @@ public final class DirectoryLock implements AutoCloseable {
      *
      * @throws StorageFailure if the directory is in use
      */
-    public static Probe probe(Path folder, String what) {
-        return new Probe(Files.isWritable(folder.resolve(FILE_NAME)) ? acquire(folder, what) : null);
+    public static InspectionLock acquireForInspection(Path folder, String what) {
+        return new InspectionLock(Files.isWritable(folder.resolve(FILE_NAME)) ? acquire(folder, what) : null);
     }
 
-    private static StorageFailure inUse(String place) {
+    private static StorageFailure inUseFailure(String place) {
         return new StorageFailure(place + " is in use by another process or store. Stop that process first. "
                 + "Each running replica needs its own data directory");
     }
@@ -115,7 +115,7 @@ public final class DirectoryLock implements AutoCloseable {
         }
         try {
             channel.close();
-            HELD.remove(held);
+            LOCKED_DIRECTORIES.remove(lockedPath);
         } catch (IOException e) {
             throw new StorageFailure("cannot release a directory lock: " + IoErrors.reason(e), e);
         }

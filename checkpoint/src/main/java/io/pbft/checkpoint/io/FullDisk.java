@@ -11,13 +11,13 @@ import java.util.regex.Pattern;
 /** Distinguishes a full disk from a failing one by writing a probe file. LMDB reports both as an I/O error. */
 public final class FullDisk {
     /** The messages of ENOSPC and EDQUOT. */
-    private static final Pattern WORDS =
+    private static final Pattern NO_SPACE_PATTERN =
             Pattern.compile("No space left on device|quota exceeded", Pattern.CASE_INSENSITIVE);
 
     /** About the size of one LMDB transaction, because a little space may have been freed since the failure. */
     private static final int PROBE_BYTES = 32 << 20;
 
-    private static final int PIECE_BYTES = 1 << 20;
+    private static final int CHUNK_BYTES = 1 << 20;
 
     private FullDisk() {}
 
@@ -27,27 +27,27 @@ public final class FullDisk {
      * @param folder the directory that could not be written or read
      */
     public static String advice(Path folder, String reason) {
-        return seen(folder, reason)
+        return detect(folder, reason)
                 .map(words -> "(" + words + "): its disk is full, or its quota used up. Make room there, or enlarge it,"
                         + " then start again")
                 .orElse("(" + reason + "); check free space, permissions and health of the disk, then start again");
     }
 
     /** Returns whether a failure, whose message includes the {@link #advice}, was caused by a full disk. */
-    public static boolean caused(RuntimeException failure) {
-        return WORDS.matcher(String.valueOf(failure.getMessage())).find();
+    public static boolean isCauseOf(RuntimeException failure) {
+        return NO_SPACE_PATTERN.matcher(String.valueOf(failure.getMessage())).find();
     }
 
-    private static Optional<String> seen(Path folder, String reason) {
-        return WORDS.matcher(reason).find() ? Optional.of(reason) : probe(folder.resolve("probe"));
+    private static Optional<String> detect(Path folder, String reason) {
+        return NO_SPACE_PATTERN.matcher(reason).find() ? Optional.of(reason) : probe(folder.resolve("probe"));
     }
 
     private static Optional<String> probe(Path file) {
         try {
             try (UninterruptibleFile probe =
                     UninterruptibleFile.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-                ByteBuffer piece = ByteBuffer.allocateDirect(PIECE_BYTES);
-                for (int at = 0; at < PROBE_BYTES; at += PIECE_BYTES) {
+                ByteBuffer piece = ByteBuffer.allocateDirect(CHUNK_BYTES);
+                for (int at = 0; at < PROBE_BYTES; at += CHUNK_BYTES) {
                     probe.write(piece.clear(), at);
                 }
             } finally {
@@ -56,7 +56,7 @@ public final class FullDisk {
             return Optional.empty();
         } catch (IOException e) {
             return Optional.of(IoErrors.reason(e))
-                    .filter(words -> WORDS.matcher(words).find());
+                    .filter(words -> NO_SPACE_PATTERN.matcher(words).find());
         }
     }
 }

@@ -8,20 +8,20 @@ public final class Threads {
      * Waits until {@code thread} has ended, so that its files can be closed safely. An interrupt does not end the wait,
      * but is restored afterwards.
      */
-    public static void awaitEnd(Thread thread) {
-        uninterrupted(() -> {
+    public static void joinUninterruptibly(Thread thread) {
+        callUninterruptibly(() -> {
             thread.join();
             return thread;
         });
     }
 
     /** A blocking call. */
-    public interface Waiting<T> {
+    public interface BlockingCall<T> {
         T await() throws InterruptedException;
     }
 
     /** Repeats a blocking call until it completes without an interrupt, and then restores the interrupt status. */
-    public static <T> T uninterrupted(Waiting<T> waiting) {
+    public static <T> T callUninterruptibly(BlockingCall<T> waiting) {
         boolean interrupted = false;
         try {
             while (true) {

@@ -17,19 +17,19 @@ import java.util.Arrays;
  * <p>Not thread-safe.
  */
 public final class UninterruptibleFile implements AutoCloseable {
-    private interface Work<T> {
-        T on(FileChannel channel) throws IOException;
+    private interface ChannelOperation<T> {
+        T apply(FileChannel channel) throws IOException;
     }
 
     private final Path path;
-    private final OpenOption[] again;
+    private final OpenOption[] reopenOptions;
     private FileChannel channel;
     private boolean locked;
 
-    private UninterruptibleFile(Path path, FileChannel channel, OpenOption... again) {
+    private UninterruptibleFile(Path path, FileChannel channel, OpenOption... reopenOptions) {
         this.path = path;
         this.channel = channel;
-        this.again = again;
+        this.reopenOptions = reopenOptions;
     }
 
     public static UninterruptibleFile open(Path path, OpenOption... options) throws IOException {
@@ -42,7 +42,7 @@ public final class UninterruptibleFile implements AutoCloseable {
     /** Performs one read, which may not fill {@code to}. Returns -1 at the end of the file. */
     int read(ByteBuffer to, long at) throws IOException {
         int begin = to.position();
-        return toItsEnd(open -> open.read(to.position(begin), at));
+        return runUninterruptibly(open -> open.read(to.position(begin), at));
     }
 
     /** Reads until {@code to} is full or the file ends. */
@@ -59,38 +59,38 @@ public final class UninterruptibleFile implements AutoCloseable {
         while (from.hasRemaining()) {
             int begin = from.position();
             long next = place;
-            place += toItsEnd(open -> open.write(from.position(begin), next));
+            place += runUninterruptibly(open -> open.write(from.position(begin), next));
         }
     }
 
     /** Syncs the file to disk, including writes made through other channels. */
     public void force(boolean withMetadata) throws IOException {
-        toItsEnd(open -> {
+        runUninterruptibly(open -> {
             open.force(withMetadata);
             return true;
         });
     }
 
     public long size() throws IOException {
-        return toItsEnd(FileChannel::size);
+        return runUninterruptibly(FileChannel::size);
     }
 
     /** Locks the file until it is closed. Returns false if another process holds the lock. */
     public boolean tryLock() throws IOException {
-        locked = toItsEnd(open -> open.tryLock() != null);
+        locked = runUninterruptibly(open -> open.tryLock() != null);
         return locked;
     }
 
-    private <T> T toItsEnd(Work<T> work) throws IOException {
+    private <T> T runUninterruptibly(ChannelOperation<T> work) throws IOException {
         // Clear a pending interrupt first, so that it does not close the channel.
         boolean interrupted = Thread.interrupted();
         try {
             while (true) {
                 try {
-                    return work.on(channel);
+                    return work.apply(channel);
                 } catch (ClosedByInterruptException e) {
                     interrupted |= Thread.interrupted();
-                    openAgain();
+                    reopen();
                 }
             }
         } finally {
@@ -100,8 +100,8 @@ public final class UninterruptibleFile implements AutoCloseable {
         }
     }
 
-    private void openAgain() throws IOException {
-        channel = FileChannel.open(path, again);
+    private void reopen() throws IOException {
+        channel = FileChannel.open(path, reopenOptions);
         if (locked && channel.tryLock() == null) {
             throw new IOException("another process has locked it");
         }

@@ -12,7 +12,7 @@ import java.util.Comparator;
  */
 public record JournalEntry(Kind kind, long seq, long view, Bytes content) {
     /** Orders entries by key, ignoring their content. */
-    static final Comparator<JournalEntry> BY_PLACE = Comparator.comparing(JournalEntry::kind)
+    static final Comparator<JournalEntry> BY_KEY = Comparator.comparing(JournalEntry::kind)
             .thenComparingLong(JournalEntry::seq)
             .thenComparingLong(JournalEntry::view);
 

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
 public final class JournalFormat {
     public static final int BLOCK_BYTES = 4096;
     static final int SEGMENT_BYTES = 16 << 20;
-    static final int GROUP_HEAD_BYTES = 32;
-    static final int RECORD_HEAD_BYTES = 29;
+    static final int GROUP_HEADER_BYTES = 32;
+    static final int RECORD_HEADER_BYTES = 29;
 
     /** The kind code of a record that truncates the journal at the checkpoint {@code seq}. */
     static final byte TRUNCATION = 0;
@@ -40,32 +40,32 @@ public final class JournalFormat {
     private static final int VERSION = 1;
     private static final long SEGMENT_MAGIC = 0x7062_6674_6a72_6e6cL;
     private static final int GROUP_MAGIC = 0x7062_6667;
-    private static final int SEGMENT_HEAD_BYTES = 40;
+    private static final int SEGMENT_HEADER_BYTES = 40;
     private static final int CHECKSUM_BYTES = Integer.BYTES;
 
     /** A segment header. If the version is unknown, the other fields are meaningless. */
-    record SegmentHead(int version, long journal, long segment, long firstGroup) {
-        boolean known() {
+    record SegmentHeader(int version, long journalId, long segment, long firstGroup) {
+        boolean isSupported() {
             return version == VERSION;
         }
     }
 
-    record GroupHead(long number, long oldestSegment, int records, int bytes) {
+    record GroupHeader(long number, long oldestSegment, int recordCount, int bytes) {
         /** Returns the size of the group, including its records and padding. */
         int blockBytes() {
-            return padded(GROUP_HEAD_BYTES + bytes);
+            return padded(GROUP_HEADER_BYTES + bytes);
         }
     }
 
     /** A record header, whose {@code kind} is the code of an entry kind or {@link #TRUNCATION}. */
-    record RecordHead(byte kind, long seq, long view, int size, int contentChecksum) {}
+    record RecordHeader(byte kind, long seq, long view, int size, int contentChecksum) {}
 
-    private final long journal;
+    private final long journalId;
     private final CRC32C crc = new CRC32C();
-    private final ByteBuffer seed = ByteBuffer.allocate(Long.BYTES + Long.BYTES + Integer.BYTES);
+    private final ByteBuffer checksumSeed = ByteBuffer.allocate(Long.BYTES + Long.BYTES + Integer.BYTES);
 
-    JournalFormat(long journal) {
-        this.journal = journal;
+    JournalFormat(long journalId) {
+        this.journalId = journalId;
     }
 
     static int padded(int bytes) {
@@ -73,52 +73,52 @@ public final class JournalFormat {
     }
 
     /** Encodes the first block of a segment. */
-    ByteBuffer segmentHead(long segment, long firstGroup) {
+    ByteBuffer segmentHeader(long segment, long firstGroup) {
         ByteBuffer block = ByteBuffer.allocate(BLOCK_BYTES);
         block.putLong(SEGMENT_MAGIC)
                 .putInt(VERSION)
-                .putLong(journal)
+                .putLong(journalId)
                 .putLong(segment)
                 .putLong(firstGroup);
-        block.putInt(SEGMENT_HEAD_BYTES - CHECKSUM_BYTES, segmentChecksum(block));
+        block.putInt(SEGMENT_HEADER_BYTES - CHECKSUM_BYTES, segmentChecksum(block));
         return block.clear();
     }
 
     /** Decodes the header at the start of a file, or returns null if it is missing or corrupt. */
-    static @Nullable SegmentHead segmentHead(ByteBuffer file) {
-        if (file.limit() < SEGMENT_HEAD_BYTES
+    static @Nullable SegmentHeader segmentHeader(ByteBuffer file) {
+        if (file.limit() < SEGMENT_HEADER_BYTES
                 || file.getLong(0) != SEGMENT_MAGIC
-                || file.getInt(SEGMENT_HEAD_BYTES - CHECKSUM_BYTES) != segmentChecksum(file)) {
+                || file.getInt(SEGMENT_HEADER_BYTES - CHECKSUM_BYTES) != segmentChecksum(file)) {
             return null;
         }
-        return new SegmentHead(file.getInt(8), file.getLong(12), file.getLong(20), file.getLong(28));
+        return new SegmentHeader(file.getInt(8), file.getLong(12), file.getLong(20), file.getLong(28));
     }
 
     private static int segmentChecksum(ByteBuffer block) {
         CRC32C checksum = new CRC32C();
-        checksum.update(block.duplicate().clear().limit(SEGMENT_HEAD_BYTES - CHECKSUM_BYTES));
+        checksum.update(block.duplicate().clear().limit(SEGMENT_HEADER_BYTES - CHECKSUM_BYTES));
         return (int) checksum.getValue();
     }
 
     /** Writes a group header at the start of the buffer. */
-    void putGroupHead(ByteBuffer buffer, GroupHead head) {
+    void putGroupHeader(ByteBuffer buffer, GroupHeader head) {
         buffer.putInt(0, GROUP_MAGIC)
                 .putLong(8, head.number())
                 .putLong(16, head.oldestSegment())
-                .putInt(24, head.records())
+                .putInt(24, head.recordCount())
                 .putInt(28, head.bytes())
                 .putInt(4, groupChecksum(buffer.duplicate(), 0));
     }
 
     /** Decodes the group header at {@code position}, or returns null if there is no valid one. */
     @Nullable
-    GroupHead groupHead(ByteBuffer file, int position) {
-        if (file.limit() - position < GROUP_HEAD_BYTES
+    GroupHeader groupHeader(ByteBuffer file, int position) {
+        if (file.limit() - position < GROUP_HEADER_BYTES
                 || file.getInt(position) != GROUP_MAGIC
                 || file.getInt(position + 4) != groupChecksum(file.duplicate(), position)) {
             return null;
         }
-        return new GroupHead(
+        return new GroupHeader(
                 file.getLong(position + 8),
                 file.getLong(position + 16),
                 file.getInt(position + 24),
@@ -126,8 +126,8 @@ public final class JournalFormat {
     }
 
     private int groupChecksum(ByteBuffer view, int position) {
-        begin(0, 0);
-        crc.update(view.limit(position + GROUP_HEAD_BYTES).position(position + 8));
+        seedChecksum(0, 0);
+        crc.update(view.limit(position + GROUP_HEADER_BYTES).position(position + 8));
         return (int) crc.getValue();
     }
 
@@ -136,11 +136,11 @@ public final class JournalFormat {
      *
      * @param view a duplicate of the buffer, whose position and limit this method changes
      */
-    void putRecordHead(
+    void putRecordHeader(
             ByteBuffer buffer, ByteBuffer view, int position, long group, int index, byte kind, long seq, long inView) {
-        int size = buffer.position() - position - RECORD_HEAD_BYTES;
+        int size = buffer.position() - position - RECORD_HEADER_BYTES;
         crc.reset();
-        crc.update(view.clear().limit(buffer.position()).position(position + RECORD_HEAD_BYTES));
+        crc.update(view.clear().limit(buffer.position()).position(position + RECORD_HEADER_BYTES));
         buffer.putInt(position + 4, (int) crc.getValue())
                 .put(position + 8, kind)
                 .putLong(position + 9, seq)
@@ -151,12 +151,12 @@ public final class JournalFormat {
 
     /** Decodes the record header at {@code position}, or returns null if there is no valid one. */
     @Nullable
-    RecordHead recordHead(ByteBuffer file, int position, long group, int index) {
-        if (file.limit() - position < RECORD_HEAD_BYTES
+    RecordHeader recordHeader(ByteBuffer file, int position, long group, int index) {
+        if (file.limit() - position < RECORD_HEADER_BYTES
                 || file.getInt(position) != recordChecksum(file.duplicate(), position, group, index)) {
             return null;
         }
-        return new RecordHead(
+        return new RecordHeader(
                 file.get(position + 8),
                 file.getLong(position + 9),
                 file.getLong(position + 17),
@@ -165,13 +165,13 @@ public final class JournalFormat {
     }
 
     private int recordChecksum(ByteBuffer view, int position, long group, int index) {
-        begin(group, index);
-        crc.update(view.limit(position + RECORD_HEAD_BYTES).position(position + CHECKSUM_BYTES));
+        seedChecksum(group, index);
+        crc.update(view.limit(position + RECORD_HEADER_BYTES).position(position + CHECKSUM_BYTES));
         return (int) crc.getValue();
     }
 
     /** Returns whether the content at {@code position} matches the size and checksum in its header. */
-    boolean isWhole(ByteBuffer file, int position, RecordHead head) {
+    boolean isIntact(ByteBuffer file, int position, RecordHeader head) {
         if (head.size() < 0 || file.limit() - position < head.size()) {
             return false;
         }
@@ -180,10 +180,10 @@ public final class JournalFormat {
         return (int) crc.getValue() == head.contentChecksum();
     }
 
-    private void begin(long group, int index) {
+    private void seedChecksum(long group, int index) {
         crc.reset();
-        seed.clear().putLong(journal).putLong(group).putInt(index);
-        crc.update(seed.flip());
+        checksumSeed.clear().putLong(journalId).putLong(group).putInt(index);
+        crc.update(checksumSeed.flip());
     }
 
     /** Returns the kind with this code, or null. */

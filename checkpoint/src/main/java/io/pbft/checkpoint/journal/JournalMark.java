@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.journal;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.io.UninterruptibleFile;
@@ -33,18 +33,18 @@ final class JournalMark implements AutoCloseable {
     private static final int BYTES = 2 * Long.BYTES + Integer.BYTES;
 
     /** The contents of the file. */
-    record Mark(long journal, long group) {}
+    record Mark(long journalId, long durableGroup) {}
 
-    private final Path folder;
+    private final Path directory;
     private final Path file;
-    private final UninterruptibleFile opened;
+    private final UninterruptibleFile openFile;
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(BYTES);
     private final CRC32C crc = new CRC32C();
 
-    private JournalMark(Path folder, UninterruptibleFile opened) {
-        this.folder = folder;
-        this.file = file(folder);
-        this.opened = opened;
+    private JournalMark(Path directory, UninterruptibleFile openFile) {
+        this.directory = directory;
+        this.file = file(directory);
+        this.openFile = openFile;
     }
 
     static Path file(Path folder) {
@@ -106,16 +106,16 @@ final class JournalMark implements AutoCloseable {
 
     /** Reads the mark, or returns empty if it is corrupt. */
     Optional<Mark> read() {
-        return read(opened);
+        return read(openFile);
     }
 
     void write(Mark mark) {
-        buffer.clear().putLong(mark.journal()).putLong(mark.group());
+        buffer.clear().putLong(mark.journalId()).putLong(mark.durableGroup());
         crc.reset();
         crc.update(buffer.flip());
         buffer.limit(BYTES).putInt((int) crc.getValue()).flip();
         try {
-            opened.write(buffer, 0);
+            openFile.write(buffer, 0);
         } catch (IOException e) {
             throw failure(file, "written", e);
         }
@@ -124,8 +124,8 @@ final class JournalMark implements AutoCloseable {
     /** Syncs the file and its directory entry. */
     void force() {
         try {
-            opened.force(true);
-            Folders.forceFolder(folder);
+            openFile.force(true);
+            Directories.fsync(directory);
         } catch (IOException e) {
             throw failure(file, "made durable", e);
         }
@@ -141,7 +141,7 @@ final class JournalMark implements AutoCloseable {
     @Override
     public void close() {
         try {
-            opened.close();
+            openFile.close();
         } catch (IOException e) {
             throw failure(file, "closed", e);
         }

@@ -4,9 +4,9 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
-import io.pbft.checkpoint.journal.JournalFormat.GroupHead;
-import io.pbft.checkpoint.journal.JournalFormat.RecordHead;
-import io.pbft.checkpoint.journal.JournalFormat.SegmentHead;
+import io.pbft.checkpoint.journal.JournalFormat.GroupHeader;
+import io.pbft.checkpoint.journal.JournalFormat.RecordHeader;
+import io.pbft.checkpoint.journal.JournalFormat.SegmentHeader;
 import io.pbft.checkpoint.journal.JournalMark.Mark;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Era;
@@ -44,16 +44,22 @@ final class JournalScan {
      * A scanned segment.
      *
      * @param firstGroup the number of its first group, or of the next group if it is empty
-     * @param highest the sequence number whose truncation supersedes the segment, or 0 if none is needed
-     * @param groups the number of groups found in it
+     * @param highestSeq the sequence number whose truncation supersedes the segment, or 0 if none is needed
+     * @param groupCount the number of groups found in it
      */
     record Segment(
-            long number, Path file, long bytes, boolean headDamaged, long firstGroup, long highest, long groups) {}
+            long number,
+            Path file,
+            long bytes,
+            boolean headerCorrupt,
+            long firstGroup,
+            long highestSeq,
+            long groupCount) {}
 
     /** A problem in a file. It is {@code harmless} if all affected data is superseded. */
-    record Damage(Path file, String what, boolean harmless) {
-        String sentence() {
-            return file.toAbsolutePath() + ": " + what;
+    record Problem(Path file, String description, boolean harmless) {
+        String message() {
+            return file.toAbsolutePath() + ": " + description;
         }
     }
 
@@ -63,47 +69,49 @@ final class JournalScan {
     /**
      * The result of a scan.
      *
-     * @param journal the journal ID, or 0 if it is unknown
+     * @param journalId the journal ID, or 0 if it is unknown
      * @param entries the live entries, in ascending key order
      * @param lastGroup the number of the last group, or 0 if there is none
      * @param oldestSegment the oldest required segment
      * @param tornBytes the size of a last group that never became durable
-     * @param unbegun a segment file that was created just before a crash and has no group. It is not part of the
+     * @param unusedSegment a segment file that was created just before a crash and has no group. It is not part of the
      *     journal
      */
     record Result(
-            long journal,
+            long journalId,
             List<JournalEntry> entries,
             List<Segment> segments,
-            List<Damage> damages,
+            List<Problem> problems,
             long lastGroup,
             long oldestSegment,
             Optional<Tail> tail,
             int tornBytes,
-            Optional<Path> unbegun) {
-        boolean promisesLost() {
-            return damages.stream().anyMatch(damage -> !damage.harmless());
+            Optional<Path> unusedSegment) {
+        boolean hasLostVotes() {
+            return problems.stream().anyMatch(damage -> !damage.harmless());
         }
     }
 
     /** A problem that is not classified yet. If it affects one known record, {@code place} is that record's key. */
-    private record Suspect(long segment, Path file, long group, String what, Optional<JournalEntry> place) {}
+    private record Suspect(long segment, Path file, long group, String description, Optional<JournalEntry> entryKey) {}
 
     /**
-     * A parsed group. {@code damaged} lists records with corrupt content, and {@code cut} means the rest is unreadable.
+     * A parsed group. {@code damaged} lists records with corrupt content, and {@code restUnreadable} means the rest is
+     * unreadable.
      */
-    private record Group(GroupHead head, List<Object> records, List<JournalEntry> damaged, boolean cut) {
-        boolean whole() {
-            return damaged.isEmpty() && !cut;
+    private record Group(
+            GroupHeader header, List<Object> records, List<JournalEntry> corruptEntries, boolean restUnreadable) {
+        boolean isIntact() {
+            return corruptEntries.isEmpty() && !restUnreadable;
         }
     }
 
-    private record Truncated(long seq) {}
+    private record TruncationRecord(long seq) {}
 
-    private final Path folder;
+    private final Path directory;
     private final Optional<Mark> mark;
     private final boolean uncached;
-    private final TreeMap<JournalEntry, Long> entries = new TreeMap<>(JournalEntry.BY_PLACE);
+    private final TreeMap<JournalEntry, Long> entries = new TreeMap<>(JournalEntry.BY_KEY);
     private final TreeMap<Long, Long> truncations = new TreeMap<>();
     private final List<Suspect> suspects = new ArrayList<>();
     private final List<Segment> segments = new ArrayList<>();
@@ -113,7 +121,7 @@ final class JournalScan {
     /** Groups with higher numbers may still be in flight and are ignored. */
     private long groupsMax = Long.MAX_VALUE;
 
-    private long journal;
+    private long journalId;
     private long lastSegment;
     private long lastGroup;
     private long oldestSegment;
@@ -121,12 +129,12 @@ final class JournalScan {
     private int tornBytes;
 
     // State of the current segment.
-    private long highest;
-    private long groups;
+    private long highestSeq;
+    private long groupCount;
     private long firstGroup;
 
-    private JournalScan(Path folder, Optional<Mark> mark, boolean uncached) {
-        this.folder = folder;
+    private JournalScan(Path directory, Optional<Mark> mark, boolean uncached) {
+        this.directory = directory;
         this.mark = mark;
         this.uncached = uncached;
     }
@@ -148,7 +156,7 @@ final class JournalScan {
      */
     static Result readUncached(Path folder, Mark mark) {
         JournalScan scan = new JournalScan(folder, Optional.of(mark), true);
-        scan.groupsMax = mark.group();
+        scan.groupsMax = mark.durableGroup();
         return read(scan);
     }
 
@@ -157,32 +165,32 @@ final class JournalScan {
             return scan.read();
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the journal " + scan.folder.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
+                    "the journal " + scan.directory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk, then start again",
                     e);
         }
     }
 
     private Result read() throws IOException {
-        TreeMap<Long, Path> files = SegmentFiles.segments(folder);
-        journal = findId(files);
+        TreeMap<Long, Path> files = SegmentFiles.segments(directory);
+        journalId = findId(files);
         lastSegment = files.isEmpty() ? 0 : files.lastKey();
-        format = new JournalFormat(journal);
+        format = new JournalFormat(journalId);
         long expected = -1;
         for (Map.Entry<Long, Path> file : files.entrySet()) {
             if (expected >= 0 && file.getKey() != expected) {
-                suspect(expected, SegmentFiles.segment(folder, expected), "it is missing");
+                addSuspect(expected, SegmentFiles.segment(directory, expected), "it is missing");
             }
             readSegment(file.getKey(), file.getValue());
             expected = file.getKey() + 1;
         }
-        Optional<Path> unbegun = dropUnbegun();
+        Optional<Path> unbegun = dropUnusedSegment();
         checkEnd(files);
         return new Result(
-                journal,
+                journalId,
                 List.copyOf(entries.keySet()),
                 List.copyOf(segments),
-                judge(),
+                classifySuspects(),
                 lastGroup,
                 oldestSegment,
                 Optional.ofNullable(tail),
@@ -192,30 +200,30 @@ final class JournalScan {
 
     private long findId(TreeMap<Long, Path> files) throws IOException {
         if (mark.isPresent()) {
-            return mark.get().journal();
+            return mark.get().journalId();
         }
         for (Map.Entry<Long, Path> file : files.entrySet()) {
-            SegmentHead head = JournalFormat.segmentHead(loadOrNothing(file.getKey(), file.getValue()));
-            if (head != null && head.known()) {
-                return head.journal();
+            SegmentHeader head = JournalFormat.segmentHeader(loadOrEmpty(file.getKey(), file.getValue()));
+            if (head != null && head.isSupported()) {
+                return head.journalId();
             }
         }
         return 0;
     }
 
     /** Loads a file. An unreadable file is recorded as corrupt and treated as empty. */
-    private ByteBuffer loadOrNothing(long segment, Path file) throws IOException {
+    private ByteBuffer loadOrEmpty(long segment, Path file) throws IOException {
         try {
             return load(file);
-        } catch (CheckedFile.Unreadable e) {
-            suspect(segment, file, String.valueOf(e.getMessage()));
+        } catch (CheckedFile.UnreadableException e) {
+            addSuspect(segment, file, String.valueOf(e.getMessage()));
             return buffer.clear().limit(0);
         }
     }
 
     /** Loads a file into the shared buffer. */
     private ByteBuffer load(Path file) throws IOException {
-        try (CheckedFile open = uncached ? CheckedFile.uncached(file) : CheckedFile.cached(file)) {
+        try (CheckedFile open = uncached ? CheckedFile.openUncached(file) : CheckedFile.openCached(file)) {
             int bytes = (int) Math.min(open.size(), FILE_BYTES_MAX);
             if (buffer.capacity() < bytes) {
                 buffer = ByteBuffer.allocate(bytes);
@@ -226,87 +234,87 @@ final class JournalScan {
     }
 
     private void readSegment(long number, Path path) throws IOException {
-        ByteBuffer file = loadOrNothing(number, path);
-        SegmentHead head = JournalFormat.segmentHead(file);
-        if (head != null && !head.known()) {
+        ByteBuffer file = loadOrEmpty(number, path);
+        SegmentHeader head = JournalFormat.segmentHeader(file);
+        if (head != null && !head.isSupported()) {
             throw new StorageFailure("the journal " + path.toAbsolutePath() + " has format " + head.version()
                     + ", which this version of the program does not read. Use the version that wrote it");
         }
-        boolean headDamaged = head == null || head.journal() != journal || head.segment() != number;
+        boolean headDamaged = head == null || head.journalId() != journalId || head.segment() != number;
         if (segments.isEmpty() && head != null && !headDamaged) {
             lastGroup = head.firstGroup() - 1;
         }
-        highest = 0;
-        groups = 0;
+        highestSeq = 0;
+        groupCount = 0;
         firstGroup = lastGroup + 1;
         int position = JournalFormat.BLOCK_BYTES;
         while (position < file.limit()) {
             position = readGroup(number, path, file, position);
         }
-        segments.add(new Segment(number, path, file.limit(), headDamaged, firstGroup, highest, groups));
+        segments.add(new Segment(number, path, file.limit(), headDamaged, firstGroup, highestSeq, groupCount));
     }
 
     /** Reads the group at {@code position} and returns the position at which to continue. */
     private int readGroup(long segment, Path path, ByteBuffer file, int position) {
-        GroupHead head = nextHead(file, position);
+        GroupHeader head = nextHeader(file, position);
         if (head == null) {
             // The rest of the segment is normally unwritten. If a group was lost here, a gap in the numbers reveals it.
             return position + JournalFormat.BLOCK_BYTES;
         }
-        Group group = records(file, position, head);
+        Group group = parseRecords(file, position, head);
         boolean reportedDurable =
-                mark.isPresent() && head.number() <= mark.get().group();
-        if (!group.whole() && !reportedDurable && segment == lastSegment && !hasGroupBehind(file, position)) {
+                mark.isPresent() && head.number() <= mark.get().durableGroup();
+        if (!group.isIntact() && !reportedDurable && segment == lastSegment && !hasLaterGroup(file, position)) {
             tornBytes = head.blockBytes();
             return file.limit();
         }
         // If the first segment's header is also corrupt, accept any number for the group in the first position.
         boolean firstOfAll = tail == null && lastGroup == 0 && position == JournalFormat.BLOCK_BYTES;
         if (!firstOfAll && head.number() != lastGroup + 1) {
-            suspect(
+            addSuspect(
                     segment,
                     path,
                     "groups " + (lastGroup + 1) + " to " + (head.number() - 1) + " are missing or damaged");
         }
-        take(segment, path, group);
-        firstGroup = groups == 0 ? head.number() : firstGroup;
+        applyGroup(segment, path, group);
+        firstGroup = groupCount == 0 ? head.number() : firstGroup;
         lastGroup = head.number();
         oldestSegment = head.oldestSegment();
         tail = new Tail(segment, position, head.blockBytes());
-        groups++;
+        groupCount++;
         return position + head.blockBytes();
     }
 
     /** Returns the header at {@code position} if its group is later than those already read, or else null. */
-    private @Nullable GroupHead nextHead(ByteBuffer file, int position) {
-        GroupHead head = format().groupHead(file, position);
+    private @Nullable GroupHeader nextHeader(ByteBuffer file, int position) {
+        GroupHeader head = format().groupHeader(file, position);
         boolean goesOn = head != null && head.number() > lastGroup && head.number() <= groupsMax && head.bytes() >= 0;
         return goesOn ? head : null;
     }
 
-    private boolean hasGroupBehind(ByteBuffer file, int position) {
+    private boolean hasLaterGroup(ByteBuffer file, int position) {
         for (int next = position + JournalFormat.BLOCK_BYTES; next < file.limit(); next += JournalFormat.BLOCK_BYTES) {
-            if (nextHead(file, next) != null) {
+            if (nextHeader(file, next) != null) {
                 return true;
             }
         }
         return false;
     }
 
-    private Group records(ByteBuffer file, int begin, GroupHead head) {
+    private Group parseRecords(ByteBuffer file, int begin, GroupHeader head) {
         List<Object> records = new ArrayList<>();
         List<JournalEntry> damaged = new ArrayList<>();
-        int position = begin + JournalFormat.GROUP_HEAD_BYTES;
-        for (int i = 0; i < head.records(); i++) {
-            RecordHead record = format().recordHead(file, position, head.number(), i);
+        int position = begin + JournalFormat.GROUP_HEADER_BYTES;
+        for (int i = 0; i < head.recordCount(); i++) {
+            RecordHeader record = format().recordHeader(file, position, head.number(), i);
             if (record == null || record.size() < 0) {
                 return new Group(head, records, damaged, true);
             }
-            int content = position + JournalFormat.RECORD_HEAD_BYTES;
+            int content = position + JournalFormat.RECORD_HEADER_BYTES;
             Kind kind = JournalFormat.kind(record.kind());
             if (kind == null) {
-                records.add(new Truncated(record.seq()));
-            } else if (format().isWhole(file, content, record)) {
+                records.add(new TruncationRecord(record.seq()));
+            } else if (format().isIntact(file, content, record)) {
                 byte[] bytes = new byte[record.size()];
                 file.get(content, bytes);
                 records.add(new JournalEntry(kind, record.seq(), record.view(), Bytes.wrap(bytes)));
@@ -318,15 +326,15 @@ final class JournalScan {
         return new Group(head, records, damaged, false);
     }
 
-    private void take(long segment, Path path, Group group) {
-        long number = group.head().number();
+    private void applyGroup(long segment, Path path, Group group) {
+        long number = group.header().number();
         for (Object record : group.records()) {
             if (record instanceof JournalEntry entry) {
                 // TreeMap.put keeps the old key object, so remove it first.
                 entries.remove(entry);
                 entries.put(entry, number);
-                highest = Math.max(highest, Truncation.neededUpTo(entry));
-            } else if (record instanceof Truncated truncated) {
+                highestSeq = Math.max(highestSeq, Truncation.neededUpTo(entry));
+            } else if (record instanceof TruncationRecord truncated) {
                 truncations.put(number, truncated.seq());
                 for (Map.Entry<Kind, Long> limit :
                         Truncation.limits(truncated.seq()).entrySet()) {
@@ -334,8 +342,8 @@ final class JournalScan {
                 }
             }
         }
-        for (JournalEntry place : group.damaged()) {
-            highest = Math.max(highest, Truncation.neededUpTo(place));
+        for (JournalEntry place : group.corruptEntries()) {
+            highestSeq = Math.max(highestSeq, Truncation.neededUpTo(place));
             suspects.add(new Suspect(
                     segment,
                     path,
@@ -344,14 +352,14 @@ final class JournalScan {
                             + " is damaged",
                     Optional.of(place)));
         }
-        if (group.cut()) {
-            suspect(segment, path, "group " + number + " is damaged");
+        if (group.restUnreadable()) {
+            addSuspect(segment, path, "group " + number + " is damaged");
         }
     }
 
-    private Optional<Path> dropUnbegun() {
+    private Optional<Path> dropUnusedSegment() {
         Segment last = segments.isEmpty() ? null : segments.get(segments.size() - 1);
-        if (last == null || segments.size() == 1 || last.groups() > 0) {
+        if (last == null || segments.size() == 1 || last.groupCount() > 0) {
             return Optional.empty();
         }
         segments.remove(segments.size() - 1);
@@ -359,43 +367,43 @@ final class JournalScan {
     }
 
     private void checkEnd(TreeMap<Long, Path> files) {
-        long durable = mark.map(Mark::group).orElse(0L);
+        long durable = mark.map(Mark::durableGroup).orElse(0L);
         if (durable > lastGroup) {
-            Path file = files.isEmpty() ? folder : files.lastEntry().getValue();
-            suspect(
+            Path file = files.isEmpty() ? directory : files.lastEntry().getValue();
+            addSuspect(
                     Long.MAX_VALUE,
                     file,
                     "it ends with group " + lastGroup + ", but group " + durable
                             + " had been durable: it is an older copy, or its end is damaged");
         }
         if (!segments.isEmpty() && segments.get(0).number() > oldestSegment && lastGroup > 0) {
-            suspect(oldestSegment, SegmentFiles.segment(folder, oldestSegment), "it is missing");
+            addSuspect(oldestSegment, SegmentFiles.segment(directory, oldestSegment), "it is missing");
         }
     }
 
-    private void suspect(long segment, Path file, String what) {
+    private void addSuspect(long segment, Path file, String what) {
         suspects.add(new Suspect(segment, file, 0, what, Optional.empty()));
     }
 
-    private List<Damage> judge() {
-        List<Damage> damages = new ArrayList<>();
+    private List<Problem> classifySuspects() {
+        List<Problem> damages = new ArrayList<>();
         for (Suspect suspect : suspects) {
             boolean harmless = suspect.segment() < oldestSegment
-                    || suspect.place()
-                            .filter(place -> superseded(place, suspect.group()))
+                    || suspect.entryKey()
+                            .filter(place -> isSuperseded(place, suspect.group()))
                             .isPresent();
-            damages.add(new Damage(suspect.file(), suspect.what(), harmless));
+            damages.add(new Problem(suspect.file(), suspect.description(), harmless));
         }
         for (Segment segment : segments) {
-            if (segment.headDamaged() && segment.number() >= oldestSegment) {
+            if (segment.headerCorrupt() && segment.number() >= oldestSegment) {
                 // The header is redundant if the segment contains a valid group.
-                damages.add(new Damage(segment.file(), "its first block is damaged", segment.groups() > 0));
+                damages.add(new Problem(segment.file(), "its first block is damaged", segment.groupCount() > 0));
             }
         }
         return damages;
     }
 
-    private boolean superseded(JournalEntry place, long group) {
+    private boolean isSuperseded(JournalEntry place, long group) {
         Long later = entries.get(place);
         if (later != null && later > group) {
             return true;

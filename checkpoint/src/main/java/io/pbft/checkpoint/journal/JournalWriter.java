@@ -26,20 +26,20 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Without the dedicated thread, groups are written on the thread that runs the completions.
  *
- * <p>Only one thread at a time may add items. {@link #rollIfRoom} and {@link #counters} are thread-safe.
+ * <p>Only one thread at a time may add items. {@link #tryRoll} and {@link #counters} are thread-safe.
  */
 final class JournalWriter {
     private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
 
     /** The queue capacity. Further appends and truncations block. */
-    static final int WAITING_MAX = 8_192;
+    static final int QUEUE_CAPACITY = 8_192;
 
-    private sealed interface Item permits Append, Reserved, Truncate, Roll, Close {}
+    private sealed interface Item permits Append, AppendReserved, Truncate, Roll, Close {}
 
     private record Append(Supplier<List<JournalEntry>> entries, Runnable onDurable) implements Item {}
 
     /** Entries that wait for the next {@link Append}. */
-    private record Reserved(List<JournalEntry> entries) implements Item {}
+    private record AppendReserved(List<JournalEntry> entries) implements Item {}
 
     private record Truncate(long seq) implements Item {}
 
@@ -48,31 +48,31 @@ final class JournalWriter {
 
     private record Close() implements Item {}
 
-    private final Path folder;
+    private final Path directory;
     private final SegmentWriter segments;
     private final Executor callbacks;
     private final Consumer<StorageFailure> onFailure;
-    private final BlockingQueue<Item> waiting = new ArrayBlockingQueue<>(WAITING_MAX);
+    private final BlockingQueue<Item> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
 
     /** Null if groups are written on the thread that runs the completions. */
     private final @Nullable Thread thread;
 
     /** Whether a write is already scheduled. Used only without a dedicated thread. */
-    private boolean writeAsked;
+    private boolean writeScheduled;
 
     /** Prevents the file from being closed during a write. Needed only without a dedicated thread. */
-    private final Object writing = new Object();
+    private final Object writeLock = new Object();
 
     private volatile boolean failed;
     private volatile SegmentJournal.Counters counters = new SegmentJournal.Counters(0, 0, 0);
 
     JournalWriter(
-            Path folder,
+            Path directory,
             SegmentWriter segments,
             Executor callbacks,
             Consumer<StorageFailure> onFailure,
             boolean ownThread) {
-        this.folder = folder;
+        this.directory = directory;
         this.segments = segments;
         this.callbacks = callbacks;
         this.onFailure = onFailure;
@@ -88,21 +88,21 @@ final class JournalWriter {
 
     void append(Supplier<List<JournalEntry>> entries, Runnable onDurable) {
         add(new Append(entries, onDurable));
-        askForWrite();
+        scheduleWrite();
     }
 
     void appendReserved(List<JournalEntry> entries) {
-        add(new Reserved(entries));
+        add(new AppendReserved(entries));
     }
 
     void truncate(long seq) {
         add(new Truncate(seq));
-        askForWrite();
+        scheduleWrite();
     }
 
     /** Makes the next group start a new segment, unless the queue is full. */
-    void rollIfRoom() {
-        if (!waiting.offer(new Roll())) {
+    void tryRoll() {
+        if (!queue.offer(new Roll())) {
             LOG.debug("Did not request a new segment because the journal queue is full");
         }
     }
@@ -119,11 +119,11 @@ final class JournalWriter {
     void close(Runnable closeFiles) {
         add(new Close());
         if (thread == null) {
-            writeWaiting();
+            drainQueue();
         } else {
-            Threads.awaitEnd(thread);
+            Threads.joinUninterruptibly(thread);
         }
-        synchronized (writing) {
+        synchronized (writeLock) {
             closeFiles.run();
         }
     }
@@ -131,32 +131,32 @@ final class JournalWriter {
     private void add(Item item) {
         if (thread == null) {
             // No other thread drains the queue.
-            while (!failed && !waiting.offer(item)) {
-                writeWaiting();
+            while (!failed && !queue.offer(item)) {
+                drainQueue();
             }
             return;
         }
-        Threads.uninterrupted(() -> {
+        Threads.callUninterruptibly(() -> {
             if (!failed) {
-                waiting.put(item);
+                queue.put(item);
             }
             return item;
         });
     }
 
     /** Schedules one write for all appends that arrive before it runs, if there is no dedicated thread. */
-    private void askForWrite() {
-        if (thread == null && !writeAsked && !failed) {
-            writeAsked = true;
+    private void scheduleWrite() {
+        if (thread == null && !writeScheduled && !failed) {
+            writeScheduled = true;
             callbacks.execute(() -> {
-                writeAsked = false;
-                writeWaiting();
+                writeScheduled = false;
+                drainQueue();
             });
         }
     }
 
     private void run() {
-        guarded(() -> {
+        runOrFail(() -> {
             boolean open = true;
             while (open) {
                 open = writeGroup();
@@ -165,27 +165,27 @@ final class JournalWriter {
     }
 
     /** Drains the queue on the calling thread. */
-    private void writeWaiting() {
-        synchronized (writing) {
-            guarded(() -> {
-                while (!failed && !waiting.isEmpty()) {
+    private void drainQueue() {
+        synchronized (writeLock) {
+            runOrFail(() -> {
+                while (!failed && !queue.isEmpty()) {
                     writeGroup();
                 }
             });
         }
     }
 
-    private interface Writing {
+    private interface IoAction {
         void run() throws IOException;
     }
 
-    private void guarded(Writing writing) {
+    private void runOrFail(IoAction writing) {
         try {
             writing.run();
         } catch (StorageFailure failure) {
             fail(failure);
         } catch (IOException e) {
-            fail(SegmentJournal.failure(folder, "cannot be written", e));
+            fail(SegmentJournal.failure(directory, "cannot be written", e));
         } catch (RuntimeException | Error cause) {
             fail(new StorageFailure("the journal writer thread failed: " + cause, cause));
         }
@@ -194,7 +194,7 @@ final class JournalWriter {
     private void fail(StorageFailure failure) {
         failed = true;
         // Unblock any thread that is waiting for queue capacity.
-        waiting.clear();
+        queue.clear();
         try {
             callbacks.execute(() -> onFailure.accept(failure));
         } catch (RejectedExecutionException e) {
@@ -206,12 +206,12 @@ final class JournalWriter {
     private boolean writeGroup() throws IOException {
         List<Runnable> completions = new ArrayList<>();
         boolean open = true;
-        @Nullable Item item = thread == null ? waiting.poll() : Threads.uninterrupted(waiting::take);
+        @Nullable Item item = thread == null ? queue.poll() : Threads.callUninterruptibly(queue::take);
         while (item != null) {
             if (item instanceof Append append) {
                 segments.put(append.entries().get());
                 completions.add(append.onDurable());
-            } else if (item instanceof Reserved reserved) {
+            } else if (item instanceof AppendReserved reserved) {
                 segments.put(reserved.entries());
             } else if (item instanceof Truncate truncate) {
                 segments.truncate(truncate.seq());
@@ -220,7 +220,7 @@ final class JournalWriter {
             } else {
                 open = false;
             }
-            item = open && !segments.isFull() ? waiting.poll() : null;
+            item = open && !segments.isFull() ? queue.poll() : null;
         }
         if (!completions.isEmpty() || (segments.hasRecords() && (segments.isFull() || !open))) {
             SegmentJournal.Counters before = counters;

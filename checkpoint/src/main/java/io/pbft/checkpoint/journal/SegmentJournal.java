@@ -2,8 +2,8 @@ package io.pbft.checkpoint.journal;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
-import io.pbft.checkpoint.io.Folders;
 import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.io.IoErrors;
 import java.io.IOException;
@@ -47,31 +47,31 @@ public final class SegmentJournal implements Journal {
     public record Counters(long writes, long entries, long bytes) {}
 
     /** The maximum number of scan attempts if segments are removed during the scan. */
-    private static final int LOOKS_MAX = 5;
+    private static final int SCAN_ATTEMPTS_MAX = 5;
 
-    private final Path folder;
+    private final Path directory;
     private final DirectoryLock lock;
     private final JournalMark mark;
     private final SegmentWriter segments;
     private final JournalWriter writer;
-    private @Nullable List<JournalEntry> loaded;
+    private @Nullable List<JournalEntry> loadedEntries;
     private boolean closed;
 
     private SegmentJournal(
-            Path folder,
+            Path directory,
             DirectoryLock lock,
             JournalMark mark,
             SegmentWriter segments,
-            List<JournalEntry> loaded,
+            List<JournalEntry> loadedEntries,
             Executor callbacks,
             Consumer<StorageFailure> onFailure,
             boolean ownThread) {
-        this.folder = folder;
+        this.directory = directory;
         this.lock = lock;
         this.mark = mark;
         this.segments = segments;
-        this.writer = new JournalWriter(folder, segments, callbacks, onFailure, ownThread);
-        this.loaded = loaded;
+        this.writer = new JournalWriter(directory, segments, callbacks, onFailure, ownThread);
+        this.loadedEntries = loadedEntries;
     }
 
     /**
@@ -99,7 +99,7 @@ public final class SegmentJournal implements Journal {
 
     private static SegmentJournal open(
             Path replica, Executor callbacks, Consumer<StorageFailure> onFailure, boolean ownThread) {
-        Path own = folder(replica);
+        Path own = directory(replica);
         DirectoryLock lock = DirectoryLock.acquire(own, "the journal");
         @Nullable JournalMark opened = null;
         try {
@@ -109,7 +109,14 @@ public final class SegmentJournal implements Journal {
             check(own, found, wasHere);
             opened = opened == null ? JournalMark.open(replica) : opened;
             SegmentJournal journal = new SegmentJournal(
-                    own, lock, opened, begin(own, opened, found), found.entries(), callbacks, onFailure, ownThread);
+                    own,
+                    lock,
+                    opened,
+                    openWriter(own, opened, found),
+                    found.entries(),
+                    callbacks,
+                    onFailure,
+                    ownThread);
             journal.writer.start();
             return journal;
         } catch (RuntimeException e) {
@@ -121,7 +128,7 @@ public final class SegmentJournal implements Journal {
         }
     }
 
-    private static SegmentWriter begin(Path own, JournalMark mark, JournalScan.Result found) {
+    private static SegmentWriter openWriter(Path own, JournalMark mark, JournalScan.Result found) {
         try {
             return new SegmentWriter(own, mark, found);
         } catch (IOException e) {
@@ -135,17 +142,17 @@ public final class SegmentJournal implements Journal {
      * @param bytes the total size of the files, including spares
      * @param groups the number of the last group, which is the total number of writes
      * @param tornBytes the size of a last group that never became durable
-     * @param damages a description of each problem found
-     * @param promisesLost whether those problems may have destroyed votes
+     * @param problems a description of each problem found
+     * @param votesLost whether those problems may have destroyed votes
      */
-    public record Contents(
+    public record JournalSummary(
             List<JournalEntry> entries,
             int segments,
             long bytes,
             long groups,
             int tornBytes,
-            List<String> damages,
-            boolean promisesLost) {}
+            List<String> problems,
+            boolean votesLost) {}
 
     /**
      * Checks a journal that no process has open, without modifying it.
@@ -153,24 +160,24 @@ public final class SegmentJournal implements Journal {
      * @throws StorageFailure if the journal is in use, cannot be read or has an unsupported format
      */
     @SuppressWarnings("try")
-    public static Contents inspect(Path replica) {
-        Path own = folder(replica);
-        try (DirectoryLock.Probe probe = DirectoryLock.probe(own, "the journal")) {
+    public static JournalSummary inspect(Path replica) {
+        Path own = directory(replica);
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(own, "the journal")) {
             JournalScan.Result found = JournalScan.read(own, JournalMark.peek(replica));
             List<String> damages = new ArrayList<>();
-            found.damages().forEach(damage -> damages.add(damage.sentence()));
+            found.problems().forEach(damage -> damages.add(damage.message()));
             boolean gone = found.segments().isEmpty() && Files.exists(JournalMark.file(replica));
             if (gone) {
                 damages.add(own.toAbsolutePath() + ": the journal is gone, although its mark file exists");
             }
-            return new Contents(
+            return new JournalSummary(
                     found.entries(),
                     found.segments().size(),
                     SegmentFiles.bytes(own),
                     found.lastGroup(),
                     found.tornBytes(),
                     damages,
-                    gone || found.promisesLost());
+                    gone || found.hasLostVotes());
         } catch (IOException e) {
             throw new StorageFailure(
                     "the journal " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
@@ -179,7 +186,7 @@ public final class SegmentJournal implements Journal {
         }
     }
 
-    public static Path folder(Path replica) {
+    public static Path directory(Path replica) {
         return replica.resolve("journal");
     }
 
@@ -188,8 +195,8 @@ public final class SegmentJournal implements Journal {
      *
      * @throws StorageFailure if the journal directory cannot be read
      */
-    public static boolean wasBegun(Path replica) {
-        Path own = folder(replica);
+    public static boolean exists(Path replica) {
+        Path own = directory(replica);
         try {
             return Files.exists(JournalMark.file(replica))
                     || !SegmentFiles.segments(own).isEmpty();
@@ -208,8 +215,8 @@ public final class SegmentJournal implements Journal {
      *
      * @throws StorageFailure if the journal cannot be moved
      */
-    public static void putAside(Path replica) {
-        Folders.putAside(folder(replica), "the journal", SegmentFiles::isSegment, JournalMark.file(replica));
+    public static void quarantine(Path replica) {
+        Directories.quarantine(directory(replica), "the journal", SegmentFiles::isSegment, JournalMark.file(replica));
     }
 
     /**
@@ -217,12 +224,12 @@ public final class SegmentJournal implements Journal {
      * stable checkpoint is beyond all their entries.
      */
     public static void deleteSuperseded(Path replica) {
-        Path own = folder(replica).toAbsolutePath();
+        Path own = directory(replica).toAbsolutePath();
         try {
-            TreeMap<Integer, Path> all = Folders.aside(own);
+            TreeMap<Integer, Path> all = Directories.quarantinedCopies(own);
             all.pollLastEntry();
             for (Path copy : all.values()) {
-                Folders.delete(copy);
+                Directories.delete(copy);
             }
         } catch (IOException e) {
             LOG.warn("Cannot delete the quarantined copies of {} ({})", own, IoErrors.reason(e));
@@ -238,22 +245,22 @@ public final class SegmentJournal implements Journal {
                             + " you have the original, never from an older copy. If it is lost and the other replicas"
                             + " are healthy, start this replica once with --rejoin");
         }
-        if (found.promisesLost()) {
+        if (found.hasLostVotes()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "the journal " + own.toAbsolutePath()
                             + " is damaged, and votes in it may be lost: "
-                            + found.damages().stream()
+                            + found.problems().stream()
                                     .filter(damage -> !damage.harmless())
                                     .limit(3)
-                                    .map(JournalScan.Damage::sentence)
+                                    .map(JournalScan.Problem::message)
                                     .collect(Collectors.joining("; "))
                             + ". Check the disk's health, then start this replica once with --rejoin,"
                             + " while the other replicas are healthy. It then catches up from its peers and"
                             + " quarantines the old journal in journal.aside");
         }
-        for (JournalScan.Damage damage : found.damages()) {
-            LOG.warn("{}. No required data was lost", damage.sentence());
+        for (JournalScan.Problem damage : found.problems()) {
+            LOG.warn("{}. No required data was lost", damage.message());
         }
         if (found.tornBytes() > 0) {
             LOG.info("Discarding an incomplete last write to the journal, which was never reported as durable");
@@ -262,11 +269,11 @@ public final class SegmentJournal implements Journal {
 
     @Override
     public List<JournalEntry> load() {
-        List<JournalEntry> entries = loaded;
+        List<JournalEntry> entries = loadedEntries;
         if (entries == null) {
             throw new IllegalStateException("the journal was loaded before");
         }
-        loaded = null;
+        loadedEntries = null;
         return entries;
     }
 
@@ -302,23 +309,24 @@ public final class SegmentJournal implements Journal {
      * @throws StorageFailure if the journal cannot be read
      */
     public List<String> scrub() {
-        List<JournalScan.Damage> damages = look();
+        List<JournalScan.Problem> damages = scanDurable();
         if (!damages.isEmpty()) {
             // A segment that was reused during the scan appears corrupt, as does its successor. Only real corruption
             // also appears in a second scan.
-            Set<Path> seen = damages.stream().map(JournalScan.Damage::file).collect(Collectors.toSet());
-            damages = look().stream()
+            Set<Path> seen = damages.stream().map(JournalScan.Problem::file).collect(Collectors.toSet());
+            damages = scanDurable().stream()
                     .filter(damage -> seen.contains(damage.file()))
                     .toList();
         }
-        return told(damages);
+        return reportProblems(damages);
     }
 
     /** Scans the groups that are durable when the scan starts. */
-    private List<JournalScan.Damage> look() {
-        for (int i = 0; i < LOOKS_MAX; i++) {
+    private List<JournalScan.Problem> scanDurable() {
+        for (int i = 0; i < SCAN_ATTEMPTS_MAX; i++) {
             try {
-                return JournalScan.readUncached(folder, segments.durable()).damages();
+                return JournalScan.readUncached(directory, segments.durableMark())
+                        .problems();
             } catch (StorageFailure failure) {
                 if (!(failure.getCause() instanceof NoSuchFileException)) {
                     throw failure;
@@ -328,16 +336,16 @@ public final class SegmentJournal implements Journal {
         return List.of();
     }
 
-    private List<String> told(List<JournalScan.Damage> damages) {
+    private List<String> reportProblems(List<JournalScan.Problem> damages) {
         if (damages.stream().anyMatch(damage -> !damage.harmless())) {
-            writer.rollIfRoom();
+            writer.tryRoll();
         }
-        return damages.stream().map(JournalScan.Damage::sentence).toList();
+        return damages.stream().map(JournalScan.Problem::message).toList();
     }
 
     /** Returns the total size of the segments and spares. */
     public long fileBytes() throws IOException {
-        return SegmentFiles.bytes(folder);
+        return SegmentFiles.bytes(directory);
     }
 
     public Counters counters() {
@@ -364,7 +372,7 @@ public final class SegmentJournal implements Journal {
                 mark.force();
             }
         } catch (IOException e) {
-            throw failure(folder, "cannot be closed", e);
+            throw failure(directory, "cannot be closed", e);
         }
     }
 

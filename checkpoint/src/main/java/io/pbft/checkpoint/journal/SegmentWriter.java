@@ -1,8 +1,8 @@
 package io.pbft.checkpoint.journal;
 
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
-import io.pbft.checkpoint.journal.JournalFormat.GroupHead;
+import io.pbft.checkpoint.journal.JournalFormat.GroupHeader;
 import io.pbft.checkpoint.journal.JournalMark.Mark;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * starts a new segment if the current one is full, and retires obsolete segments. {@link JournalWriter} handles
  * queueing and callbacks.
  *
- * <p>Not thread-safe, except for {@link #durable}.
+ * <p>Not thread-safe, except for {@link #durableMark}.
  */
 final class SegmentWriter {
     /** The size at which a group accepts no more records. */
@@ -40,16 +40,16 @@ final class SegmentWriter {
      */
     private static final int SMALL_GROUPS_MAX = 256;
 
-    /** A closed segment. See {@link JournalScan.Segment} for {@code highest}. */
-    private record Past(long number, long highest) {}
+    /** A closed segment. See {@link JournalScan.Segment} for {@code highestSeq}. */
+    private record ClosedSegment(long number, long highestSeq) {}
 
-    private final Path folder;
+    private final Path directory;
     private final JournalMark mark;
-    private final long id;
+    private final long journalId;
     private final JournalFormat format;
-    private final Deque<Past> past = new ArrayDeque<>();
+    private final Deque<ClosedSegment> closedSegments = new ArrayDeque<>();
     /** The entries that are never truncated. */
-    private final TreeMap<JournalEntry, JournalEntry> lasting = new TreeMap<>(JournalEntry.BY_PLACE);
+    private final TreeMap<JournalEntry, JournalEntry> permanentEntries = new TreeMap<>(JournalEntry.BY_KEY);
 
     private final ByteBuffer zeros = ByteBuffer.allocateDirect(GROWTH_BYTES);
     private ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
@@ -59,31 +59,31 @@ final class SegmentWriter {
     private long segment;
     private long position;
     private long allocated;
-    private long highest;
+    private long highestSeq;
     private long lastGroup;
 
     /** A copy of {@code lastGroup} for the scrub thread. */
     private volatile long lastDurableGroup;
 
     /** The number of records in the open group. */
-    private int records;
+    private int recordCount;
 
     private long groupEntries;
     private long groupBytes;
-    private long groupHighest;
+    private long groupHighestSeq;
     private long truncateSeq = -1;
     private boolean rollNext;
-    private long truncated;
+    private long truncatedSeq;
 
     /** Creates a writer that continues from the end of {@code found}. */
-    SegmentWriter(Path folder, JournalMark mark, JournalScan.Result found) throws IOException {
-        this.folder = folder;
+    SegmentWriter(Path directory, JournalMark mark, JournalScan.Result found) throws IOException {
+        this.directory = directory;
         this.mark = mark;
-        this.id = found.journal() != 0 ? found.journal() : new SecureRandom().nextLong() | 1;
-        this.format = new JournalFormat(id);
+        this.journalId = found.journalId() != 0 ? found.journalId() : new SecureRandom().nextLong() | 1;
+        this.format = new JournalFormat(journalId);
         boolean begun = false;
         try {
-            begin(found);
+            resumeFrom(found);
             begun = true;
         } finally {
             if (!begun) {
@@ -93,52 +93,52 @@ final class SegmentWriter {
         beginGroup();
     }
 
-    private void begin(JournalScan.Result found) throws IOException {
+    private void resumeFrom(JournalScan.Result found) throws IOException {
         lastGroup = found.lastGroup();
         lastDurableGroup = lastGroup;
-        found.entries().forEach(this::keepLasting);
-        if (found.unbegun().isPresent()) {
+        found.entries().forEach(this::trackIfPermanent);
+        if (found.unusedSegment().isPresent()) {
             // Delete the empty segment. Only the last segment may be torn, so its predecessor must become the last.
-            Files.delete(found.unbegun().get());
-            Folders.forceFolder(folder);
+            Files.delete(found.unusedSegment().get());
+            Directories.fsync(directory);
         }
         if (found.segments().isEmpty()) {
             startSegment(1);
-            current().force(true);
-            Folders.forceFolder(folder);
+            currentFile().force(true);
+            Directories.fsync(directory);
         } else {
             for (JournalScan.Segment old : found.segments()) {
                 if (old.number() < found.oldestSegment()) {
-                    SegmentFiles.retire(folder, old.number());
+                    SegmentFiles.retire(directory, old.number());
                 } else {
-                    past.add(new Past(old.number(), old.highest()));
-                    repairHead(old);
+                    closedSegments.add(new ClosedSegment(old.number(), old.highestSeq()));
+                    repairHeader(old);
                 }
             }
-            Past last = past.removeLast();
+            ClosedSegment last = closedSegments.removeLast();
             segment = last.number();
-            highest = last.highest();
+            highestSeq = last.highestSeq();
             file = UninterruptibleFile.open(
-                    SegmentFiles.segment(folder, segment), StandardOpenOption.READ, StandardOpenOption.WRITE);
-            allocated = current().size() / JournalFormat.BLOCK_BYTES * JournalFormat.BLOCK_BYTES;
+                    SegmentFiles.segment(directory, segment), StandardOpenOption.READ, StandardOpenOption.WRITE);
+            allocated = currentFile().size() / JournalFormat.BLOCK_BYTES * JournalFormat.BLOCK_BYTES;
             position = found.tail().isPresent() ? rewrite(found.tail().get()) : JournalFormat.BLOCK_BYTES;
             if (found.tornBytes() > 0) {
                 // Erase the torn group. If the next group starts a new segment, the remains would otherwise be in the
                 // middle of the journal and look like corruption.
-                current().write(ByteBuffer.allocate(JournalFormat.BLOCK_BYTES), position);
-                current().force(true);
+                currentFile().write(ByteBuffer.allocate(JournalFormat.BLOCK_BYTES), position);
+                currentFile().force(true);
             }
         }
-        mark.write(new Mark(id, lastGroup));
+        mark.write(new Mark(journalId, lastGroup));
         mark.force();
     }
 
-    private void repairHead(JournalScan.Segment damaged) throws IOException {
-        if (!damaged.headDamaged()) {
+    private void repairHeader(JournalScan.Segment damaged) throws IOException {
+        if (!damaged.headerCorrupt()) {
             return;
         }
         try (UninterruptibleFile old = UninterruptibleFile.open(damaged.file(), StandardOpenOption.WRITE)) {
-            old.write(format.segmentHead(damaged.number(), damaged.firstGroup()), 0);
+            old.write(format.segmentHeader(damaged.number(), damaged.firstGroup()), 0);
             old.force(false);
         }
     }
@@ -146,9 +146,9 @@ final class SegmentWriter {
     /** Writes and syncs the last group again, and returns its end offset. */
     private long rewrite(JournalScan.Tail tail) throws IOException {
         ByteBuffer group = ByteBuffer.allocate(tail.bytes());
-        current().readFully(group, tail.position());
-        current().write(group.flip(), tail.position());
-        current().force(true);
+        currentFile().readFully(group, tail.position());
+        currentFile().write(group.flip(), tail.position());
+        currentFile().force(true);
         return tail.position() + (long) tail.bytes();
     }
 
@@ -171,7 +171,7 @@ final class SegmentWriter {
     }
 
     boolean hasRecords() {
-        return records > 0;
+        return recordCount > 0;
     }
 
     /** Returns whether the open group has reached its size limit. */
@@ -190,53 +190,53 @@ final class SegmentWriter {
     }
 
     /** Returns the last durable group. Thread-safe. */
-    Mark durable() {
-        return new Mark(id, lastDurableGroup);
+    Mark durableMark() {
+        return new Mark(journalId, lastDurableGroup);
     }
 
     private void beginGroup() {
-        records = 0;
+        recordCount = 0;
         smallGroups = buffer.position() > BUFFER_BYTES / 2 ? 0 : Math.min(smallGroups + 1, SMALL_GROUPS_MAX);
         boolean huge = buffer.capacity() > 2 * GROUP_BYTES_MAX;
         if (huge || (buffer.capacity() > BUFFER_BYTES && smallGroups == SMALL_GROUPS_MAX)) {
             buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
             view = buffer.duplicate();
         }
-        buffer.clear().position(JournalFormat.GROUP_HEAD_BYTES);
+        buffer.clear().position(JournalFormat.GROUP_HEADER_BYTES);
         groupEntries = 0;
         groupBytes = 0;
-        groupHighest = 0;
+        groupHighestSeq = 0;
     }
 
     private void putTruncation() {
         if (truncateSeq >= 0) {
             putRecord(JournalFormat.TRUNCATION, truncateSeq, 0, Bytes.EMPTY);
-            truncated = Math.max(truncated, truncateSeq);
+            truncatedSeq = Math.max(truncatedSeq, truncateSeq);
             truncateSeq = -1;
         }
     }
 
     private void putEntry(JournalEntry entry) {
         putRecord(entry.kind().code(), entry.seq(), entry.view(), entry.content());
-        keepLasting(entry);
-        groupHighest = Math.max(groupHighest, Truncation.neededUpTo(entry));
+        trackIfPermanent(entry);
+        groupHighestSeq = Math.max(groupHighestSeq, Truncation.neededUpTo(entry));
     }
 
-    private void keepLasting(JournalEntry entry) {
+    private void trackIfPermanent(JournalEntry entry) {
         if (Truncation.neededUpTo(entry) == 0) {
             // TreeMap.put keeps the old key object, so remove it first.
-            lasting.remove(entry);
-            lasting.put(entry, entry);
+            permanentEntries.remove(entry);
+            permanentEntries.put(entry, entry);
         }
     }
 
     private void putRecord(byte kind, long seq, long inView, Bytes content) {
         int begin = buffer.position();
-        reserve(JournalFormat.RECORD_HEAD_BYTES + content.size());
-        buffer.position(begin + JournalFormat.RECORD_HEAD_BYTES);
+        reserve(JournalFormat.RECORD_HEADER_BYTES + content.size());
+        buffer.position(begin + JournalFormat.RECORD_HEADER_BYTES);
         buffer.put(content.asReadOnlyBuffer());
-        format.putRecordHead(buffer, view, begin, lastGroup + 1, records, kind, seq, inView);
-        records++;
+        format.putRecordHeader(buffer, view, begin, lastGroup + 1, recordCount, kind, seq, inView);
+        recordCount++;
     }
 
     /** Ensures that the buffer has space for {@code bytes} more bytes and their padding. */
@@ -255,65 +255,66 @@ final class SegmentWriter {
         boolean full = position + JournalFormat.padded(buffer.position()) > JournalFormat.SEGMENT_BYTES;
         if ((full || rollNext) && position > JournalFormat.BLOCK_BYTES) {
             rollNext = false;
-            lasting.values()
+            permanentEntries
+                    .values()
                     .forEach(entry -> putRecord(entry.kind().code(), entry.seq(), entry.view(), entry.content()));
             nextSegment();
             grown = true;
         }
         long oldest = oldestNeeded();
-        int bytes = buffer.position() - JournalFormat.GROUP_HEAD_BYTES;
-        format.putGroupHead(buffer, new GroupHead(lastGroup + 1, oldest, records, bytes));
+        int bytes = buffer.position() - JournalFormat.GROUP_HEADER_BYTES;
+        format.putGroupHeader(buffer, new GroupHeader(lastGroup + 1, oldest, recordCount, bytes));
         int size = JournalFormat.padded(buffer.position());
         buffer.put(zeros.clear().limit(size - buffer.position()));
-        current().write(buffer.flip(), position);
+        currentFile().write(buffer.flip(), position);
         position += size;
         if (position > allocated) {
             grow();
             grown = true;
         }
-        current().force(grown);
+        currentFile().force(grown);
         lastGroup++;
         lastDurableGroup = lastGroup;
-        highest = Math.max(highest, groupHighest);
-        mark.write(new Mark(id, lastGroup));
+        highestSeq = Math.max(highestSeq, groupHighestSeq);
+        mark.write(new Mark(journalId, lastGroup));
         retire(oldest);
         beginGroup();
     }
 
     private void nextSegment() throws IOException {
-        past.add(new Past(segment, highest));
-        current().close();
+        closedSegments.add(new ClosedSegment(segment, highestSeq));
+        currentFile().close();
         startSegment(segment + 1);
-        Folders.forceFolder(folder);
+        Directories.fsync(directory);
     }
 
     private void startSegment(long number) throws IOException {
-        Path next = SegmentFiles.segment(folder, number);
-        List<Path> spares = SegmentFiles.spares(folder);
+        Path next = SegmentFiles.segment(directory, number);
+        List<Path> spares = SegmentFiles.spares(directory);
         if (!spares.isEmpty()) {
             Files.move(spares.get(0), next, StandardCopyOption.REPLACE_EXISTING);
         }
         UninterruptibleFile opened = UninterruptibleFile.open(
                 next, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
         file = opened;
-        opened.write(format.segmentHead(number, lastGroup + 1), 0);
+        opened.write(format.segmentHeader(number, lastGroup + 1), 0);
         segment = number;
         position = JournalFormat.BLOCK_BYTES;
         allocated = opened.size();
-        highest = 0;
+        highestSeq = 0;
     }
 
     private void grow() throws IOException {
         long wanted = Math.min(JournalFormat.SEGMENT_BYTES, position + GROWTH_BYTES);
         if (wanted > position) {
-            current().write(zeros.clear().limit((int) (wanted - position)), position);
+            currentFile().write(zeros.clear().limit((int) (wanted - position)), position);
         }
         allocated = Math.max(wanted, position);
     }
 
     private long oldestNeeded() {
-        for (Past old : past) {
-            if (old.highest() > truncated) {
+        for (ClosedSegment old : closedSegments) {
+            if (old.highestSeq() > truncatedSeq) {
                 return old.number();
             }
         }
@@ -321,12 +322,12 @@ final class SegmentWriter {
     }
 
     private void retire(long oldest) throws IOException {
-        while (!past.isEmpty() && past.getFirst().number() < oldest) {
-            SegmentFiles.retire(folder, past.removeFirst().number());
+        while (!closedSegments.isEmpty() && closedSegments.getFirst().number() < oldest) {
+            SegmentFiles.retire(directory, closedSegments.removeFirst().number());
         }
     }
 
-    private UninterruptibleFile current() {
+    private UninterruptibleFile currentFile() {
         UninterruptibleFile open = file;
         if (open == null) {
             throw new IllegalStateException("no segment is open");

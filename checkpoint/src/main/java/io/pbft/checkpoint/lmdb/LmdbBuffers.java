@@ -28,7 +28,7 @@ public final class LmdbBuffers extends BufferProxy<ByteBuffer> {
     private static final int WINDOWS = 61;
 
     /** A placeholder for buffers that LMDB has not filled yet, or that only convey a size. */
-    private static final ByteBuffer NOTHING = ByteBuffer.allocateDirect(0);
+    private static final ByteBuffer EMPTY_BUFFER = ByteBuffer.allocateDirect(0);
 
     /** A part of the address space. */
     private record Window(long number, ByteBuffer memory) {}
@@ -38,7 +38,7 @@ public final class LmdbBuffers extends BufferProxy<ByteBuffer> {
 
     @Override
     protected ByteBuffer allocate() {
-        return NOTHING;
+        return EMPTY_BUFFER;
     }
 
     @Override

@@ -47,25 +47,25 @@ public final class LmdbEnvironment implements AutoCloseable {
     private static final long READER_HEADROOM_BYTES = 4L << 30;
 
     /** From this Java version on, the JVM warns about jffi's use of Unsafe unless that use is disabled. */
-    private static final int WARNING_JAVA = 24;
+    private static final int UNSAFE_WARNING_JDK = 24;
 
     static {
         String plainAccess = "jffi.unsafe.disabled";
-        if (Runtime.version().feature() >= WARNING_JAVA && System.getProperty(plainAccess) == null) {
+        if (Runtime.version().feature() >= UNSAFE_WARNING_JDK && System.getProperty(plainAccess) == null) {
             System.setProperty(plainAccess, "true");
         }
     }
 
-    private final Path folder;
-    private final String what;
+    private final Path directory;
+    private final String displayName;
     private final @Nullable DirectoryLock lock;
     private final Env<ByteBuffer> env;
     private volatile long mapBytes;
     private boolean closed;
 
-    private LmdbEnvironment(Path folder, String what, @Nullable DirectoryLock lock, Env<ByteBuffer> env) {
-        this.folder = folder;
-        this.what = what;
+    private LmdbEnvironment(Path directory, String displayName, @Nullable DirectoryLock lock, Env<ByteBuffer> env) {
+        this.directory = directory;
+        this.displayName = displayName;
         this.lock = lock;
         this.env = env;
         this.mapBytes = env.info().mapSize;
@@ -80,7 +80,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      * @throws StorageFailure if the environment cannot be opened or is corrupt
      */
     public static LmdbEnvironment open(
-            Path folder, String what, long mapBytes, int databases, LmdbPages.Values values) {
+            Path folder, String what, long mapBytes, int databases, LmdbFileCheck.RecordCheck values) {
         LmdbLibrary.require(what + " " + folder.toAbsolutePath());
         DirectoryLock lock = DirectoryLock.acquire(folder, what);
         try {
@@ -104,7 +104,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      *
      * @throws StorageFailure if the environment cannot be opened
      */
-    public static LmdbEnvironment openBeside(Path folder, String what, int databases) {
+    public static LmdbEnvironment openWhileInUse(Path folder, String what, int databases) {
         return openReadOnly(folder, what, databases, EnvFlags.MDB_NOTLS);
     }
 
@@ -130,14 +130,14 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    private static void checkPages(Path folder, String what, LmdbPages.Values values) throws IOException {
+    private static void checkPages(Path folder, String what, LmdbFileCheck.RecordCheck values) throws IOException {
         Path data = folder.resolve(DATA_FILE);
         try {
-            LmdbPages.check(data, values);
-        } catch (LmdbPages.Damage damage) {
-            throw damaged(data, what, String.valueOf(damage.getMessage()));
+            LmdbFileCheck.check(data, values);
+        } catch (LmdbFileCheck.CorruptionException damage) {
+            throw corruption(data, what, String.valueOf(damage.getMessage()));
         }
-        renewLockFile(folder.resolve(LOCK_FILE));
+        resetLockFile(folder.resolve(LOCK_FILE));
     }
 
     /**
@@ -148,7 +148,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      * <p>The file is left unchanged if an LMDB tool such as mdb_copy has it locked, because a reset would make that
      * tool crash or read pages that are being overwritten.
      */
-    private static void renewLockFile(Path file) throws IOException {
+    private static void resetLockFile(Path file) throws IOException {
         try (UninterruptibleFile open = UninterruptibleFile.open(
                 file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             if (open.tryLock()) {
@@ -157,24 +157,24 @@ public final class LmdbEnvironment implements AutoCloseable {
         }
     }
 
-    public Path folder() {
-        return folder;
+    public Path directory() {
+        return directory;
     }
 
-    public Path data() {
-        return folder.resolve(DATA_FILE);
+    public Path dataFile() {
+        return directory.resolve(DATA_FILE);
     }
 
     /** Returns the path of another file in the environment's directory. */
     public Path file(String name) {
-        return folder.resolve(name);
+        return directory.resolve(name);
     }
 
     public Dbi<ByteBuffer> database(String name) {
         try {
             return env.openDbi(name, DbiFlags.MDB_CREATE);
         } catch (LmdbException e) {
-            throw failure("cannot be opened", what, folder, e);
+            throw failure("cannot be opened", displayName, directory, e);
         }
     }
 
@@ -185,7 +185,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         } catch (Dbi.KeyNotFoundException e) {
             return null;
         } catch (LmdbException e) {
-            throw failure("cannot be opened", what, folder, e);
+            throw failure("cannot be opened", displayName, directory, e);
         }
     }
 
@@ -193,7 +193,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         try {
             return env.txnRead();
         } catch (LmdbException e) {
-            throw failure("cannot be read", what, folder, e);
+            throw failure("cannot be read", displayName, directory, e);
         }
     }
 
@@ -202,7 +202,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         try (Txn<ByteBuffer> txn = read()) {
             return reading.apply(txn);
         } catch (LmdbException e) {
-            throw failed("cannot be read", e);
+            throw operationFailure("cannot be read", e);
         }
     }
 
@@ -213,7 +213,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     public long fileBytes() {
-        return data().toFile().length();
+        return dataFile().toFile().length();
     }
 
     /** Calls {@link #write(Consumer, Consumer)} for a caller that has no open read transaction. */
@@ -236,13 +236,13 @@ public final class LmdbEnvironment implements AutoCloseable {
                 return;
             } catch (Env.MapFullException e) {
                 if (mapBytes >= MAP_BYTES_MAX) {
-                    throw failure("is full", what, folder, e);
+                    throw failure("is full", displayName, directory, e);
                 }
             } catch (LmdbException e) {
-                throw failure("cannot be written", what, folder, e);
+                throw failure("cannot be written", displayName, directory, e);
             }
             // The map was full. The transaction was aborted without effect, so it can be repeated.
-            grow.accept(this::enlarge);
+            grow.accept(this::enlargeMap);
         }
     }
 
@@ -250,12 +250,12 @@ public final class LmdbEnvironment implements AutoCloseable {
      * Defines how an install is split into transactions. LMDB buffers a transaction's changes in memory until commit.
      *
      * @param bytes the approximate maximum size of a transaction's changes
-     * @param committed called after each commit
+     * @param onCommit called after each commit
      */
-    public record PartSize(long bytes, Runnable committed) {}
+    public record PartSize(long bytes, Runnable onCommit) {}
 
     /** A sequence of write transactions. */
-    public final class Parts {
+    public final class SplitTransaction {
         /** Each changed record may dirty one page. */
         public static final int PAGE_BYTES = 4096;
 
@@ -263,17 +263,17 @@ public final class LmdbEnvironment implements AutoCloseable {
         private Txn<ByteBuffer> txn = env.txnWrite();
         private long bytes;
 
-        private Parts(PartSize size) {
+        private SplitTransaction(PartSize size) {
             this.size = size;
         }
 
-        /** Returns the current transaction, which is valid until the next call of {@link #wrote}. */
+        /** Returns the current transaction, which is valid until the next call of {@link #recordWrite}. */
         public Txn<ByteBuffer> txn() {
             return txn;
         }
 
         /** Accounts for changed records, and commits the transaction if it has reached its size limit. */
-        public void wrote(int records, int recordBytes) {
+        public void recordWrite(int records, int recordBytes) {
             bytes += (long) records * PAGE_BYTES + recordBytes;
             if (bytes >= size.bytes()) {
                 commit();
@@ -285,7 +285,7 @@ public final class LmdbEnvironment implements AutoCloseable {
         private void commit() {
             txn.commit();
             txn.close();
-            size.committed().run();
+            size.onCommit().run();
         }
     }
 
@@ -295,53 +295,53 @@ public final class LmdbEnvironment implements AutoCloseable {
      * @param grow as for {@link #write}. After a resize, committed transactions remain and {@code work} is repeated
      * @throws StorageFailure if any transaction did not become durable
      */
-    public void writeInParts(PartSize size, Consumer<Parts> work, Consumer<Runnable> grow) {
+    public void writeInParts(PartSize size, Consumer<SplitTransaction> work, Consumer<Runnable> grow) {
         while (true) {
-            Parts parts = null;
+            SplitTransaction parts = null;
             try {
-                parts = new Parts(size);
+                parts = new SplitTransaction(size);
                 work.accept(parts);
                 parts.commit();
                 return;
             } catch (Env.MapFullException e) {
                 if (mapBytes >= MAP_BYTES_MAX || parts == null) {
-                    throw failure("is full", what, folder, e);
+                    throw failure("is full", displayName, directory, e);
                 }
             } catch (LmdbException e) {
-                throw failure("cannot be written", what, folder, e);
+                throw failure("cannot be written", displayName, directory, e);
             } finally {
                 if (parts != null) {
                     parts.txn.close();
                 }
             }
-            grow.accept(this::enlarge);
+            grow.accept(this::enlargeMap);
         }
     }
 
     /** Clears the reader slots of dead processes, which would otherwise pin old pages and make the file grow. */
-    public void forgetDeadReaders() {
+    public void clearStaleReaders() {
         try {
             env.readerCheck();
         } catch (LmdbException e) {
-            throw failure("cannot be read", what, folder, e);
+            throw failure("cannot be read", displayName, directory, e);
         }
     }
 
     /** Enlarges the map to at least {@code times} the space currently in use. */
-    public void reserve(int times, Consumer<Runnable> grow) {
+    public void reserveMap(int times, Consumer<Runnable> grow) {
         long used = (env.info().lastPageNumber + 1) * env.stat().pageSize;
         while (mapBytes < times * used && mapBytes < MAP_BYTES_MAX) {
-            grow.accept(this::enlarge);
+            grow.accept(this::enlargeMap);
         }
     }
 
-    private void enlarge() {
+    private void enlargeMap() {
         try {
             long doubled = mapBytes * 2;
             env.setMapSize(doubled);
             mapBytes = doubled;
         } catch (LmdbException e) {
-            throw failure("cannot grow beyond " + mapBytes + " bytes", what, folder, e);
+            throw failure("cannot grow beyond " + mapBytes + " bytes", displayName, directory, e);
         }
     }
 
@@ -350,24 +350,24 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /** Creates the failure for corruption that a read detected. */
-    public StorageFailure damaged(String place, String how) {
-        return damaged(data(), what, place + ": " + how);
+    public StorageFailure corruption(String place, String how) {
+        return corruption(dataFile(), displayName, place + ": " + how);
     }
 
     /** Creates the failure for corruption, from a description of its place and kind. */
-    public StorageFailure damaged(@Nullable String description) {
-        return damaged(data(), what, String.valueOf(description));
+    public StorageFailure corruption(@Nullable String description) {
+        return corruption(dataFile(), displayName, String.valueOf(description));
     }
 
-    private static StorageFailure damaged(Path file, String what, String how) {
+    private static StorageFailure corruption(Path file, String what, String how) {
         return StorageFailure.damaged(
                 Part.STATE,
                 what + " " + file.toAbsolutePath() + " is damaged at " + how
                         + ". Check the disk's health, then restart this replica to fetch " + what + " from its peers");
     }
 
-    public StorageFailure failed(String doing, LmdbException cause) {
-        return failure(doing, what, folder, cause);
+    public StorageFailure operationFailure(String doing, LmdbException cause) {
+        return failure(doing, displayName, directory, cause);
     }
 
     private static StorageFailure failure(String problem, String what, Path folder, Exception cause) {

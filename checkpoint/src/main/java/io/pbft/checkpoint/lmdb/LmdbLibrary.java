@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 final class LmdbLibrary {
     /** The reason why loading failed, or null if it succeeded. */
-    private static final @Nullable String PROBLEM = load();
+    private static final @Nullable String LOAD_ERROR = load();
 
     private LmdbLibrary() {}
 
@@ -29,10 +29,10 @@ final class LmdbLibrary {
      * @throws StorageFailure if it could not be loaded
      */
     static void require(String what) {
-        if (PROBLEM != null) {
+        if (LOAD_ERROR != null) {
             throw new StorageFailure(what + " cannot be opened: LMDB's native code cannot be unpacked to "
                     + System.getProperty("java.io.tmpdir")
-                    + " and loaded from there (" + PROBLEM
+                    + " and loaded from there (" + LOAD_ERROR
                     + "). Start Java with -Djava.io.tmpdir=FOLDER"
                     + " (for ./pbft, set it in PBFT_JAVA_OPTS). The directory must be writable by this user and on a"
                     + " file system that is not mounted noexec");
@@ -43,7 +43,7 @@ final class LmdbLibrary {
         Loader loader = new Loader();
         Thread thread = new Thread(loader, "pbft-lmdb");
         thread.start();
-        Threads.awaitEnd(thread);
+        Threads.joinUninterruptibly(thread);
         Throwable failure = loader.failure;
         return failure == null ? null : firstLine(failure);
     }
@@ -56,7 +56,7 @@ final class LmdbLibrary {
         private static final Logger LOG = LoggerFactory.getLogger(LmdbLibrary.class);
 
         /** The system property that overrides lmdbjava's extraction directory. */
-        private static final String UNPACK_TO = "lmdbjava.extract.dir";
+        private static final String EXTRACT_DIR_PROPERTY = "lmdbjava.extract.dir";
 
         private volatile @Nullable Throwable failure;
 
@@ -64,8 +64,8 @@ final class LmdbLibrary {
         public void run() {
             try {
                 new LmdbBuffers();
-                if (System.getProperty(UNPACK_TO) == null) {
-                    unpackToOwnFolder();
+                if (System.getProperty(EXTRACT_DIR_PROPERTY) == null) {
+                    extractToTempDirectory();
                 } else {
                     Meta.version();
                 }
@@ -74,16 +74,16 @@ final class LmdbLibrary {
             }
         }
 
-        private static void unpackToOwnFolder() throws IOException {
+        private static void extractToTempDirectory() throws IOException {
             Path folder = Files.createTempDirectory("pbft-lmdb-");
             // A fallback for platforms that cannot delete loaded libraries. Exit deletions run in reverse order, so
             // lmdbjava's files are deleted before this directory.
             folder.toFile().deleteOnExit();
-            System.setProperty(UNPACK_TO, folder.toString());
+            System.setProperty(EXTRACT_DIR_PROPERTY, folder.toString());
             try {
                 Meta.version();
             } finally {
-                System.clearProperty(UNPACK_TO);
+                System.clearProperty(EXTRACT_DIR_PROPERTY);
                 delete(folder);
             }
         }

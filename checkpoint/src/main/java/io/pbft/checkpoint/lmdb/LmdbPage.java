@@ -1,16 +1,16 @@
 package io.pbft.checkpoint.lmdb;
 
-import io.pbft.checkpoint.lmdb.LmdbPages.Damage;
+import io.pbft.checkpoint.lmdb.LmdbFileCheck.CorruptionException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A validated branch or leaf page, whose nodes are inside the page, do not overlap and are in key order. {@link
- * LmdbPages} documents the layout.
+ * LmdbFileCheck} documents the layout.
  */
 public final class LmdbPage {
-    static final int HEAD_BYTES = 16;
+    static final int HEADER_BYTES = 16;
 
     static final int BRANCH = 1;
     public static final int LEAF = 2;
@@ -23,11 +23,11 @@ public final class LmdbPage {
     /** The flag of a node whose value describes a tree. */
     static final int NODE_TREE = 2;
 
-    private static final int NODE_HEAD_BYTES = 8;
+    private static final int NODE_HEADER_BYTES = 8;
     private static final int KEY_BYTES_MAX = 511;
 
     /** How a tree orders its keys. */
-    enum Order {
+    enum KeyOrder {
         /** Unsigned byte order, used by tables. */
         BYTES,
         /** The order of 8-byte integers, used by the free list. */
@@ -44,46 +44,46 @@ public final class LmdbPage {
                     : Integer.compare(a.remaining(), b.remaining());
         }
 
-        private boolean takes(ByteBuffer key) {
+        private boolean isValidKey(ByteBuffer key) {
             return this == BYTES || key.remaining() == Long.BYTES;
         }
     }
 
     private final ByteBuffer page;
-    private final String place;
+    private final String location;
     private final boolean leaf;
-    private final int nodes;
+    private final int nodeCount;
 
     /**
      * Validates a page.
      *
      * @param page the whole page, in native byte order
-     * @throws Damage if LMDB could not use the page safely
+     * @throws CorruptionException if LMDB could not use the page safely
      */
-    LmdbPage(ByteBuffer page, long number, boolean leaf, Order order) throws Damage {
+    LmdbPage(ByteBuffer page, long number, boolean leaf, KeyOrder order) throws CorruptionException {
         this.page = page;
-        this.place = "page " + number;
+        this.location = "page " + number;
         this.leaf = leaf;
         require(page.getLong(0) == number, "its page number is wrong");
         require(page.getShort(10) == (leaf ? LEAF : BRANCH), "its page type is wrong");
         int lower = page.getShort(12) & 0xffff;
         int upper = page.getShort(14) & 0xffff;
         require(
-                lower > HEAD_BYTES && lower % 2 == 0 && lower <= upper && upper <= page.capacity(),
+                lower > HEADER_BYTES && lower % 2 == 0 && lower <= upper && upper <= page.capacity(),
                 "its bounds are wrong");
-        this.nodes = (lower - HEAD_BYTES) / 2;
+        this.nodeCount = (lower - HEADER_BYTES) / 2;
         checkNodes(upper, order);
     }
 
-    private void checkNodes(int upper, Order order) throws Damage {
+    private void checkNodes(int upper, KeyOrder order) throws CorruptionException {
         int bytes = 0;
         @Nullable ByteBuffer before = null;
-        for (int i = 0; i < nodes; i++) {
-            int node = node(i);
+        for (int i = 0; i < nodeCount; i++) {
+            int node = nodeOffset(i);
             require(
-                    node >= upper && node % 2 == 0 && node + NODE_HEAD_BYTES <= page.capacity(),
+                    node >= upper && node % 2 == 0 && node + NODE_HEADER_BYTES <= page.capacity(),
                     "node " + i + " lies outside of it");
-            int size = NODE_HEAD_BYTES + keyBytes(node) + (leaf ? inlineBytes(node) : 0);
+            int size = NODE_HEADER_BYTES + keyBytes(node) + (leaf ? inlineBytes(node) : 0);
             require(
                     keyBytes(node) <= KEY_BYTES_MAX && node + size <= page.capacity(),
                     "node " + i + " reaches beyond it");
@@ -91,7 +91,7 @@ public final class LmdbPage {
             if (leaf || i > 0) {
                 ByteBuffer key = key(i);
                 require(
-                        order.takes(key) && (before == null || order.compare(before, key) < 0),
+                        order.isValidKey(key) && (before == null || order.compare(before, key) < 0),
                         "its keys are not in order");
                 before = key;
             }
@@ -99,52 +99,52 @@ public final class LmdbPage {
         require(bytes == page.capacity() - upper, "its nodes overlap");
     }
 
-    int nodes() {
-        return nodes;
+    int nodeCount() {
+        return nodeCount;
     }
 
-    String place() {
-        return place;
+    String location() {
+        return location;
     }
 
     /** Returns the key of a node. The key of a branch's first node is meaningless. */
     ByteBuffer key(int i) {
-        int node = node(i);
-        return page.slice(node + NODE_HEAD_BYTES, keyBytes(node)).order(ByteOrder.nativeOrder());
+        int node = nodeOffset(i);
+        return page.slice(node + NODE_HEADER_BYTES, keyBytes(node)).order(ByteOrder.nativeOrder());
     }
 
     /** Returns the number of the child page that a branch node points to. */
     long child(int i) {
-        int node = node(i);
+        int node = nodeOffset(i);
         return (page.getInt(node) & 0xffff_ffffL) | ((page.getShort(node + 4) & 0xffffL) << 32);
     }
 
     int flags(int i) {
-        return page.getShort(node(i) + 4) & 0xffff;
+        return page.getShort(nodeOffset(i) + 4) & 0xffff;
     }
 
     /** Returns the size of a value, whether it is inline or on overflow pages. */
     int valueBytes(int i) {
-        return page.getInt(node(i));
+        return page.getInt(nodeOffset(i));
     }
 
     /** Returns a value that is stored inline. */
     ByteBuffer value(int i) {
-        return page.slice(valueAt(i), valueBytes(i)).order(ByteOrder.nativeOrder());
+        return page.slice(valueOffset(i), valueBytes(i)).order(ByteOrder.nativeOrder());
     }
 
     /** Returns the first overflow page of a value that is not inline. */
-    long overflow(int i) {
-        return page.getLong(valueAt(i));
+    long overflowPage(int i) {
+        return page.getLong(valueOffset(i));
     }
 
-    private int valueAt(int i) {
-        int node = node(i);
-        return node + NODE_HEAD_BYTES + keyBytes(node);
+    private int valueOffset(int i) {
+        int node = nodeOffset(i);
+        return node + NODE_HEADER_BYTES + keyBytes(node);
     }
 
-    private int node(int i) {
-        return page.getShort(HEAD_BYTES + 2 * i) & 0xffff;
+    private int nodeOffset(int i) {
+        return page.getShort(HEADER_BYTES + 2 * i) & 0xffff;
     }
 
     private int keyBytes(int node) {
@@ -159,7 +159,7 @@ public final class LmdbPage {
         return size < 0 || size > page.capacity() ? page.capacity() : size;
     }
 
-    private void require(boolean holds, String how) throws Damage {
-        LmdbPages.require(holds, place, how);
+    private void require(boolean holds, String how) throws CorruptionException {
+        LmdbFileCheck.require(holds, location, how);
     }
 }

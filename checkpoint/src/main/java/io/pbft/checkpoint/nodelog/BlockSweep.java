@@ -24,10 +24,10 @@ public final class BlockSweep {
     /** The cost of checking or deleting a block, expressed as bytes of nodes read. */
     private static final int BYTES_PER_BLOCK = 128;
 
-    private final long end;
+    private final long endBlock;
 
     /** A sparse bit set, because the numbers of the remaining blocks can be far apart. */
-    private final Map<Long, Long> used = new HashMap<>();
+    private final Map<Long, Long> usedBlocks = new HashMap<>();
 
     /** The path at which marking continues, or null if marking is complete. */
     private @Nullable Bytes nextPath = Bytes.EMPTY;
@@ -37,11 +37,11 @@ public final class BlockSweep {
 
     /** @param lastAddress the address of the last record in use */
     public BlockSweep(long lastAddress) {
-        this.end = NodeLog.block(lastAddress);
+        this.endBlock = NodeLog.block(lastAddress);
     }
 
     public boolean isDone() {
-        return nextBlock >= end;
+        return nextBlock >= endBlock;
     }
 
     /**
@@ -57,13 +57,13 @@ public final class BlockSweep {
                 nextPath = mark(tree, roots, Bytes.EMPTY, from);
             } catch (CorruptRecord corrupt) {
                 // The blocks below this node are unknown, so nothing may be deleted. The scrub repairs the node.
-                nextBlock = end;
+                nextBlock = endBlock;
                 return 0;
             }
         }
         while (nextPath == null && bytesLeft > 0 && !isDone()) {
             long block = log.firstBlockFrom(txn, nextBlock);
-            if (block < end && (used.getOrDefault(block / Long.SIZE, 0L) & bit(block)) == 0) {
+            if (block < endBlock && (usedBlocks.getOrDefault(block / Long.SIZE, 0L) & bit(block)) == 0) {
                 log.drop(txn, block);
             }
             nextBlock = block + 1;
@@ -85,11 +85,11 @@ public final class BlockSweep {
         for (NodeRef ref : refs) {
             StoredNode node = tree.load(ref, path);
             bytesLeft -= node.body().length;
-            use(ref.address());
-            use(Objects.requireNonNull(node.base()).address());
+            markUsed(ref.address());
+            markUsed(Objects.requireNonNull(node.base()).address());
             if (node.isLeaf()) {
-                for (int link = 0; link < node.links(); link++) {
-                    use(node.address(link));
+                for (int link = 0; link < node.linkCount(); link++) {
+                    markUsed(node.address(link));
                 }
             } else {
                 inner.add(node);
@@ -114,9 +114,9 @@ public final class BlockSweep {
         return children;
     }
 
-    private void use(long address) {
+    private void markUsed(long address) {
         long block = NodeLog.block(address);
-        used.merge(block / Long.SIZE, bit(block), (one, other) -> one | other);
+        usedBlocks.merge(block / Long.SIZE, bit(block), (one, other) -> one | other);
     }
 
     private static long bit(long block) {

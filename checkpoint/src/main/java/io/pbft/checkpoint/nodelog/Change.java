@@ -67,15 +67,15 @@ public final class Change {
         return Digest.of(packed, 0, keyEnd);
     }
 
-    /** Returns the child that the key belongs to in a node at this depth; see {@link StateTree#step}. */
-    int step(int depth) {
+    /** Returns the child that the key belongs to in a node at this depth; see {@link StateTree#childIndex}. */
+    int childIndex(int depth) {
         return depth < 2 * Long.BYTES
                 ? (int) ((hashPrefix << (4 * depth)) >>> 60)
-                : StateTree.step(hash().toBytes(), depth);
+                : StateTree.childIndex(hash().toBytes(), depth);
     }
 
     /** Returns whether this change sorts after the key with the given hash. */
-    boolean follows(Digest other) {
+    boolean sortsAfter(Digest other) {
         int order = Long.compareUnsigned(hashPrefix, other.prefix());
         return (order != 0 ? order : hash().toBytes().compareTo(other.toBytes())) > 0;
     }

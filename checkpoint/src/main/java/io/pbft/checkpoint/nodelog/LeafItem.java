@@ -33,7 +33,7 @@ record LeafItem(Bytes encoded, long valueAddress) {
         return isLarge(valueBytes());
     }
 
-    LeafItem at(long address) {
+    LeafItem withValueAddress(long address) {
         return new LeafItem(encoded, address);
     }
 

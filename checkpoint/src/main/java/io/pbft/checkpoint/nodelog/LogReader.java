@@ -13,8 +13,8 @@ final class LogReader {
 
     private final NodeLog log;
     private final Txn<ByteBuffer> txn;
-    private final long[] numbers = new long[CACHED_BLOCKS];
-    private final @Nullable ByteBuffer[] blocks = new ByteBuffer[CACHED_BLOCKS];
+    private final long[] cachedBlockNumbers = new long[CACHED_BLOCKS];
+    private final @Nullable ByteBuffer[] cachedBlocks = new ByteBuffer[CACHED_BLOCKS];
 
     LogReader(NodeLog log, Txn<ByteBuffer> txn) {
         this.log = log;
@@ -24,11 +24,11 @@ final class LogReader {
     private @Nullable LogRecord record(long address) {
         long number = NodeLog.block(address);
         int slot = (int) (number % CACHED_BLOCKS);
-        if (numbers[slot] != number) {
-            blocks[slot] = log.get(txn, number);
-            numbers[slot] = number;
+        if (cachedBlockNumbers[slot] != number) {
+            cachedBlocks[slot] = log.get(txn, number);
+            cachedBlockNumbers[slot] = number;
         }
-        ByteBuffer block = blocks[slot];
+        ByteBuffer block = cachedBlocks[slot];
         return block == null ? null : LogRecord.read(block, NodeLog.offset(address));
     }
 
@@ -39,7 +39,7 @@ final class LogReader {
         StoredNode node = record == null ? null : node(address, record);
         return record != null
                         && node != null
-                        && LogRecord.checksum(node.body(), node.links(), digest) == record.checksum()
+                        && LogRecord.checksum(node.body(), node.linkCount(), digest) == record.checksum()
                 ? node
                 : null;
     }

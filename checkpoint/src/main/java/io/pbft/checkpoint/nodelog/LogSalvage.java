@@ -33,10 +33,10 @@ public final class LogSalvage {
     /** Receives the findings. */
     public interface Sink {
         /** Receives content that is stored in one piece. */
-        void content(Digest digest, long offset, int size);
+        void onContent(Digest digest, long offset, int size);
 
-        /** Receives a node that {@link LogSalvage#patched} can read. */
-        void patch(Digest digest, long offset);
+        /** Receives a node that {@link LogSalvage#patchedContent} can read. */
+        void onPatch(Digest digest, long offset);
     }
 
     private record Node(Digest digest, Bytes content) {}
@@ -65,7 +65,7 @@ public final class LogSalvage {
             ByteBuffer window = read(start, (int) Math.min(size - start, STRIDE_BYTES + RECORD_BYTES_MAX));
             while (at < Math.min(STRIDE_BYTES, window.limit()) && workLeft > 0) {
                 LogRecord record = LogRecord.read(window, at);
-                at += record != null && take(record, start + at, sink) ? record.bytes() : 1;
+                at += record != null && salvageRecord(record, start + at, sink) ? record.bytes() : 1;
             }
             at = Math.max(at, STRIDE_BYTES);
         }
@@ -73,14 +73,14 @@ public final class LogSalvage {
         for (int i = 0; i < patchCount && workLeft > 0 && !stopped.getAsBoolean(); i++) {
             Node node = readPatched(patches[i]);
             if (node != null) {
-                sink.patch(node.digest(), patches[i]);
+                sink.onPatch(node.digest(), patches[i]);
             }
         }
         patches = new long[0];
     }
 
     /** Returns whether the record is known to be intact, in which case no other record starts inside it. */
-    private boolean take(LogRecord record, long offset, Sink sink) {
+    private boolean salvageRecord(LogRecord record, long offset, Sink sink) {
         workLeft -= record.bytes();
         byte[] payload = record.payload();
         if (record.kind() == LogRecord.PATCH) {
@@ -88,7 +88,7 @@ public final class LogSalvage {
             return false;
         }
         if (record.kind() == LogRecord.BLOCK) {
-            return takeBlock(record, offset);
+            return salvageBlock(record, offset);
         }
         int size = payload.length - record.links() * StoredNode.LINK_BYTES;
         if (size <= 0) {
@@ -96,11 +96,11 @@ public final class LogSalvage {
         }
         Bytes content = Bytes.wrap(payload).view(0, size);
         Digest digest = record.kind() == LogRecord.VALUE ? TreeNode.digestOfValue(content) : Digest.of(content);
-        sink.content(digest, offset + LogRecord.HEADER_BYTES, size);
+        sink.onContent(digest, offset + LogRecord.HEADER_BYTES, size);
         return LogRecord.checksum(payload, record.links(), digest) == record.checksum();
     }
 
-    private boolean takeBlock(LogRecord record, long offset) {
+    private boolean salvageBlock(LogRecord record, long offset) {
         byte[] number = record.payload();
         if (number.length != Long.BYTES || LogRecord.checksum(number, 0, Digest.ZERO) != record.checksum()) {
             return false;
@@ -124,7 +124,7 @@ public final class LogSalvage {
     }
 
     /** Returns the content of the node whose patch is at {@code offset}, or null if it cannot be read. */
-    public @Nullable Bytes patched(long offset) throws IOException {
+    public @Nullable Bytes patchedContent(long offset) throws IOException {
         Node node = readPatched(offset);
         return node == null ? null : node.content();
     }
@@ -166,7 +166,7 @@ public final class LogSalvage {
         try {
             file.read(offset, in);
             return in.flip();
-        } catch (CheckedFile.Unreadable e) {
+        } catch (CheckedFile.UnreadableException e) {
             in.clear();
             for (int at = 0; bytes > PAGE_BYTES && at < bytes; at += PAGE_BYTES) {
                 in.put(at, read(offset + at, Math.min(PAGE_BYTES, bytes - at)).array());

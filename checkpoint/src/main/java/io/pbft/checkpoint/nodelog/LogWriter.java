@@ -18,15 +18,15 @@ public final class LogWriter {
     private static final int BLOCK_HEADER_BYTES = LogRecord.HEADER_BYTES + Long.BYTES;
 
     private final NodeLog log;
-    private final LmdbEnvironment.Parts parts;
-    private final ByteBuffer usual = ByteBuffer.allocate(NodeLog.BLOCK_BYTES);
-    private ByteBuffer buffer = usual;
+    private final LmdbEnvironment.SplitTransaction transaction;
+    private final ByteBuffer defaultBuffer = ByteBuffer.allocate(NodeLog.BLOCK_BYTES);
+    private ByteBuffer buffer = defaultBuffer;
     private long block;
 
-    public LogWriter(NodeLog log, LmdbEnvironment.Parts parts) {
+    public LogWriter(NodeLog log, LmdbEnvironment.SplitTransaction transaction) {
         this.log = log;
-        this.parts = parts;
-        this.block = log.nextBlock(parts.txn());
+        this.transaction = transaction;
+        this.block = log.nextBlock(transaction.txn());
     }
 
     /** Appends the tree without entries. */
@@ -37,13 +37,13 @@ public final class LogWriter {
     /** Appends a node, as a patch to {@code base} if that is given and the patch is small. */
     NodeRef append(StoredNode node, StoredNode.@Nullable Base base) {
         Digest digest = Digest.of(node.content());
-        int checksum = LogRecord.checksum(node.body(), node.links(), digest);
+        int checksum = LogRecord.checksum(node.body(), node.linkCount(), digest);
         byte[] patch = base == null ? null : Patch.between(base, node);
         if (base != null && patch != null) {
-            long address = append(new LogRecord(LogRecord.PATCH, node.links(), checksum, patch));
+            long address = append(new LogRecord(LogRecord.PATCH, node.linkCount(), checksum, patch));
             return new NodeRef(address, node.oldestBlockFrom(base.address()), node.count(), digest);
         }
-        long address = append(new LogRecord(LogRecord.NODE, node.links(), checksum, node.body()));
+        long address = append(new LogRecord(LogRecord.NODE, node.linkCount(), checksum, node.body()));
         return new NodeRef(address, node.oldestBlockFrom(address), node.count(), digest);
     }
 
@@ -59,7 +59,7 @@ public final class LogWriter {
         }
         if (buffer.position() == 0) {
             int needed = BLOCK_HEADER_BYTES + record.bytes();
-            buffer = needed > usual.capacity() ? ByteBuffer.allocate(needed) : usual;
+            buffer = needed > defaultBuffer.capacity() ? ByteBuffer.allocate(needed) : defaultBuffer;
             byte[] number = ByteBuffer.allocate(Long.BYTES).putLong(block).array();
             new LogRecord(LogRecord.BLOCK, 0, LogRecord.checksum(number, 0, Digest.ZERO), number).write(buffer);
         }
@@ -77,9 +77,9 @@ public final class LogWriter {
     public void flush() {
         int bytes = buffer.position();
         if (bytes > 0) {
-            log.append(parts.txn(), block++, buffer.flip());
-            buffer = usual.clear();
-            parts.wrote(0, bytes);
+            log.append(transaction.txn(), block++, buffer.flip());
+            buffer = defaultBuffer.clear();
+            transaction.recordWrite(0, bytes);
         }
     }
 }

@@ -125,8 +125,9 @@ public final class NodeLog {
         return end;
     }
 
-    /** Selects the blocks that the next checkpoint cleans. See {@link Cleaning#bytesToFree} for the sizes. */
-    public Cleaning cleaning(Txn<ByteBuffer> txn, NodeRef root, long liveBytes, long changedBytes, long nodeBytes) {
+    /** Selects the blocks that the next checkpoint cleans. See {@link CleaningPolicy#bytesToFree} for the sizes. */
+    public CleaningPolicy planCleaning(
+            Txn<ByteBuffer> txn, NodeRef root, long liveBytes, long changedBytes, long nodeBytes) {
         long logBytes = bytes(txn);
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             // Only earlier checkpoints need these blocks.
@@ -138,8 +139,8 @@ public final class NodeLog {
         }
         long next = nextBlock(txn);
         long bytes = Math.max(
-                Cleaning.bytesToFree(logBytes, liveBytes, changedBytes, nodeBytes),
-                Cleaning.bytesToRenew(next - root.oldestBlock(), changedBytes));
-        return Cleaning.upTo(blockAfter(txn, root.oldestBlock(), bytes), next);
+                CleaningPolicy.bytesToFree(logBytes, liveBytes, changedBytes, nodeBytes),
+                CleaningPolicy.agedBytesToFree(next - root.oldestBlock(), changedBytes));
+        return CleaningPolicy.upTo(blockAfter(txn, root.oldestBlock(), bytes), next);
     }
 }

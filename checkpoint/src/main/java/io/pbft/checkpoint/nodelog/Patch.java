@@ -19,7 +19,7 @@ final class Patch {
     private static final int SIZE_DIVISOR = 3;
 
     private static final int EDIT_HEADER_BYTES = 2 * Short.BYTES;
-    private static final int RESIZES = 0x8000;
+    private static final int RESIZE_FLAG = 0x8000;
     private static final int BODY_BYTES_MAX = 0xffff;
 
     private final byte[] base;
@@ -41,7 +41,8 @@ final class Patch {
         Patch patch = new Patch(base.address(), base.body(), node.body());
         boolean fits = base.body().length == size
                 ? patch.addChangedRanges()
-                : patch.addChangedParts(new StoredNode(base.body(), base.links(), null).parts(), node.parts());
+                : patch.addChangedParts(
+                        new StoredNode(base.body(), base.links(), null).partOffsets(), node.partOffsets());
         return fits ? Arrays.copyOf(patch.out.array(), patch.out.position()) : null;
     }
 
@@ -66,7 +67,7 @@ final class Patch {
         return true;
     }
 
-    /** Adds the {@linkplain StoredNode#parts parts} that differ between the bodies, and returns whether they fit. */
+    /** Adds the {@linkplain StoredNode#partOffsets parts} that differ between the bodies, and returns whether they fit. */
     private boolean addChangedParts(int[] old, int[] now) {
         int nextOld = 0;
         int nextNew = 0;
@@ -95,7 +96,7 @@ final class Patch {
         if (out.remaining() < EDIT_HEADER_BYTES + (resizes ? Short.BYTES : 0) + size) {
             return false;
         }
-        out.putShort((short) baseFrom).putShort((short) (resizes ? size | RESIZES : size));
+        out.putShort((short) baseFrom).putShort((short) (resizes ? size | RESIZE_FLAG : size));
         if (resizes) {
             out.putShort((short) (baseTo - baseFrom));
         }
@@ -122,7 +123,7 @@ final class Patch {
         for (int at = Long.BYTES; at + EDIT_HEADER_BYTES <= patch.length; ) {
             int kept = unsignedShort(patch, at) - read;
             int sizeField = unsignedShort(patch, at + Short.BYTES);
-            int size = sizeField & ~RESIZES;
+            int size = sizeField & ~RESIZE_FLAG;
             boolean resizes = size != sizeField;
             at += EDIT_HEADER_BYTES + (resizes ? Short.BYTES : 0);
             if (kept < 0 || at + size > patch.length) {

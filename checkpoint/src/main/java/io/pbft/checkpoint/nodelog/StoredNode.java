@@ -32,14 +32,14 @@ final class StoredNode {
 
     private final byte[] body;
     private final Bytes view;
-    private final int links;
+    private final int linkCount;
     private final @Nullable Base base;
 
     /** @param base null if the node is not stored yet */
-    StoredNode(byte[] body, int links, @Nullable Base base) {
+    StoredNode(byte[] body, int linkCount, @Nullable Base base) {
         this.body = body;
         this.view = Bytes.wrap(body);
-        this.links = links;
+        this.linkCount = linkCount;
         this.base = base;
     }
 
@@ -96,7 +96,7 @@ final class StoredNode {
     }
 
     StoredNode withLink(int link, long address, long oldestBlock) {
-        StoredNode node = new StoredNode(body.clone(), links, null);
+        StoredNode node = new StoredNode(body.clone(), linkCount, null);
         node.setLink(link, address, oldestBlock);
         return node;
     }
@@ -111,8 +111,8 @@ final class StoredNode {
         return body;
     }
 
-    int links() {
-        return links;
+    int linkCount() {
+        return linkCount;
     }
 
     @Nullable
@@ -134,7 +134,7 @@ final class StoredNode {
             return body[1];
         }
         long count = 0;
-        for (int link = 0; link < links; link++) {
+        for (int link = 0; link < linkCount; link++) {
             count += count(link);
         }
         return count;
@@ -143,7 +143,7 @@ final class StoredNode {
     /** Returns the size of the complete records of this node and its large values. */
     long liveBytes() {
         long bytes = (long) LogRecord.HEADER_BYTES + body.length;
-        if (isLeaf() && links > 0) {
+        if (isLeaf() && linkCount > 0) {
             for (LeafItem item : items()) {
                 bytes += item.isLarge() ? LogRecord.HEADER_BYTES + item.valueBytes() : 0;
             }
@@ -154,14 +154,14 @@ final class StoredNode {
     /** Returns the oldest block that this subtree needs, if the node's complete record is at {@code baseAddress}. */
     long oldestBlockFrom(long baseAddress) {
         long oldest = NodeLog.block(baseAddress);
-        for (int link = 0; link < links; link++) {
+        for (int link = 0; link < linkCount; link++) {
             oldest = Math.min(oldest, oldestBlock(link));
         }
         return oldest;
     }
 
     private int linkAt(int link) {
-        return body.length - (links - link) * LINK_BYTES;
+        return body.length - (linkCount - link) * LINK_BYTES;
     }
 
     long address(int link) {
@@ -176,7 +176,7 @@ final class StoredNode {
      * Returns ascending offsets that divide the body into its header, entries or children, and links, from 0 to its
      * size. This works for any body, because no checksum covers the bytes of a base that its patch replaces.
      */
-    int[] parts() {
+    int[] partOffsets() {
         int[] offsets = new int[2 * StateTree.FANOUT + 3];
         int count = 1;
         int contentEnd = Math.max(0, linkAt(0));

@@ -21,7 +21,7 @@ public final class StoredTree {
     private static final int CACHED_NODES = 1024;
     private static final int CACHED_BODY_BYTES_MAX = 2048;
 
-    private record Found(StoredNode leaf, int depth, LeafItem item) {}
+    private record LookupResult(StoredNode leaf, int depth, LeafItem item) {}
 
     private final LogReader log;
     private final long[] cachedAddresses = new long[CACHED_NODES];
@@ -37,7 +37,7 @@ public final class StoredTree {
 
     /** Returns the value of a key, or null if there is none. */
     public @Nullable Bytes get(NodeRef root, Bytes key) {
-        Found found = find(root, key);
+        LookupResult found = find(root, key);
         if (found == null) {
             return null;
         }
@@ -54,11 +54,11 @@ public final class StoredTree {
 
     /** Returns the path of a key's large value or else of its leaf, or null if the tree does not contain the key. */
     public @Nullable Bytes pathOf(NodeRef root, Bytes key) {
-        Found found = find(root, key);
+        LookupResult found = find(root, key);
         return found == null ? null : pathOf(found);
     }
 
-    private static Bytes pathOf(Found found) {
+    private static Bytes pathOf(LookupResult found) {
         Bytes leaf = path(Digest.of(found.item().key()).toBytes(), found.depth());
         return found.item().isLarge()
                 ? StateTree.valuePath(leaf, found.leaf().items().indexOf(found.item()))
@@ -67,23 +67,23 @@ public final class StoredTree {
 
     @Nullable
     LeafItem item(NodeRef root, Bytes key) {
-        Found found = find(root, key);
+        LookupResult found = find(root, key);
         return found == null ? null : found.item();
     }
 
-    private @Nullable Found find(NodeRef root, Bytes key) {
+    private @Nullable LookupResult find(NodeRef root, Bytes key) {
         Bytes hash = Digest.of(key).toBytes();
         NodeRef ref = root;
         for (int depth = 0; ref != null; depth++) {
-            StoredNode node = cached(ref, depth);
+            StoredNode node = loadCached(ref, depth);
             if (node == null) {
                 throw new CorruptRecord(path(hash, depth), ref.digest(), null);
             }
             if (node.isLeaf()) {
                 LeafItem item = node.find(key.toByteArray());
-                return item == null ? null : new Found(node, depth, item);
+                return item == null ? null : new LookupResult(node, depth, item);
             }
-            ref = node.child(StateTree.step(hash, depth));
+            ref = node.child(StateTree.childIndex(hash, depth));
         }
         return null;
     }
@@ -91,12 +91,12 @@ public final class StoredTree {
     private static Bytes path(Bytes hash, int depth) {
         byte[] path = new byte[depth];
         for (int i = 0; i < depth; i++) {
-            path[i] = (byte) StateTree.step(hash, i);
+            path[i] = (byte) StateTree.childIndex(hash, i);
         }
         return Bytes.wrap(path);
     }
 
-    private @Nullable StoredNode cached(NodeRef ref, int depth) {
+    private @Nullable StoredNode loadCached(NodeRef ref, int depth) {
         int slot = ref.digest().hashCode() & (CACHED_NODES - 1);
         if (cachedAddresses[slot] == ref.address()) {
             return cachedNodes[slot];
@@ -120,7 +120,7 @@ public final class StoredTree {
         if (ref == null) {
             return null;
         }
-        StoredNode node = verified(ref, nodePath);
+        StoredNode node = loadVerified(ref, nodePath);
         if (!isValue) {
             return node.content();
         }
@@ -153,7 +153,7 @@ public final class StoredTree {
     private @Nullable NodeRef descend(NodeRef root, Bytes path) {
         NodeRef ref = root;
         for (int depth = 0; ref != null && depth < path.size(); depth++) {
-            StoredNode node = cached(ref, depth);
+            StoredNode node = loadCached(ref, depth);
             if (node == null) {
                 throw new CorruptRecord(path.slice(0, depth), ref.digest(), null);
             }
@@ -171,7 +171,7 @@ public final class StoredTree {
         return node;
     }
 
-    StoredNode verified(NodeRef ref, Bytes path) {
+    StoredNode loadVerified(NodeRef ref, Bytes path) {
         StoredNode node = load(ref, path);
         if (!Digest.of(node.content()).equals(ref.digest())) {
             throw new CorruptRecord(path, ref.digest(), null);

@@ -81,7 +81,7 @@ public final class TreeImport {
             Digest digest = entry.valueDigest();
             items.add(
                     digest == null
-                            ? LeafItem.of(entry.key(), entry.valueAtHand())
+                            ? LeafItem.of(entry.key(), entry.requireValue())
                             : copyValue(StateTree.valuePath(path, items.size()), entry.key(), digest));
         }
         return StoredNode.leaf(items);
@@ -99,6 +99,6 @@ public final class TreeImport {
         if (value == null) {
             throw new SourceIncomplete("the value of key " + key);
         }
-        return LeafItem.of(key, value).at(log.appendValue(value, digest));
+        return LeafItem.of(key, value).withValueAddress(log.appendValue(value, digest));
     }
 }

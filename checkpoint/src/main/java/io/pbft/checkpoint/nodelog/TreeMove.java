@@ -16,20 +16,20 @@ import org.jspecify.annotations.Nullable;
 public final class TreeMove {
     private final StoredTree tree;
     private final LogWriter log;
-    private final long before;
-    private final Map<NodeRef, NodeRef> nodes = new HashMap<>();
-    private final Map<Long, Long> values = new HashMap<>();
+    private final long beforeBlock;
+    private final Map<NodeRef, NodeRef> movedNodes = new HashMap<>();
+    private final Map<Long, Long> movedValues = new HashMap<>();
 
-    /** @param before the first block whose records stay */
-    public TreeMove(StoredTree tree, LogWriter log, long before) {
+    /** @param beforeBlock the first block whose records stay */
+    public TreeMove(StoredTree tree, LogWriter log, long beforeBlock) {
         this.tree = tree;
         this.log = log;
-        this.before = before;
+        this.beforeBlock = beforeBlock;
     }
 
     /** Returns the new location of a subtree. */
     public NodeRef move(NodeRef ref) {
-        NodeRef known = ref.oldestBlock() >= before ? ref : nodes.get(ref);
+        NodeRef known = ref.oldestBlock() >= beforeBlock ? ref : movedNodes.get(ref);
         if (known != null) {
             return known;
         }
@@ -40,8 +40,8 @@ public final class TreeMove {
         StoredNode.Base base = Objects.requireNonNull(node.base());
         NodeRef moved = log.append(
                 node.isLeaf() ? moveValues(node) : moveChildren(node),
-                NodeLog.block(base.address()) >= before ? base : null);
-        nodes.put(ref, moved);
+                NodeLog.block(base.address()) >= beforeBlock ? base : null);
+        movedNodes.put(ref, moved);
         return moved;
     }
 
@@ -56,8 +56,8 @@ public final class TreeMove {
 
     private StoredNode moveValues(StoredNode leaf) {
         List<LeafItem> items = leaf.items();
-        items.replaceAll(item -> item.isLarge() && NodeLog.block(item.valueAddress()) < before
-                ? item.at(values.computeIfAbsent(item.valueAddress(), address -> moveValue(item)))
+        items.replaceAll(item -> item.isLarge() && NodeLog.block(item.valueAddress()) < beforeBlock
+                ? item.withValueAddress(movedValues.computeIfAbsent(item.valueAddress(), address -> moveValue(item)))
                 : item);
         return StoredNode.leaf(items);
     }

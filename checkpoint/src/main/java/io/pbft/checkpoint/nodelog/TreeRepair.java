@@ -52,7 +52,7 @@ public final class TreeRepair {
         if (node.isLeaf()) {
             List<LeafItem> items = node.items();
             int index = path.get(path.size() - 1);
-            items.set(index, items.get(index).at(log.appendValue(content, corrupt.digest())));
+            items.set(index, items.get(index).withValueAddress(log.appendValue(content, corrupt.digest())));
             return log.append(StoredNode.leaf(items), null);
         }
         int step = path.get(depth);

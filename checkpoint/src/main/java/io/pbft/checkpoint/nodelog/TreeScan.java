@@ -18,7 +18,7 @@ public final class TreeScan {
     private final Consumer<CorruptRecord> onCorrupt;
     private Bytes from = Bytes.EMPTY;
     private long bytesLeft;
-    private @Nullable Bytes next;
+    private @Nullable Bytes resumePath;
 
     /**
      * Creates the scan.
@@ -37,21 +37,21 @@ public final class TreeScan {
         from = first;
         bytesLeft = bytesMax;
         visit(root, Bytes.EMPTY);
-        return Optional.ofNullable(next);
+        return Optional.ofNullable(resumePath);
     }
 
     private void visit(NodeRef ref, Bytes path) {
         boolean leadsToStart = from.startsWith(path);
-        if (next != null || (!leadsToStart && path.compareTo(from) < 0)) {
+        if (resumePath != null || (!leadsToStart && path.compareTo(from) < 0)) {
             return;
         }
         if (!leadsToStart && bytesLeft <= 0) {
-            next = path;
+            resumePath = path;
             return;
         }
         StoredNode node;
         try {
-            node = tree.verified(ref, path);
+            node = tree.loadVerified(ref, path);
         } catch (CorruptRecord corrupt) {
             onCorrupt.accept(corrupt);
             return;

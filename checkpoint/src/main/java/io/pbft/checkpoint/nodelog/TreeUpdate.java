@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the changes of one checkpoint to a stored tree, and moves the records that {@link Cleaning} selects. It
+ * Applies the changes of one checkpoint to a stored tree, and moves the records that {@link CleaningPolicy} selects. It
  * produces the same nodes as {@link StateTree#update}, which is the readable definition, but works on their encoding.
  * The walk is depth-first and writes children before their parent, so it holds only one path in memory. Single use.
  */
@@ -25,7 +25,7 @@ public final class TreeUpdate {
 
     private final StoredTree tree;
     private final LogWriter log;
-    private final Cleaning cleaning;
+    private final CleaningPolicy cleaning;
     private final KeyChanges keys;
     private final Consumer<CorruptRecord> onCorrupt;
     private final byte[] path = new byte[2 * Digest.SIZE];
@@ -34,7 +34,11 @@ public final class TreeUpdate {
 
     /** @param onCorrupt receives corrupt records that cleaning left in place. Other corruption fails the update */
     public TreeUpdate(
-            StoredTree tree, LogWriter log, Cleaning cleaning, KeyChanges keys, Consumer<CorruptRecord> onCorrupt) {
+            StoredTree tree,
+            LogWriter log,
+            CleaningPolicy cleaning,
+            KeyChanges keys,
+            Consumer<CorruptRecord> onCorrupt) {
         this.tree = tree;
         this.log = log;
         this.cleaning = cleaning;
@@ -102,7 +106,7 @@ public final class TreeUpdate {
         long count = node.count();
         for (int step = 0, from = 0; step < StateTree.FANOUT; step++) {
             int to = from;
-            while (to < changes.size() && changes.get(to).step(depth) == step) {
+            while (to < changes.size() && changes.get(to).childIndex(depth) == step) {
                 to++;
             }
             int link = node.linkOf(step);
@@ -152,7 +156,7 @@ public final class TreeUpdate {
 
     private @Nullable StoredNode updateLeaf(StoredNode leaf, int depth, List<Change> changes, boolean cleans) {
         List<LeafItem> items = leaf.items();
-        boolean changed = cleans && leaf.links() > 0 && moveValues(items, depth, changes);
+        boolean changed = cleans && leaf.linkCount() > 0 && moveValues(items, depth, changes);
         List<Change> inserted = new ArrayList<>();
         for (Change change : changes) {
             int index = indexOf(items, change.key());
@@ -195,7 +199,7 @@ public final class TreeUpdate {
     }
 
     private LeafItem withValue(LeafItem item, Bytes value) {
-        return item.isLarge() ? item.at(log.appendValue(value, item.valueDigest())) : item;
+        return item.isLarge() ? item.withValueAddress(log.appendValue(value, item.valueDigest())) : item;
     }
 
     /** Moves the old large values that are not about to change, and returns whether there were any. */
@@ -230,7 +234,7 @@ public final class TreeUpdate {
             int low = next;
             for (int high = items.size(); low < high; ) {
                 int middle = (low + high) >>> 1;
-                if (change.follows(Digest.of(items.get(middle).key()))) {
+                if (change.sortsAfter(Digest.of(items.get(middle).key()))) {
                     low = middle + 1;
                 } else {
                     high = middle;
@@ -257,7 +261,7 @@ public final class TreeUpdate {
             return StoredNode.leaf(items);
         }
         int[] counts = new int[StateTree.FANOUT];
-        items.forEach(item -> counts[StateTree.step(hash(item), depth)]++);
+        items.forEach(item -> counts[StateTree.childIndex(hash(item), depth)]++);
         @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
         for (int step = 0, from = 0; step < StateTree.FANOUT; from += counts[step++]) {
             if (counts[step] > 0) {

@@ -38,7 +38,7 @@ public final class MemoryStateStore implements StateStore {
         private final TreeMap<Long, TreeNode> checkpoints = new TreeMap<>();
 
         /** The latest checkpoint for each sequence number that was repeated with a different root after a rollback. */
-        private final TreeMap<Long, TreeNode> madeAnew = new TreeMap<>();
+        private final TreeMap<Long, TreeNode> retakenCheckpoints = new TreeMap<>();
 
         /** The current checkpoint. */
         private long seq;
@@ -60,7 +60,7 @@ public final class MemoryStateStore implements StateStore {
         public void wipe() {
             owner = null;
             checkpoints.clear();
-            madeAnew.clear();
+            retakenCheckpoints.clear();
             staged.clear();
             write(0, Leaf.EMPTY, 0);
         }
@@ -71,17 +71,17 @@ public final class MemoryStateStore implements StateStore {
             root = nextRoot;
             TreeNode earlier = checkpoints.putIfAbsent(nextSeq, nextRoot);
             if (earlier != null && !earlier.digest().equals(nextRoot.digest())) {
-                madeAnew.put(nextSeq, nextRoot);
+                retakenCheckpoints.put(nextSeq, nextRoot);
             }
             checkpoints.headMap(first, false).clear();
-            madeAnew.headMap(first, false).clear();
+            retakenCheckpoints.headMap(first, false).clear();
         }
 
         /** Returns the checkpoint with this sequence number and root, or null. */
         @Nullable
         TreeNode find(long number, Digest wanted) {
             TreeNode told = checkpoints.get(number);
-            TreeNode anew = madeAnew.get(number);
+            TreeNode anew = retakenCheckpoints.get(number);
             if (told != null && told.digest().equals(wanted)) {
                 return told;
             }
@@ -94,15 +94,15 @@ public final class MemoryStateStore implements StateStore {
     private final Disk disk;
     private final Consumer<Runnable> scheduler;
     private final MemoryState state = new MemoryState();
-    private final KeptCheckpoints kept;
+    private final RetainedCheckpoints retained;
 
     /** The tree of the last checkpoint taken, which may not be durable yet. */
-    private TreeNode taken;
+    private TreeNode lastTakenTree;
 
-    private long seqTaken;
+    private long lastTakenSeq;
 
     /** The number of checkpoints in flight. */
-    private int underWay;
+    private int checkpointsInFlight;
 
     private @Nullable TreeInstall install;
 
@@ -123,14 +123,14 @@ public final class MemoryStateStore implements StateStore {
     public MemoryStateStore(Disk disk, Consumer<Runnable> scheduler) {
         this.disk = disk;
         this.scheduler = scheduler;
-        this.kept = new KeptCheckpoints(disk.checkpoints.keySet());
-        this.seqTaken = disk.seq();
-        this.taken = durable();
+        this.retained = new RetainedCheckpoints(disk.checkpoints.keySet());
+        this.lastTakenSeq = disk.seq();
+        this.lastTakenTree = durableTree();
         disk.owner = this;
-        state.load(taken);
+        state.load(lastTakenTree);
     }
 
-    private TreeNode durable() {
+    private TreeNode durableTree() {
         return disk.root;
     }
 
@@ -141,7 +141,7 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public void mark() {
-        state.marked.clear();
+        state.undoLog.clear();
     }
 
     @Override
@@ -156,15 +156,15 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public Digest root() {
-        return durable().digest();
+        return durableTree().digest();
     }
 
     @Override
     public List<StateView.Entry> systemEntries() {
         TreeMap<Bytes, Bytes> entries = new TreeMap<>();
-        TREE.forEach(durable(), entry -> {
+        TREE.forEach(durableTree(), entry -> {
             if (entry.key().get(0) == StateTree.SYSTEM) {
-                entries.put(StateTree.bare(entry.key()), entry.valueAtHand());
+                entries.put(StateTree.stripKeyspace(entry.key()), entry.requireValue());
             }
         });
         return entries.entrySet().stream()
@@ -174,29 +174,29 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
-        if (install != null && !install.isFetching() && !install.isOver()) {
+        if (install != null && !install.isFetching() && !install.isFinished()) {
             throw new IllegalStateException("checkpoint " + seq + " while a state is being installed");
         }
-        if (seq <= seqTaken) {
-            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + seqTaken);
+        if (seq <= lastTakenSeq) {
+            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + lastTakenSeq);
         }
         TreeMap<Bytes, Optional<Bytes>> changes = state.drainChanges();
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
             changes.put(StateTree.key(StateTree.SYSTEM, key), value);
         });
-        TreeNode root = TREE.update(taken, changes);
-        taken = root;
-        seqTaken = seq;
-        underWay++;
-        long first = kept.first();
+        TreeNode root = TREE.update(lastTakenTree, changes);
+        lastTakenTree = root;
+        lastTakenSeq = seq;
+        checkpointsInFlight++;
+        long first = retained.oldest();
         scheduler.accept(() -> {
             if (disk.owner != this) {
                 return;
             }
-            underWay--;
+            checkpointsInFlight--;
             disk.write(seq, root, first);
-            kept.add(seq);
+            retained.add(seq);
             if (install != null) {
                 install.replan();
             }
@@ -205,24 +205,24 @@ public final class MemoryStateStore implements StateStore {
     }
 
     @Override
-    public boolean holds(long seq) {
-        return kept.holds(seq);
+    public boolean hasCheckpoint(long seq) {
+        return retained.contains(seq);
     }
 
     @Override
-    public void certified(long seq, Digest root) {
+    public void markCertified(long seq, Digest root) {
         certifiedSeq = seq;
         certifiedRoot = root;
     }
 
-    private @Nullable TreeNode served(long seq) {
+    private @Nullable TreeNode treeToServe(long seq) {
         TreeNode certified = seq == certifiedSeq ? disk.find(seq, certifiedRoot) : null;
         return certified == null ? disk.checkpoints.get(seq) : certified;
     }
 
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
-        TreeNode root = kept.holds(seq) ? served(seq) : null;
+        TreeNode root = retained.contains(seq) ? treeToServe(seq) : null;
         if (root == null) {
             return Optional.empty();
         }
@@ -236,19 +236,19 @@ public final class MemoryStateStore implements StateStore {
                 && index < leaf.entries().size()
                 && leaf.entries().get(index).isLarge()) {
             return Optional.of(
-                    new StateNodes.Node(path, leaf.entries().get(index).valueAtHand()));
+                    new StateNodes.Node(path, leaf.entries().get(index).requireValue()));
         }
         return Optional.empty();
     }
 
     @Override
-    public Optional<StateNodes.Node> arrived(long seq, Bytes path) {
-        return install == null ? Optional.empty() : install.arrived(seq, path);
+    public Optional<StateNodes.Node> fetchedNode(long seq, Bytes path) {
+        return install == null ? Optional.empty() : install.fetchedNode(seq, path);
     }
 
     @Override
     public void release(long seq, Set<Long> served) {
-        kept.release(seq, served);
+        retained.release(seq, served);
     }
 
     @Override
@@ -257,18 +257,18 @@ public final class MemoryStateStore implements StateStore {
         if (before != null) {
             before.abandon();
         }
-        TreeInstall begun = new TreeInstall(seq, root, new InstallLocal(), before);
+        TreeInstall begun = new TreeInstall(seq, root, new InstallTarget(), before);
         install = begun;
         return begun;
     }
 
     @Override
-    public Lost lost() {
-        return Lost.NOTHING;
+    public LostNodes lostNodes() {
+        return LostNodes.NONE;
     }
 
     @Override
-    public void restore(StateNodes.Node node) {
+    public void restoreNode(StateNodes.Node node) {
         throw new IllegalStateException("an in-memory state has no lost nodes to restore");
     }
 
@@ -279,29 +279,29 @@ public final class MemoryStateStore implements StateStore {
         }
     }
 
-    private final class InstallLocal implements TreeInstall.Local {
+    private final class InstallTarget implements TreeInstall.Target {
         @Override
-        public boolean holds(long seq, Digest root) {
-            return kept.holds(seq) && disk.find(seq, root) != null;
+        public boolean hasCheckpoint(long seq, Digest root) {
+            return retained.contains(seq) && disk.find(seq, root) != null;
         }
 
         @Override
         public @Nullable TreeNode node(Bytes path) {
-            return TREE.find(durable(), path);
+            return TREE.find(durableTree(), path);
         }
 
         @Override
         public @Nullable Bytes value(Bytes key) {
             Bytes hash = Digest.of(key).toBytes();
-            TreeNode node = durable();
+            TreeNode node = durableTree();
             for (int depth = 0; node instanceof Inner inner; depth++) {
-                Child child = inner.child(StateTree.step(hash, depth));
+                Child child = inner.child(StateTree.childIndex(hash, depth));
                 node = child == null ? Leaf.EMPTY : child.node();
             }
             if (node instanceof Leaf leaf) {
                 for (LeafEntry entry : leaf.entries()) {
                     if (entry.hash().equals(hash)) {
-                        return entry.valueAtHand();
+                        return entry.requireValue();
                     }
                 }
             }
@@ -319,12 +319,12 @@ public final class MemoryStateStore implements StateStore {
         }
 
         @Override
-        public boolean settled() {
-            return underWay == 0;
+        public boolean isIdle() {
+            return checkpointsInFlight == 0;
         }
 
         @Override
-        public boolean keepsUp() {
+        public boolean hasStagingCapacity() {
             return true;
         }
 
@@ -332,26 +332,26 @@ public final class MemoryStateStore implements StateStore {
         public void install(TreeInstall complete) {
             scheduler.accept(() -> {
                 if (disk.owner == MemoryStateStore.this) {
-                    if (holds(complete.seq(), complete.root())) {
-                        goBack(complete);
+                    if (hasCheckpoint(complete.seq(), complete.root())) {
+                        rollBack(complete);
                     } else {
-                        replace(complete);
+                        installStaged(complete);
                     }
                     install = null;
-                    complete.ended(true);
+                    complete.onCommitEnded(true);
                 }
             });
         }
 
         /** Rolls back but retains the later checkpoints, because peers may request one that this replica announced. */
-        private void goBack(TreeInstall target) {
+        private void rollBack(TreeInstall target) {
             TreeNode root = Objects.requireNonNull(disk.find(target.seq(), target.root()));
             disk.write(target.seq(), root, disk.checkpoints.firstKey());
             makeCurrent(target.seq(), root);
         }
 
-        private void replace(TreeInstall complete) {
-            TreeNode mine = durable();
+        private void installStaged(TreeInstall complete) {
+            TreeNode mine = durableTree();
             TreeNode root = mine.digest().equals(complete.root()) ? mine : assemble(Bytes.EMPTY);
             if (!root.digest().equals(complete.root())) {
                 throw new IllegalStateException(
@@ -359,16 +359,16 @@ public final class MemoryStateStore implements StateStore {
             }
             // Earlier checkpoints diverge from the certified history or are far behind it.
             disk.checkpoints.clear();
-            disk.madeAnew.clear();
+            disk.retakenCheckpoints.clear();
             disk.staged.clear();
             disk.write(complete.seq(), root, complete.seq());
-            kept.replaced(complete.seq());
+            retained.resetTo(complete.seq());
             makeCurrent(complete.seq(), root);
         }
 
         private void makeCurrent(long seq, TreeNode root) {
-            taken = root;
-            seqTaken = seq;
+            lastTakenTree = root;
+            lastTakenSeq = seq;
             state.load(root);
         }
 
@@ -423,7 +423,7 @@ public final class MemoryStateStore implements StateStore {
         private final TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
 
         /** The undo records since the last mark, applied in reverse. */
-        private final List<Before> marked = new ArrayList<>();
+        private final List<UndoRecord> undoLog = new ArrayList<>();
 
         /**
          * An entry as it was before a write.
@@ -431,11 +431,11 @@ public final class MemoryStateStore implements StateStore {
          * @param value the previous value, or null if the key was absent
          * @param changed whether the key had already changed since the last checkpoint
          */
-        private record Before(Bytes key, @Nullable Bytes value, boolean changed) {}
+        private record UndoRecord(Bytes key, @Nullable Bytes value, boolean changed) {}
 
         void undo() {
-            for (int i = marked.size() - 1; i >= 0; i--) {
-                Before before = marked.get(i);
+            for (int i = undoLog.size() - 1; i >= 0; i--) {
+                UndoRecord before = undoLog.get(i);
                 if (before.value() == null) {
                     entries.remove(before.key());
                 } else {
@@ -447,16 +447,16 @@ public final class MemoryStateStore implements StateStore {
                     changes.remove(before.key());
                 }
             }
-            marked.clear();
+            undoLog.clear();
         }
 
         void load(TreeNode root) {
             entries.clear();
             changes.clear();
-            marked.clear();
+            undoLog.clear();
             TREE.forEach(root, entry -> {
                 if (entry.key().get(0) == StateTree.APPLICATION) {
-                    entries.put(StateTree.bare(entry.key()), entry.valueAtHand());
+                    entries.put(StateTree.stripKeyspace(entry.key()), entry.requireValue());
                 }
             });
         }
@@ -465,7 +465,7 @@ public final class MemoryStateStore implements StateStore {
             TreeMap<Bytes, Optional<Bytes>> drained = new TreeMap<>();
             changes.forEach((key, value) -> drained.put(StateTree.key(StateTree.APPLICATION, key), value));
             changes.clear();
-            marked.clear();
+            undoLog.clear();
             return drained;
         }
 
@@ -493,7 +493,7 @@ public final class MemoryStateStore implements StateStore {
             StateLimits.requireKey(key);
             StateLimits.requireValue(value);
             Bytes own = value.compact();
-            marked.add(new Before(key, entries.put(key, own), changes.put(key, Optional.of(own)) != null));
+            undoLog.add(new UndoRecord(key, entries.put(key, own), changes.put(key, Optional.of(own)) != null));
         }
 
         @Override
@@ -501,7 +501,7 @@ public final class MemoryStateStore implements StateStore {
             StateLimits.requireKey(key);
             Bytes before = entries.remove(key);
             if (before != null) {
-                marked.add(new Before(key, before, changes.put(key, Optional.empty()) != null));
+                undoLog.add(new UndoRecord(key, before, changes.put(key, Optional.empty()) != null));
             }
             return before != null;
         }

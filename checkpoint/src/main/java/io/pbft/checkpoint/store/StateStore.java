@@ -29,7 +29,7 @@ import java.util.function.Consumer;
  */
 public interface StateStore extends AutoCloseable {
     /** The root of the initial checkpoint at sequence number 0, whose state is empty. */
-    Digest ROOT_AT_0 = TreeNode.Leaf.EMPTY.digest();
+    Digest INITIAL_ROOT = TreeNode.Leaf.EMPTY.digest();
 
     /** Returns the current state, which operations read and write. */
     State state();
@@ -71,14 +71,14 @@ public interface StateStore extends AutoCloseable {
      * the last checkpoint {@link #release released} as stable and for all later ones, even after a crash or restart. It
      * is also true for the last two checkpoints.
      */
-    boolean holds(long seq);
+    boolean hasCheckpoint(long seq);
 
     /**
      * Records that the checkpoint at {@code seq} is certified with this root. After a rollback, the store may have two
      * checkpoints with the same sequence number: the first, which was announced and may still become certified, and a
      * newer one. {@link #node} serves the certified one, or the first if neither is certified.
      */
-    default void certified(long seq, Digest root) {}
+    default void markCertified(long seq, Digest root) {}
 
     /** Returns a tree node of the checkpoint at {@code seq}, or empty if the node or checkpoint is unavailable. */
     Optional<StateNodes.Node> node(long seq, Bytes path);
@@ -87,7 +87,7 @@ public interface StateStore extends AutoCloseable {
      * Returns a node of a checkpoint that is still being fetched, if the node and all its ancestors are available.
      * Several replicas that lost their states can thus rebuild the same checkpoint from each other's remaining parts.
      */
-    default Optional<StateNodes.Node> arrived(long seq, Bytes path) {
+    default Optional<StateNodes.Node> fetchedNode(long seq, Bytes path) {
         return Optional.empty();
     }
 
@@ -103,7 +103,7 @@ public interface StateStore extends AutoCloseable {
      * the store already has, also from an earlier transfer, are not requested again. A new transfer replaces the
      * previous one, which must not be committing.
      *
-     * <p>If the store {@link #holds} the checkpoint, it rolls back without fetching and retains the earlier
+     * <p>If the store {@link #hasCheckpoint} the checkpoint, it rolls back without fetching and retains the earlier
      * checkpoints. A fetched state replaces all checkpoints.
      */
     StateInstall install(long seq, Digest root);
@@ -112,7 +112,7 @@ public interface StateStore extends AutoCloseable {
      * Sets a hook that the installing thread calls between small units of work. The hook may block to yield the CPU. No
      * checkpoint is written while it blocks.
      */
-    default void pauses(Runnable pause) {}
+    default void setPauseHook(Runnable pause) {}
 
     /**
      * The corrupt parts of a checkpoint that cannot be repaired locally.
@@ -120,10 +120,10 @@ public interface StateStore extends AutoCloseable {
      * @param seq the sequence number of the checkpoint, from which peers can serve the nodes and large values
      * @param nodes the expected {@link StateStore#digest} of each node, by path
      */
-    record Lost(long seq, SortedMap<Bytes, Digest> nodes) {
-        public static final Lost NOTHING = new Lost(0, new TreeMap<>());
+    record LostNodes(long seq, SortedMap<Bytes, Digest> nodes) {
+        public static final LostNodes NONE = new LostNodes(0, new TreeMap<>());
 
-        public Lost {
+        public LostNodes {
             nodes = Collections.unmodifiableSortedMap(nodes);
         }
     }
@@ -133,14 +133,14 @@ public interface StateStore extends AutoCloseable {
         return StateTree.isValuePath(node.path()) ? TreeNode.digestOfValue(node.content()) : Digest.of(node.content());
     }
 
-    /** Returns the nodes to {@link #restore}. The result may briefly lag one checkpoint behind the durable state. */
-    Lost lost();
+    /** Returns the nodes to {@link #restoreNode}. The result may briefly lag one checkpoint behind the durable state. */
+    LostNodes lostNodes();
 
     /**
-     * Offers a node for the repair of {@link #lost}. A node that does not match the tree is ignored. The repair is
-     * asynchronous and removes the node from {@link #lost} once it is durable.
+     * Offers a node for the repair of {@link #lostNodes}. A node that does not match the tree is ignored. The repair is
+     * asynchronous and removes the node from {@link #lostNodes} once it is durable.
      */
-    void restore(StateNodes.Node node);
+    void restoreNode(StateNodes.Node node);
 
     @Override
     void close();

@@ -10,16 +10,16 @@ import io.pbft.crypto.Digest;
  */
 public record StateEntry(boolean system, Bytes key, Bytes value) {
     public static StateEntry of(Bytes placed, Bytes value) {
-        return new StateEntry(placed.get(0) == StateTree.SYSTEM, StateTree.bare(placed), value);
+        return new StateEntry(placed.get(0) == StateTree.SYSTEM, StateTree.stripKeyspace(placed), value);
     }
 
     /** Returns the key with its keyspace prefix. */
-    Bytes placed() {
+    Bytes prefixedKey() {
         return StateTree.key(system ? StateTree.SYSTEM : StateTree.APPLICATION, key);
     }
 
     /** Returns the key hash, by which the tree orders entries. */
-    Bytes place() {
-        return Digest.of(placed()).toBytes();
+    Bytes keyHash() {
+        return Digest.of(prefixedKey()).toBytes();
     }
 }

@@ -12,7 +12,7 @@ import java.util.function.Consumer;
  * The store's side of a state transfer, which tracks missing and received nodes. Every node is verified against the
  * digest in its parent before it is used. Only subtrees that differ from the local state are requested.
  *
- * <p>All calls return quickly regardless of the state's size. {@link #missing} examines the nodes of earlier transfers
+ * <p>All calls return quickly regardless of the state's size. {@link #missingPaths} examines the nodes of earlier transfers
  * incrementally, and {@link #commit} runs in the background. Not thread-safe.
  */
 public interface StateInstall {
@@ -35,18 +35,18 @@ public interface StateInstall {
      * arrive. The list may be empty before the transfer is complete, because local nodes are still being examined or
      * the disk is behind. In that case, call again soon.
      */
-    List<Bytes> missing(Set<Bytes> except, int max);
+    List<Bytes> missingPaths(Set<Bytes> except, int max);
 
     /**
      * The part of the state that depends on some unavailable nodes.
      *
      * @param entries the number of entries in or below those nodes, or 0 if the root is missing and the count is
      *     unknown
-     * @param places descriptions of some affected entries, by key if possible and otherwise by key hash prefix
+     * @param descriptions descriptions of some affected entries, by key if possible and otherwise by key hash prefix
      */
-    record Gap(long entries, List<String> places) {
+    record Gap(long entries, List<String> descriptions) {
         public Gap {
-            places = List.copyOf(places);
+            descriptions = List.copyOf(descriptions);
         }
     }
 
@@ -54,7 +54,7 @@ public interface StateInstall {
      * Describes the data that would be lost if no replica had {@code paths}. Paths that are not missing are ignored.
      * Returns empty while quarantined states, which may contain the nodes, are still being read.
      */
-    default Optional<Gap> gap(Set<Bytes> paths) {
+    default Optional<Gap> describeGap(Set<Bytes> paths) {
         return Optional.empty();
     }
 
@@ -65,7 +65,7 @@ public interface StateInstall {
      * Returns whether no node is missing and no local checkpoint is in flight, which could invalidate the comparison.
      * The result can change in either direction without a node arriving, so callers must poll it.
      */
-    boolean complete();
+    boolean isComplete();
 
     /**
      * Installs the complete state atomically in the background. Until the state is durable, reads see the old state. A
@@ -80,7 +80,7 @@ public interface StateInstall {
     void commit(Consumer<Boolean> onEnd);
 
     /** Returns the completed fraction of {@link #commit} from 0 to 1, or 0 if it is unknown. */
-    default double committed() {
+    default double commitProgress() {
         return 0;
     }
 

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * the large values of its neighbors.
  *
  * <p><b>Paths.</b> A path has one byte from 0 to 15 for each step from the root, whose path is empty. The large value
- * of a leaf's entry i is at the leaf's path followed by {@link #VALUE_STEP} and i. In path order, a node directly
+ * of a leaf's entry i is at the leaf's path followed by {@link #VALUE_PATH_MARKER} and i. In path order, a node directly
  * precedes its descendants.
  *
  * <p>This is a hash-keyed radix tree with bucketed leaves. Transferring only the differing subtrees follows TOCS'02,
@@ -54,16 +54,16 @@ public final class StateTree {
     public static final int VALUE_BYTES_MAX = Limits.VALUE_BYTES_MAX + (4 << 10);
 
     /** Separates the leaf's path from the entry index in the path of a large value. */
-    static final byte VALUE_STEP = FANOUT;
+    static final byte VALUE_PATH_MARKER = FANOUT;
 
     public static final byte SYSTEM = 0x00;
     public static final byte APPLICATION = 0x01;
 
-    private static final Bytes[] STEPS = new Bytes[FANOUT];
+    private static final Bytes[] CHILD_PATH_BYTES = new Bytes[FANOUT];
 
     static {
         for (int i = 0; i < FANOUT; i++) {
-            STEPS[i] = Bytes.wrap(new byte[] {(byte) i});
+            CHILD_PATH_BYTES[i] = Bytes.wrap(new byte[] {(byte) i});
         }
         int leafBytesMax = LEAF_ENTRIES_MAX * (Limits.KEY_BYTES_MAX + 1 + INLINE_VALUE_BYTES_MAX + 6) + 2;
         if (Math.max(leafBytesMax, VALUE_BYTES_MAX) > Limits.STATE_NODE_BYTES_MAX) {
@@ -72,7 +72,7 @@ public final class StateTree {
     }
 
     /** The storage for tree nodes. */
-    public interface Nodes {
+    public interface NodeStore {
         TreeNode load(Bytes path, Child child);
 
         /** Stores a node and returns the reference for its parent. */
@@ -82,7 +82,7 @@ public final class StateTree {
     }
 
     /** In-memory storage, in which each child references its node and versions share unchanged subtrees. */
-    public static final Nodes IN_MEMORY = new Nodes() {
+    public static final NodeStore IN_MEMORY = new NodeStore() {
         @Override
         public TreeNode load(Bytes path, Child child) {
             TreeNode node = child.node();
@@ -106,9 +106,9 @@ public final class StateTree {
     /** A change to a key. A null {@code entry} is a deletion. */
     private record Change(Bytes hash, @Nullable LeafEntry entry) {}
 
-    private final Nodes nodes;
+    private final NodeStore nodes;
 
-    public StateTree(Nodes nodes) {
+    public StateTree(NodeStore nodes) {
         this.nodes = nodes;
     }
 
@@ -120,21 +120,21 @@ public final class StateTree {
     }
 
     /** Removes the keyspace prefix from a key. */
-    public static Bytes bare(Bytes key) {
+    public static Bytes stripKeyspace(Bytes key) {
         return key.slice(1, key.size());
     }
 
     public static Bytes childPath(Bytes path, int index) {
-        return path.concat(STEPS[index]);
+        return path.concat(CHILD_PATH_BYTES[index]);
     }
 
     public static Bytes valuePath(Bytes leaf, int index) {
-        return leaf.concat(Bytes.wrap(new byte[] {VALUE_STEP, (byte) index}));
+        return leaf.concat(Bytes.wrap(new byte[] {VALUE_PATH_MARKER, (byte) index}));
     }
 
     /** Returns whether {@code path} has the form of a large value's path. */
     public static boolean isValuePath(Bytes path) {
-        return path.size() >= 2 && path.get(path.size() - 2) == VALUE_STEP;
+        return path.size() >= 2 && path.get(path.size() - 2) == VALUE_PATH_MARKER;
     }
 
     /**
@@ -174,9 +174,9 @@ public final class StateTree {
         boolean changed = false;
         int from = 0;
         while (from < changes.size()) {
-            int step = step(changes.get(from).hash(), path.size());
+            int step = childIndex(changes.get(from).hash(), path.size());
             int to = from + 1;
-            while (to < changes.size() && step(changes.get(to).hash(), path.size()) == step) {
+            while (to < changes.size() && childIndex(changes.get(to).hash(), path.size()) == step) {
                 to++;
             }
             Child before = children[step];
@@ -231,9 +231,9 @@ public final class StateTree {
         @Nullable Child[] children = new Child[FANOUT];
         int from = 0;
         while (from < entries.size()) {
-            int step = step(entries.get(from).hash(), path.size());
+            int step = childIndex(entries.get(from).hash(), path.size());
             int to = from + 1;
-            while (to < entries.size() && step(entries.get(to).hash(), path.size()) == step) {
+            while (to < entries.size() && childIndex(entries.get(to).hash(), path.size()) == step) {
                 to++;
             }
             Bytes below = childPath(path, step);
@@ -269,7 +269,7 @@ public final class StateTree {
     }
 
     /** Returns the four bits of {@code hash} that select the child of a node at {@code depth}. */
-    public static int step(Bytes hash, int depth) {
+    public static int childIndex(Bytes hash, int depth) {
         int octet = hash.get(depth >> 1) & 0xff;
         return (depth & 1) == 0 ? octet >> 4 : octet & 0xf;
     }

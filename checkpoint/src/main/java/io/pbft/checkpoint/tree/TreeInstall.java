@@ -43,12 +43,12 @@ public final class TreeInstall implements StateInstall {
     static final int EXAMINED_PER_CALL_MAX = 512;
 
     /** The maximum number of missing parts that a gap lists individually. */
-    private static final int PLACES_NAMED_MAX = 8;
+    private static final int GAP_DESCRIPTIONS_MAX = 8;
 
     /** The store that receives the state. */
-    public interface Local {
+    public interface Target {
         /** Returns whether the store can roll back to this checkpoint, in which case nothing is fetched. */
-        boolean holds(long seq, Digest root);
+        boolean hasCheckpoint(long seq, Digest root);
 
         /** Returns the node at {@code path} in the last durable checkpoint, or null. */
         @Nullable
@@ -62,17 +62,17 @@ public final class TreeInstall implements StateInstall {
         Bytes staged(Bytes path);
 
         /** Returns the node or large value with this digest from a quarantined state, or null if none is indexed. */
-        default @Nullable Bytes saved(Digest digest, boolean value) {
+        default @Nullable Bytes salvaged(Digest digest, boolean value) {
             return null;
         }
 
         /** Returns whether quarantined states are still being indexed. */
-        default boolean readsCopies() {
+        default boolean isIndexingQuarantine() {
             return false;
         }
 
         /** Returns a number that changes whenever more quarantined states become searchable. */
-        default int copies() {
+        default int indexedCopyCount() {
             return 0;
         }
 
@@ -80,16 +80,16 @@ public final class TreeInstall implements StateInstall {
         void stage(Bytes path, Bytes content);
 
         /** Returns whether the disk keeps up with the staged nodes. */
-        boolean keepsUp();
+        boolean hasStagingCapacity();
 
         /** Returns whether no checkpoint is in flight. A completing checkpoint would change the local tree. */
-        boolean settled();
+        boolean isIdle();
 
-        /** Replaces the state, and calls {@link TreeInstall#ended}. */
+        /** Replaces the state, and calls {@link TreeInstall#onCommitEnded}. */
         void install(TreeInstall complete);
 
-        /** See {@link StateInstall#committed}. */
-        default double installed() {
+        /** See {@link StateInstall#commitProgress}. */
+        default double installProgress() {
             return 0;
         }
     }
@@ -99,7 +99,7 @@ public final class TreeInstall implements StateInstall {
      *
      * @param entries the number of entries below the node, or 0 if it is unknown
      */
-    private record Expected(Digest digest, int valueBytes, long entries) {
+    private record ExpectedContent(Digest digest, int valueBytes, long entries) {
         static final int NODE = -1;
 
         boolean isNode() {
@@ -115,15 +115,15 @@ public final class TreeInstall implements StateInstall {
     }
 
     /** An available node, with the number of its children whose subtrees are incomplete. */
-    private static final class Open {
+    private static final class IncompleteNode {
         final Digest digest;
         final boolean inner;
-        int waiting;
+        int pendingChildren;
 
-        Open(Digest digest, boolean inner, int waiting) {
+        IncompleteNode(Digest digest, boolean inner, int pendingChildren) {
             this.digest = digest;
             this.inner = inner;
-            this.waiting = waiting;
+            this.pendingChildren = pendingChildren;
         }
     }
 
@@ -135,16 +135,16 @@ public final class TreeInstall implements StateInstall {
 
     private final long seq;
     private final Digest root;
-    private final Local local;
-    private final TreeMap<Bytes, Expected> unexamined = new TreeMap<>();
-    private final TreeMap<Bytes, Expected> missing = new TreeMap<>();
-    private final TreeMap<Bytes, Open> open = new TreeMap<>();
+    private final Target target;
+    private final TreeMap<Bytes, ExpectedContent> unexamined = new TreeMap<>();
+    private final TreeMap<Bytes, ExpectedContent> missing = new TreeMap<>();
+    private final TreeMap<Bytes, IncompleteNode> incompleteNodes = new TreeMap<>();
 
     /** The inner nodes whose subtrees are complete, in the local tree or the staging area. */
-    private final TreeMap<Bytes, Digest> whole;
+    private final TreeMap<Bytes, Digest> completeSubtrees;
 
     /** The number of quarantined states that have been searched for the missing nodes. */
-    private int copies;
+    private int searchedCopyCount;
 
     private Phase phase = Phase.FETCHING;
     private Consumer<Boolean> onEnd = installed -> {};
@@ -158,31 +158,31 @@ public final class TreeInstall implements StateInstall {
      *
      * @param before the transfer that this one replaces, or null if there is none or the state has changed since
      */
-    public TreeInstall(long seq, Digest root, Local local, @Nullable TreeInstall before) {
+    public TreeInstall(long seq, Digest root, Target target, @Nullable TreeInstall before) {
         this.seq = seq;
         this.root = root;
-        this.local = local;
-        this.whole = before == null ? new TreeMap<>() : before.whole;
+        this.target = target;
+        this.completeSubtrees = before == null ? new TreeMap<>() : before.completeSubtrees;
         plan();
     }
 
     /** Recomputes the missing nodes after the local tree has changed. */
     public void replan() {
-        whole.clear();
+        completeSubtrees.clear();
         plan();
     }
 
     private void plan() {
         unexamined.clear();
         missing.clear();
-        open.clear();
+        incompleteNodes.clear();
         entriesMissing = 0;
-        if (local.holds(seq, root)) {
+        if (target.hasCheckpoint(seq, root)) {
             return;
         }
-        TreeNode mine = local.node(Bytes.EMPTY);
+        TreeNode mine = target.node(Bytes.EMPTY);
         if (mine == null || !mine.digest().equals(root)) {
-            unexamined.put(Bytes.EMPTY, new Expected(root, Expected.NODE, 0));
+            unexamined.put(Bytes.EMPTY, new ExpectedContent(root, ExpectedContent.NODE, 0));
         }
     }
 
@@ -197,20 +197,23 @@ public final class TreeInstall implements StateInstall {
     }
 
     @Override
-    public List<Bytes> missing(Set<Bytes> except, int max) {
-        if (phase != Phase.FETCHING || !local.keepsUp()) {
+    public List<Bytes> missingPaths(Set<Bytes> except, int max) {
+        if (phase != Phase.FETCHING || !target.hasStagingCapacity()) {
             return List.of();
         }
-        if (copies != local.copies()) {
-            copies = local.copies();
+        if (searchedCopyCount != target.indexedCopyCount()) {
+            searchedCopyCount = target.indexedCopyCount();
             unexamined.putAll(missing);
             missing.clear();
         }
         int wanted = Math.max(1, except.size() + max);
         for (int i = 0;
-                i < EXAMINED_PER_CALL_MAX && missing.size() < wanted && !unexamined.isEmpty() && local.keepsUp();
+                i < EXAMINED_PER_CALL_MAX
+                        && missing.size() < wanted
+                        && !unexamined.isEmpty()
+                        && target.hasStagingCapacity();
                 i++) {
-            Map.Entry<Bytes, Expected> next = unexamined.pollFirstEntry();
+            Map.Entry<Bytes, ExpectedContent> next = unexamined.pollFirstEntry();
             examine(next.getKey(), next.getValue());
         }
         List<Bytes> paths = new ArrayList<>(Math.min(max, missing.size()));
@@ -225,19 +228,19 @@ public final class TreeInstall implements StateInstall {
         return paths;
     }
 
-    private void examine(Bytes path, Expected expected) {
-        if (Objects.equals(whole.get(path), expected.digest())) {
+    private void examine(Bytes path, ExpectedContent expected) {
+        if (Objects.equals(completeSubtrees.get(path), expected.digest())) {
             entriesMissing -= expected.entries();
-            finished(path);
+            completeSubtree(path);
             return;
         }
-        Bytes staged = local.staged(path);
-        if (staged != null && expected.matches(staged) && fits(path, staged, expected)) {
+        Bytes staged = target.staged(path);
+        if (staged != null && expected.matches(staged) && isWellFormed(path, staged, expected)) {
             descend(path, staged, expected);
             return;
         }
-        Bytes saved = local.saved(expected.digest(), !expected.isNode());
-        if (saved != null && expected.matches(saved) && fits(path, saved, expected)) {
+        Bytes saved = target.salvaged(expected.digest(), !expected.isNode());
+        if (saved != null && expected.matches(saved) && isWellFormed(path, saved, expected)) {
             stage(path, saved);
             descend(path, saved, expected);
         } else {
@@ -246,9 +249,9 @@ public final class TreeInstall implements StateInstall {
     }
 
     private void stage(Bytes path, Bytes content) {
-        local.stage(path, content);
+        target.stage(path, content);
         for (int length = path.size() - 1; length >= 0; length--) {
-            whole.remove(path.slice(0, length));
+            completeSubtrees.remove(path.slice(0, length));
         }
     }
 
@@ -257,11 +260,11 @@ public final class TreeInstall implements StateInstall {
     public boolean offer(StateNodes.Node node) {
         requirePhase(Phase.FETCHING);
         Bytes path = node.path();
-        Expected expected = missing.containsKey(path) ? missing.get(path) : unexamined.get(path);
+        ExpectedContent expected = missing.containsKey(path) ? missing.get(path) : unexamined.get(path);
         if (expected == null) {
             return true;
         }
-        if (!expected.matches(node.content()) || !fits(path, node.content(), expected)) {
+        if (!expected.matches(node.content()) || !isWellFormed(path, node.content(), expected)) {
             return false;
         }
         stage(path, node.content());
@@ -273,26 +276,26 @@ public final class TreeInstall implements StateInstall {
     }
 
     @Override
-    public Optional<Gap> gap(Set<Bytes> paths) {
-        if (local.readsCopies()) {
+    public Optional<Gap> describeGap(Set<Bytes> paths) {
+        if (target.isIndexingQuarantine()) {
             return Optional.empty();
         }
         long lost = 0;
         List<String> places = new ArrayList<>();
         for (Bytes path : paths) {
-            Expected expected = missing.get(path);
+            ExpectedContent expected = missing.get(path);
             if (expected == null) {
                 continue;
             }
             lost += expected.isNode() ? expected.entries() : 1;
-            if (places.size() < PLACES_NAMED_MAX) {
-                places.add(expected.isNode() ? nameOfNode(path, expected.entries()) : nameOfValue(path));
+            if (places.size() < GAP_DESCRIPTIONS_MAX) {
+                places.add(expected.isNode() ? describeNode(path, expected.entries()) : describeValue(path));
             }
         }
         return Optional.of(new Gap(lost, places));
     }
 
-    private static String nameOfNode(Bytes path, long below) {
+    private static String describeNode(Bytes path, long below) {
         if (path.isEmpty()) {
             return "the root, and with it the way to all entries";
         }
@@ -303,42 +306,42 @@ public final class TreeInstall implements StateInstall {
         return below + " whose places in the tree begin with " + steps;
     }
 
-    private String nameOfValue(Bytes path) {
-        return arrived(seq, path.slice(0, path.size() - 2))
+    private String describeValue(Bytes path) {
+        return fetchedNode(seq, path.slice(0, path.size() - 2))
                 .map(leaf -> decodeChecked(leaf.content()))
                 .map(leaf -> ((Leaf) leaf).entries().get(path.get(path.size() - 1)))
-                .map(entry -> "the value of the key with these bytes: " + StateTree.bare(entry.key()))
+                .map(entry -> "the value of the key with these bytes: " + StateTree.stripKeyspace(entry.key()))
                 .orElse("a large value");
     }
 
     /** Returns a node for peers that fetch the same checkpoint, if its ancestors are available to verify it. */
-    public Optional<StateNodes.Node> arrived(long wantedSeq, Bytes path) {
+    public Optional<StateNodes.Node> fetchedNode(long wantedSeq, Bytes path) {
         boolean isValue = StateTree.isValuePath(path);
         int depth = path.size() - (isValue ? 2 : 0);
-        Bytes content = phase == Phase.OVER || wantedSeq != seq ? null : arrivedNode(Bytes.EMPTY, root);
+        Bytes content = phase == Phase.OVER || wantedSeq != seq ? null : fetchedNodeContent(Bytes.EMPTY, root);
         for (int i = 0; i < depth && content != null; i++) {
             int step = path.get(i);
             Child child = step >= 0 && step < StateTree.FANOUT && decodeChecked(content) instanceof Inner inner
                     ? inner.child(step)
                     : null;
-            content = child == null ? null : arrivedNode(path.slice(0, i + 1), child.digest());
+            content = child == null ? null : fetchedNodeContent(path.slice(0, i + 1), child.digest());
         }
         if (isValue && content != null) {
-            content = arrivedValue(path, decodeChecked(content));
+            content = fetchedValue(path, decodeChecked(content));
         }
         return Optional.ofNullable(content).map(found -> new StateNodes.Node(path, found));
     }
 
-    private @Nullable Bytes arrivedNode(Bytes path, Digest digest) {
-        TreeNode mine = local.node(path);
+    private @Nullable Bytes fetchedNodeContent(Bytes path, Digest digest) {
+        TreeNode mine = target.node(path);
         if (mine != null && mine.digest().equals(digest)) {
             return mine.encode();
         }
-        Bytes staged = local.staged(path);
+        Bytes staged = target.staged(path);
         return staged != null && Digest.of(staged).equals(digest) ? staged : null;
     }
 
-    private @Nullable Bytes arrivedValue(Bytes path, TreeNode above) {
+    private @Nullable Bytes fetchedValue(Bytes path, TreeNode above) {
         int index = path.get(path.size() - 1);
         if (!(above instanceof Leaf leaf)
                 || index < 0
@@ -349,34 +352,34 @@ public final class TreeInstall implements StateInstall {
         if (entry.valueDigest() == null) {
             return null;
         }
-        Expected expected = new Expected(entry.valueDigest(), entry.valueBytes(), 0);
-        Bytes mine = local.value(entry.key());
+        ExpectedContent expected = new ExpectedContent(entry.valueDigest(), entry.valueBytes(), 0);
+        Bytes mine = target.value(entry.key());
         if (mine != null && expected.matches(mine)) {
             return mine;
         }
-        Bytes staged = local.staged(path);
+        Bytes staged = target.staged(path);
         return staged != null && expected.matches(staged) ? staged : null;
     }
 
     @Override
-    public boolean complete() {
-        return phase == Phase.FETCHING && unexamined.isEmpty() && missing.isEmpty() && local.settled();
+    public boolean isComplete() {
+        return phase == Phase.FETCHING && unexamined.isEmpty() && missing.isEmpty() && target.isIdle();
     }
 
     @Override
     public void commit(Consumer<Boolean> toldAtTheEnd) {
         requirePhase(Phase.FETCHING);
-        if (!complete()) {
+        if (!isComplete()) {
             throw new IllegalStateException("the state of checkpoint " + seq + " lacks " + missing.size()
                     + " nodes, or a checkpoint is still being written to disk");
         }
         phase = Phase.COMMITTING;
         onEnd = toldAtTheEnd;
-        local.install(this);
+        target.install(this);
     }
 
     /** Called by the store with the outcome of {@link #commit}. */
-    public void ended(boolean installed) {
+    public void onCommitEnded(boolean installed) {
         requirePhase(Phase.COMMITTING);
         phase = installed ? Phase.OVER : Phase.FETCHING;
         if (!installed) {
@@ -386,8 +389,8 @@ public final class TreeInstall implements StateInstall {
     }
 
     @Override
-    public double committed() {
-        return phase == Phase.COMMITTING ? local.installed() : 0;
+    public double commitProgress() {
+        return phase == Phase.COMMITTING ? target.installProgress() : 0;
     }
 
     @Override
@@ -408,7 +411,7 @@ public final class TreeInstall implements StateInstall {
         return phase == Phase.FETCHING;
     }
 
-    public boolean isOver() {
+    public boolean isFinished() {
         return phase == Phase.OVER;
     }
 
@@ -419,7 +422,7 @@ public final class TreeInstall implements StateInstall {
     }
 
     /** Returns whether the content is well-formed. External input is validated even if its digest matches. */
-    private static boolean fits(Bytes path, Bytes content, Expected expected) {
+    private static boolean isWellFormed(Bytes path, Bytes content, ExpectedContent expected) {
         if (!expected.isNode()) {
             return true;
         }
@@ -432,9 +435,9 @@ public final class TreeInstall implements StateInstall {
     }
 
     /** Adds a node's children to the expected nodes, and returns the number of entries in the node itself. */
-    private int descend(Bytes path, Bytes content, Expected expected) {
+    private int descend(Bytes path, Bytes content, ExpectedContent expected) {
         if (!expected.isNode()) {
-            finished(path);
+            completeSubtree(path);
             return 0;
         }
         TreeNode node = decodeChecked(content);
@@ -453,21 +456,22 @@ public final class TreeInstall implements StateInstall {
             expectChildren(path, (Inner) node);
         }
         int waiting = unexamined.size() - before;
-        open.put(path, new Open(expected.digest(), node instanceof Inner, waiting));
+        incompleteNodes.put(path, new IncompleteNode(expected.digest(), node instanceof Inner, waiting));
         if (waiting == 0) {
-            finishedNode(path);
+            completeNode(path);
         }
         return here;
     }
 
     private void expectChildren(Bytes path, Inner inner) {
-        Inner mine = local.node(path) instanceof Inner localInner ? localInner : null;
+        Inner mine = target.node(path) instanceof Inner localInner ? localInner : null;
         for (int i = 0; i < StateTree.FANOUT; i++) {
             Child child = inner.child(i);
             Child same = mine == null ? null : mine.child(i);
             if (child != null && (same == null || !same.digest().equals(child.digest()))) {
                 unexamined.put(
-                        StateTree.childPath(path, i), new Expected(child.digest(), Expected.NODE, child.count()));
+                        StateTree.childPath(path, i),
+                        new ExpectedContent(child.digest(), ExpectedContent.NODE, child.count()));
                 entriesMissing += child.count();
             }
         }
@@ -478,30 +482,30 @@ public final class TreeInstall implements StateInstall {
         if (digest == null) {
             return;
         }
-        Expected expected = new Expected(digest, entry.valueBytes(), 0);
-        Bytes mine = local.value(entry.key());
+        ExpectedContent expected = new ExpectedContent(digest, entry.valueBytes(), 0);
+        Bytes mine = target.value(entry.key());
         if (mine == null || !expected.matches(mine)) {
             unexamined.put(StateTree.valuePath(leaf, index), expected);
         }
     }
 
     /** Marks a subtree as complete, which may also complete its parent. */
-    private void finishedNode(Bytes path) {
-        Open node = open.remove(path);
+    private void completeNode(Bytes path) {
+        IncompleteNode node = incompleteNodes.remove(path);
         if (node != null && node.inner) {
-            whole.put(path, node.digest);
+            completeSubtrees.put(path, node.digest);
         }
-        finished(path);
+        completeSubtree(path);
     }
 
-    private void finished(Bytes path) {
+    private void completeSubtree(Bytes path) {
         if (path.isEmpty()) {
             return;
         }
         Bytes parent = path.slice(0, path.size() - (StateTree.isValuePath(path) ? 2 : 1));
-        Open above = open.get(parent);
-        if (above != null && --above.waiting == 0) {
-            finishedNode(parent);
+        IncompleteNode above = incompleteNodes.get(parent);
+        if (above != null && --above.pendingChildren == 0) {
+            completeNode(parent);
         }
     }
 

@@ -94,7 +94,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
             return Objects.equals(value, other.value);
         }
 
-        public Bytes valueAtHand() {
+        public Bytes requireValue() {
             if (value == null) {
                 throw new IllegalStateException("the value of " + key + " is not at hand");
             }
@@ -109,7 +109,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
             out.putShort((short) key.size());
             put(out, key);
             out.putInt(valueBytes);
-            put(out, valueDigest != null ? valueDigest.toBytes() : valueAtHand());
+            put(out, valueDigest != null ? valueDigest.toBytes() : requireValue());
         }
 
         private static void put(ByteBuffer out, Bytes bytes) {
@@ -117,17 +117,17 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         }
 
         private static LeafEntry decode(ByteBuffer in) throws MalformedNode {
-            Bytes key = take(in, Short.toUnsignedInt(in.getShort()));
+            Bytes key = readBytes(in, Short.toUnsignedInt(in.getShort()));
             int size = in.getInt();
             if (key.isEmpty() || size < 0 || size > StateTree.VALUE_BYTES_MAX) {
                 throw new MalformedNode("an entry with a key of " + key.size() + " and a value of " + size + " bytes");
             }
             Bytes hash = Digest.of(key).toBytes();
             if (size > StateTree.INLINE_VALUE_BYTES_MAX) {
-                Bytes digest = take(in, Digest.SIZE);
+                Bytes digest = readBytes(in, Digest.SIZE);
                 return new LeafEntry(hash, key, size, Digest.copyOf(digest.toByteArray(), 0, Digest.SIZE), null);
             }
-            return new LeafEntry(hash, key, size, null, take(in, size));
+            return new LeafEntry(hash, key, size, null, readBytes(in, size));
         }
     }
 
@@ -272,7 +272,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         return new Inner(children);
     }
 
-    private static Bytes take(ByteBuffer in, int size) throws MalformedNode {
+    private static Bytes readBytes(ByteBuffer in, int size) throws MalformedNode {
         if (size > in.remaining()) {
             throw new MalformedNode("a node that ends early");
         }

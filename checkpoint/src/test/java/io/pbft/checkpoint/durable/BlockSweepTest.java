@@ -41,8 +41,8 @@ class BlockSweepTest {
         writer = new CheckpointWriter(
                 env,
                 tables,
-                new StateInstalls(env, tables, part, Runnable::run, () -> {}),
-                new Reclaimer(env, tables, Runnable::run, () -> {}),
+                new StateInstaller(env, tables, part, Runnable::run, () -> {}),
+                new SpaceReclaimer(env, tables, Runnable::run, () -> {}),
                 part.bytes(),
                 Runnable::run);
     }
@@ -67,7 +67,9 @@ class BlockSweepTest {
     }
 
     private List<NodeRef> roots() {
-        return env.read(tables::versions).all().stream().map(Version::root).toList();
+        return env.read(tables::versions).all().stream()
+                .map(StoredCheckpoint::root)
+                .toList();
     }
 
     private void advance(BlockSweep sweep, List<NodeRef> roots, long bytes) {

@@ -42,7 +42,7 @@ class CleaningTest {
                 folder.resolve("state"), "the state", 1 << 30, StateTables.TABLES_MAX, new StateCheck())) {
             StateTables tables = new StateTables(StateTables.Databases.open(env));
             try (Txn<ByteBuffer> txn = env.read()) {
-                Version current = tables.versions(txn).current();
+                StoredCheckpoint current = tables.versions(txn).current();
                 long live = new TreeDifference(tables.tree(txn), KeyIndex.changes((key, record) -> {}), () -> {})
                         .compare(null, current.root());
                 assertThat(current.liveBytes()).isEqualTo(live);
@@ -83,7 +83,7 @@ class CleaningTest {
                     }
                 }
             }
-            assertThat(LmdbStateStore.inspect(folder).damages()).isEmpty();
+            assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
             log();
         }
         assertThat(log().firstBlock()).as("cleaning has run").isGreaterThan(100);

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.tree.RootCalculator;
 import io.pbft.checkpoint.tree.StateInstall;
-import io.pbft.checkpoint.tree.StateRoot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.io.IOException;
@@ -68,7 +68,7 @@ class ConversionTest {
     }
 
     private void unpack(String name) throws IOException {
-        Folders.delete(folder.resolve("state"));
+        Directories.delete(folder.resolve("state"));
         Files.createDirectories(data().getParent());
         try (InputStream in = new GZIPInputStream(getClass().getResourceAsStream("/format1/" + name + ".mdb.gz"))) {
             Files.copy(in, data());
@@ -81,13 +81,13 @@ class ConversionTest {
             assertThat(store.systemEntries()).isEqualTo(model.systemEntries());
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1_000))
                     .isEqualTo(model.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1_000));
-            assertThat(store.holds(firstHeld - 1)).isFalse();
+            assertThat(store.hasCheckpoint(firstHeld - 1)).isFalse();
             for (long seq = Math.max(1, firstHeld); seq <= 3; seq++) {
                 assertThat(Trees.contents(store, seq)).isEqualTo(Trees.contents(model, seq));
             }
         }
-        LmdbStateStore.Contents found = LmdbStateStore.inspect(folder);
-        assertThat(found.damages()).isEmpty();
+        LmdbStateStore.StateSummary found = LmdbStateStore.inspect(folder);
+        assertThat(found.problems()).isEmpty();
         assertThat(found.root()).isEqualTo(model.root());
     }
 
@@ -110,7 +110,7 @@ class ConversionTest {
                 crashed = false;
             } catch (IllegalStateException e) {
                 assertThat(e).hasMessage("simulated crash");
-                assertThat(LmdbStateStore.inspect(folder).damages()).isEmpty();
+                assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
                 crashes++;
             }
             assertConverted(name.equals("checkpoints") ? 0 : 3);
@@ -126,7 +126,7 @@ class ConversionTest {
         try (StateSnapshot snapshot =
                 StateSnapshot.open(folder, false, 2, roots.get(1)).orElseThrow()) {
             assertThat(snapshot.systemEntry(Bytes.utf8("T"))).contains(Bytes.utf8("2"));
-            assertThat(StateRoot.of(snapshot.entries())).isEqualTo(roots.get(1));
+            assertThat(RootCalculator.of(snapshot.entries())).isEqualTo(roots.get(1));
         }
         assertThat(Files.readAllBytes(data())).isEqualTo(before);
     }
@@ -142,7 +142,7 @@ class ConversionTest {
         unpack("checkpoints");
         corrupt("v1/4;");
         try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
-            assertThat(store.holds(1)).isFalse();
+            assertThat(store.hasCheckpoint(1)).isFalse();
         }
         assertConverted(2);
     }
@@ -157,15 +157,15 @@ class ConversionTest {
                         StorageFailure.class,
                         failure -> assertThat(failure.isDamageOf(StorageFailure.Part.STATE))
                                 .isTrue());
-        LmdbStateStore.putAside(folder);
+        LmdbStateStore.quarantine(folder);
         try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
             StateInstall install = store.install(3, model.root());
-            while (store.copiesRead() == 0) {
+            while (store.searchableCopyCount() == 0) {
                 LockSupport.parkNanos(1_000_000);
             }
             int fetched = 0;
-            while (!install.complete()) {
-                for (Bytes path : install.missing(Set.of(), 10)) {
+            while (!install.isComplete()) {
+                for (Bytes path : install.missingPaths(Set.of(), 10)) {
                     assertThat(install.offer(model.node(3, path).orElseThrow())).isTrue();
                     fetched++;
                 }

@@ -39,8 +39,8 @@ final class InstallChild {
             Digest[] root = new Digest[1];
             change(source, seq, digest -> root[0] = digest);
             StateInstall install = target.install(seq, root[0]);
-            while (!install.complete()) {
-                for (Bytes path : install.missing(Set.of(), 64)) {
+            while (!install.isComplete()) {
+                for (Bytes path : install.missingPaths(Set.of(), 64)) {
                     install.offer(source.node(seq, path).orElseThrow());
                 }
             }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.store.MemoryStateStore;
@@ -88,7 +88,7 @@ class InstallCrashTest {
     }
 
     private void localWith(int entries) throws Exception {
-        Folders.delete(folder.resolve("state"));
+        Directories.delete(folder.resolve("state"));
         try (LmdbStateStore store = open()) {
             put(store.state(), 0, entries, 1);
             store.checkpoint(5, Map.of(), root -> {});
@@ -104,7 +104,7 @@ class InstallCrashTest {
         StateInstall install = store.install(SEQ_BEFORE, targetBefore);
         StateInstall.Progress progress = install.progress();
         while (progress.entries() == 0 || 2 * progress.entriesMissing() > progress.entries()) {
-            for (Bytes path : install.missing(Set.of(), 7)) {
+            for (Bytes path : install.missingPaths(Set.of(), 7)) {
                 assertThat(install.offer(source.node(SEQ_BEFORE, path).orElseThrow()))
                         .isTrue();
             }
@@ -153,8 +153,8 @@ class InstallCrashTest {
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000))
                     .isEqualTo(source.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000));
         }
-        LmdbStateStore.Contents found = LmdbStateStore.inspect(folder);
-        assertThat(found.damages()).isEmpty();
+        LmdbStateStore.StateSummary found = LmdbStateStore.inspect(folder);
+        assertThat(found.problems()).isEmpty();
         assertThat(found.root()).isEqualTo(target);
     }
 
@@ -165,8 +165,8 @@ class InstallCrashTest {
         int wholeAtOnce = 0;
         localWith(before);
         while (!installUntil(parts)) {
-            LmdbStateStore.Contents found = LmdbStateStore.inspect(folder);
-            assertThat(found.damages()).isEmpty();
+            LmdbStateStore.StateSummary found = LmdbStateStore.inspect(folder);
+            assertThat(found.problems()).isEmpty();
             if (found.seq() == SEQ) {
                 wholeAtOnce += isWholeAfterNoOrOnePart() ? 1 : 0;
             } else {
@@ -272,7 +272,7 @@ class InstallCrashTest {
             install.commit(installed -> {});
             callbacks.take().run();
             betweenParts = () -> {};
-            assertThat(store.repairs()).isEqualTo(new LmdbStateStore.Repairs(0, 0));
+            assertThat(store.repairs()).isEqualTo(new LmdbStateStore.RepairCounts(0, 0));
         }
         assertThat(failures).isEmpty();
         assertWhole();
@@ -288,14 +288,14 @@ class InstallCrashTest {
         source.checkpoint(SEQ + 1, Map.of(), root -> target = root);
         try (LmdbStateStore store = open()) {
             Semaphore mayBegin = new Semaphore(0);
-            store.pauses(() -> {
+            store.setPauseHook(() -> {
                 mayBegin.acquireUninterruptibly();
                 mayBegin.release();
             });
             StateInstall install = store.install(SEQ + 1, target);
             fetch(source, install);
             install.commit(installed -> {});
-            double committed = install.committed();
+            double committed = install.commitProgress();
             mayBegin.release();
             callbacks.take().run();
             assertThat(committed).isZero();

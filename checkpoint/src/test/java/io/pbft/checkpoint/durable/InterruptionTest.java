@@ -79,7 +79,7 @@ class InterruptionTest {
             }
         } finally {
             end.complete(true);
-            Threads.awaitEnd(interrupter);
+            Threads.joinUninterruptibly(interrupter);
         }
         try (SegmentJournal journal = open(false)) {
             assertThat(journal.load()).hasSize(entries);

@@ -145,12 +145,13 @@ class KeyIndexTest {
     void missingLinkIsRepairedByTheScrub() {
         edit(databases -> {
             deleteLink(databases);
-            StateScrub scrub = new StateScrub(databases.env(), new StateTables(databases));
-            List<Place> found = new ArrayList<>();
+            StateScrubber scrub = new StateScrubber(databases.env(), new StateTables(databases));
+            List<RecordLocation> found = new ArrayList<>();
             do {
                 found.addAll(scrub.step());
             } while (!scrub.isAtEnd());
-            new DamagedRecords(databases.env(), new StateTables(databases), Runnable::run, () -> {}).found(found);
+            new CorruptRecords(databases.env(), new StateTables(databases), Runnable::run, () -> {})
+                    .reportCorrupt(found);
         });
         assertIntact();
     }
@@ -169,7 +170,7 @@ class KeyIndexTest {
         }));
         int crashes = 0;
         for (boolean converted = false; !converted; ) {
-            assertThat(LmdbStateStore.inspect(folder).damages()).isEmpty();
+            assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
             PartSize crashing = new PartSize(1 << 20, () -> {
                 throw new IllegalStateException("crash");
             });

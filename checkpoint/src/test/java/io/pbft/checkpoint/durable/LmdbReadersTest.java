@@ -41,7 +41,7 @@ class LmdbReadersTest {
     @Timeout(120)
     void externalReaderKeepsItsSnapshotAcrossRestart() throws IOException, InterruptedException, ExecutionException {
         work(3);
-        CompletableFuture<ChildProcess.Said> reader = CompletableFuture.supplyAsync(() -> {
+        CompletableFuture<ChildProcess.Output> reader = CompletableFuture.supplyAsync(() -> {
             try {
                 return ChildProcess.run("true", ReaderChild.class, 1, folder.resolve("state"), folder);
             } catch (IOException | InterruptedException e) {

@@ -74,7 +74,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     }
 
     @Override
-    public void letTheDiskWork() {
+    public void awaitDiskWrites() {
         try {
             callbacks.put(callbacks.take());
         } catch (InterruptedException e) {
@@ -218,7 +218,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
             try (StateStore target = open()) {
                 StateInstall install = target.install(10, root[0]);
                 for (int i = 0; i < 100; i++) {
-                    Bytes path = install.missing(Set.of(), 1).get(0);
+                    Bytes path = install.missingPaths(Set.of(), 1).get(0);
                     assertThat(install.offer(source.node(10, path).orElseThrow()))
                             .isTrue();
                 }
@@ -296,18 +296,18 @@ public class LmdbStateStoreTest extends StateStoreContract {
             }
             try (StateStore target = open()) {
                 StateInstall install = target.install(10, root[0]);
-                List<Bytes> missing = install.missing(Set.of(held), 100);
+                List<Bytes> missing = install.missingPaths(Set.of(held), 100);
                 while (!missing.isEmpty()) {
                     for (Bytes path : missing) {
                         assertThat(install.offer(source.node(10, path).orElseThrow()))
                                 .isTrue();
                     }
-                    missing = install.missing(Set.of(held), 100);
+                    missing = install.missingPaths(Set.of(held), 100);
                 }
             }
             try (StateStore target = open()) {
                 StateInstall install = target.install(10, root[0]);
-                assertThat(install.missing(Set.of(), 9)).containsExactly(last.path());
+                assertThat(install.missingPaths(Set.of(), 9)).containsExactly(last.path());
                 flip(folder.resolve("one/state/data.mdb"), text);
                 install.offer(last);
                 List<Boolean> ends = new ArrayList<>();
@@ -338,16 +338,16 @@ public class LmdbStateStoreTest extends StateStoreContract {
             settle();
             StateInstall install = target.install(10, root[0]);
             fetch(source, install);
-            assertThat(install.committed()).isZero();
+            assertThat(install.commitProgress()).isZero();
             List<Double> parts = new ArrayList<>();
-            target.pauses(() -> parts.add(install.committed()));
+            target.setPauseHook(() -> parts.add(install.commitProgress()));
             commit(install);
             assertThat(parts).isSorted().hasSizeGreaterThan(3_000).allMatch(part -> part >= 0 && part <= 1);
             for (int tenth = 0; tenth < 10; tenth++) {
                 double from = tenth / 10.0;
                 assertThat(parts).as("from %s on", from).anyMatch(part -> part >= from && part < from + 0.1);
             }
-            assertThat(install.committed()).isZero();
+            assertThat(install.commitProgress()).isZero();
         }
     }
 
@@ -355,7 +355,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     @Test
     void killedInstallLeavesOldOrNewState() throws IOException, InterruptedException {
         for (int round = 1; round <= 3; round++) {
-            ChildProcess.Said said = ChildProcess.run("true", InstallChild.class, 12L * round, folder.resolve("one"));
+            ChildProcess.Output said = ChildProcess.run("true", InstallChild.class, 12L * round, folder.resolve("one"));
             assertThat(said.otherLines()).isEmpty();
             try (LmdbStateStore store = open()) {
                 assertThat(store.seq()).isGreaterThanOrEqualTo(said.last());
@@ -389,7 +389,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 .hasMessageContaining("checksum");
     }
 
-    /** {@link ScrubTest} checks that the node is then fetched from peers. */
+    /** {@link ScrubberTest} checks that the node is then fetched from peers. */
     @Test
     void aDamagedNodeIsNotServed() throws IOException {
         String value = "a short value in a leaf";
@@ -465,7 +465,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
         MemoryStateStore model = new MemoryStateStore(new MemoryStateStore.Disk());
         for (int round = 1; round <= 3; round++) {
             long killAt = 60L * round + 7;
-            ChildProcess.Said said = ChildProcess.run("true", StateChild.class, killAt, folder.resolve("one"));
+            ChildProcess.Output said = ChildProcess.run("true", StateChild.class, killAt, folder.resolve("one"));
             assertThat(said.last()).isGreaterThanOrEqualTo(killAt);
             try (LmdbStateStore store = open()) {
                 assertThat(store.seq()).isGreaterThanOrEqualTo(said.last());

@@ -2,7 +2,7 @@ package io.pbft.checkpoint.durable;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.checkpoint.io.Folders;
+import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.lmdb.LmdbPage;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
@@ -74,16 +74,16 @@ class QuarantineReaderTest {
     }
 
     /** Kinds of disk corruption. */
-    enum Damage {
+    enum CorruptionKind {
         FIRST_PAGES {
             @Override
-            void strike(FileChannel file, Random random) throws IOException {
+            void apply(FileChannel file, Random random) throws IOException {
                 file.write(ByteBuffer.allocate(2 * PAGE_BYTES), 0);
             }
         },
         PAGES_OF_ZEROS {
             @Override
-            void strike(FileChannel file, Random random) throws IOException {
+            void apply(FileChannel file, Random random) throws IOException {
                 for (int i = 0; i < 5; i++) {
                     file.write(ByteBuffer.allocate(PAGE_BYTES), randomPage(file, random) * PAGE_BYTES);
                 }
@@ -91,7 +91,7 @@ class QuarantineReaderTest {
         },
         GARBAGE {
             @Override
-            void strike(FileChannel file, Random random) throws IOException {
+            void apply(FileChannel file, Random random) throws IOException {
                 for (int i = 0; i < 5; i++) {
                     byte[] garbage = new byte[PAGE_BYTES];
                     random.nextBytes(garbage);
@@ -103,7 +103,7 @@ class QuarantineReaderTest {
         },
         BITS {
             @Override
-            void strike(FileChannel file, Random random) throws IOException {
+            void apply(FileChannel file, Random random) throws IOException {
                 for (int i = 0; i < 20; i++) {
                     long at = random.nextLong(file.size());
                     ByteBuffer one = ByteBuffer.allocate(1);
@@ -115,28 +115,28 @@ class QuarantineReaderTest {
         },
         END_CUT {
             @Override
-            void strike(FileChannel file, Random random) throws IOException {
+            void apply(FileChannel file, Random random) throws IOException {
                 file.truncate(file.size() - 10 * PAGE_BYTES - 100);
             }
         };
 
-        abstract void strike(FileChannel file, Random random) throws IOException;
+        abstract void apply(FileChannel file, Random random) throws IOException;
 
         static long randomPage(FileChannel file, Random random) throws IOException {
             return 2 + random.nextLong(file.size() / PAGE_BYTES - 2);
         }
     }
 
-    private void damageAndPutAside(Path replica, Damage damage) throws IOException {
+    private void damageAndPutAside(Path replica, CorruptionKind damage) throws IOException {
         try (FileChannel file = FileChannel.open(
                 replica.resolve("state/data.mdb"), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-            damage.strike(file, random);
+            damage.apply(file, random);
         }
-        LmdbStateStore.putAside(replica);
+        LmdbStateStore.quarantine(replica);
     }
 
     private static void awaitCopies(LmdbStateStore store, int copies) throws InterruptedException {
-        while (store.copiesRead() < copies) {
+        while (store.searchableCopyCount() < copies) {
             LockSupport.parkNanos(1_000_000);
         }
     }
@@ -161,7 +161,7 @@ class QuarantineReaderTest {
     /** The target is older than the quarantined state's latest checkpoint. */
     @ParameterizedTest
     @EnumSource
-    void salvagedNodesAreNotFetched(Damage damage) throws Exception {
+    void salvagedNodesAreNotFetched(CorruptionKind damage) throws Exception {
         Path other = folder.resolve("other");
         fill(other);
         fill(folder);
@@ -171,8 +171,8 @@ class QuarantineReaderTest {
             StateInstall install = store.install(1, root);
             awaitCopies(store, 1);
             int asked = 0;
-            while (!install.complete()) {
-                for (Bytes path : install.missing(Set.of(), 100)) {
+            while (!install.isComplete()) {
+                for (Bytes path : install.missingPaths(Set.of(), 100)) {
                     assertThat(install.offer(source.node(1, path).orElseThrow()))
                             .isTrue();
                     asked++;
@@ -187,20 +187,20 @@ class QuarantineReaderTest {
     /** No peer is needed, so this works even if all peers have lost their states. */
     @Test
     void differentlyCorruptCopiesCombineIntoOneState() throws Exception {
-        for (Damage damage : Damage.values()) {
+        for (CorruptionKind damage : CorruptionKind.values()) {
             fill(folder);
             damageAndPutAside(folder, damage);
         }
         try (LmdbStateStore store = open(folder)) {
             StateInstall install = store.install(1, root);
-            awaitCopies(store, Damage.values().length);
-            while (!install.complete()) {
-                assertThat(install.missing(Set.of(), 1)).isEmpty();
+            awaitCopies(store, CorruptionKind.values().length);
+            while (!install.isComplete()) {
+                assertThat(install.missingPaths(Set.of(), 1)).isEmpty();
             }
             commit(install);
             assertWhole(store);
         }
-        assertThat(Folders.aside(folder.resolve("state"))).hasSize(Damage.values().length);
+        assertThat(Directories.quarantinedCopies(folder.resolve("state"))).hasSize(CorruptionKind.values().length);
     }
 
     /** A random file with plausible leaves must be read to the end without producing a false match. */
@@ -221,8 +221,8 @@ class QuarantineReaderTest {
                 }
             }
             Path file = Files.write(folder.resolve("garbage"), garbage.array());
-            try (SavedNodes saved = new SavedNodes(file, 1_000)) {
-                assertThat(saved.read(() -> false)).isZero();
+            try (SalvageIndex saved = new SalvageIndex(file, 1_000)) {
+                assertThat(saved.indexFile(() -> false)).isZero();
                 assertThat(saved.find(Digest.of(Bytes.utf8("" + round)))).isNull();
             }
         }

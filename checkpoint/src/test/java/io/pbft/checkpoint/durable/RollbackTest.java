@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests a rollback to a corrupt checkpoint. {@link io.pbft.checkpoint.store.HeldCheckpointsContract} covers others. */
+/** Tests a rollback to a corrupt checkpoint. {@link io.pbft.checkpoint.store.RetainedCheckpointsContract} covers others. */
 @Timeout(120)
 class RollbackTest {
     @TempDir
@@ -63,7 +63,7 @@ class RollbackTest {
             assertThat(store.seq()).isEqualTo(20);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("second7"));
             StateInstall install = store.install(10, root);
-            assertThat(install.complete()).isTrue();
+            assertThat(install.isComplete()).isTrue();
             List<Boolean> ends = new ArrayList<>();
             install.commit(ends::add);
             callbacks.take().run();
@@ -75,7 +75,7 @@ class RollbackTest {
             assertThat(ends).containsExactly(false, true);
             assertThat(store.root()).isEqualTo(root);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("the first value of 7"));
-            assertThat(install.missing(Set.of(), 1)).isEmpty();
+            assertThat(install.missingPaths(Set.of(), 1)).isEmpty();
         }
     }
 

@@ -61,7 +61,7 @@ class SmallDiskTest {
 
     private void restart() {
         store.close();
-        LmdbStateStore.makeRoomToStart(disk);
+        LmdbStateStore.freeSpaceForStartup(disk);
         store = BulkLoad.open(disk, callbacks);
     }
 
@@ -162,7 +162,7 @@ class SmallDiskTest {
         }
         store.close();
         fillDisk();
-        LmdbStateStore.Contents before = LmdbStateStore.inspect(disk);
+        LmdbStateStore.StateSummary before = LmdbStateStore.inspect(disk);
         assertThatThrownBy(() -> StateCompaction.run(disk))
                 .isInstanceOf(StorageFailure.class)
                 .hasMessageMatching(".*the copy needs about 1\\d MiB and its disk has only \\d MiB available.*");

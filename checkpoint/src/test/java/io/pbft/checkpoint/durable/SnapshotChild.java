@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.ChildProcess;
-import io.pbft.checkpoint.tree.StateRoot;
+import io.pbft.checkpoint.tree.RootCalculator;
 import io.pbft.crypto.Digest;
 import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
@@ -16,7 +16,7 @@ final class SnapshotChild {
         Digest root = Digest.fromHex(arguments[2]);
         try (StateSnapshot snapshot =
                 StateSnapshot.open(Path.of(arguments[0]), true, seq, root).orElseThrow()) {
-            Digest read = StateRoot.of(snapshot.entries());
+            Digest read = RootCalculator.of(snapshot.entries());
             ChildProcess.reports().println(read.equals(root) ? "the same" : "something else");
             ChildProcess.reports().println(1);
             while (true) {

@@ -69,7 +69,7 @@ class StateCompactionTest {
             store.state().delete(BulkLoad.key(0));
             BulkLoad.checkpoint(store, callbacks);
         }
-        assertThat(LmdbStateStore.inspect(folder).damages()).isEmpty();
+        assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
     }
 
     @Test

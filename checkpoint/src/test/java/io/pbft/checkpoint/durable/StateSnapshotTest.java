@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.ChildProcess;
 import io.pbft.checkpoint.store.StateStore;
+import io.pbft.checkpoint.tree.RootCalculator;
 import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.checkpoint.tree.StateRoot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import java.nio.file.Path;
@@ -70,16 +70,16 @@ class StateSnapshotTest {
             List<StateEntry> all = entries(snapshot);
             assertThat(all).hasSize(size + 1).contains(new StateEntry(true, Bytes.utf8("T"), value(20, 1)));
             assertThat(snapshot.size()).isEqualTo(size + 1);
-            assertThat(StateRoot.of(all.iterator())).isEqualTo(last);
+            assertThat(RootCalculator.of(all.iterator())).isEqualTo(last);
             if (size > 0) {
                 Collections.swap(all, 0, size);
-                assertThatThrownBy(() -> StateRoot.of(all.iterator())).hasMessageContaining("is out of order");
+                assertThatThrownBy(() -> RootCalculator.of(all.iterator())).hasMessageContaining("is out of order");
             }
         }
         try (StateSnapshot snapshot =
                 StateSnapshot.open(folder, false, 10, first).orElseThrow()) {
             assertThat(entries(snapshot)).contains(new StateEntry(true, Bytes.utf8("T"), value(10, 1)));
-            assertThat(StateRoot.of(snapshot.entries())).isEqualTo(first);
+            assertThat(RootCalculator.of(snapshot.entries())).isEqualTo(first);
             assertThat(snapshot.systemEntry(Bytes.utf8("T"))).contains(value(10, 1));
             assertThat(snapshot.systemEntry(key(0))).isEmpty();
         }
@@ -96,7 +96,7 @@ class StateSnapshotTest {
             checkpoint(store, 20, 500);
             // 256 GiB: half of the address space that a process has on arm64 kernels with 39-bit addresses.
             String limit = "ulimit -v " + (256L << 20);
-            ChildProcess.Said said = ChildProcess.run(limit, SnapshotChild.class, 1, folder, 10, stable.toHex());
+            ChildProcess.Output said = ChildProcess.run(limit, SnapshotChild.class, 1, folder, 10, stable.toHex());
             assertThat(said.otherLines()).containsExactly("the same");
 
             long[] bytes = new long[2];

@@ -86,8 +86,8 @@ final class TransferBench {
         long started = System.nanoTime();
         StateInstall install = target.install(source.seq(), source.root());
         long nodes = 0;
-        while (!install.complete()) {
-            for (Bytes path : install.missing(Set.of(), 256)) {
+        while (!install.isComplete()) {
+            for (Bytes path : install.missingPaths(Set.of(), 256)) {
                 install.offer(source.node(source.seq(), path).orElseThrow());
                 nodes++;
             }

@@ -79,7 +79,7 @@ class WriteCostTest {
                 assertThat(closing.root()).isEqualTo(model.root());
                 assertThat(Trees.contents(closing, model.seq())).isEqualTo(Trees.contents(model, model.seq()));
             }
-            assertThat(LmdbStateStore.inspect(folder).damages()).isEmpty();
+            assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
         }
     }
 

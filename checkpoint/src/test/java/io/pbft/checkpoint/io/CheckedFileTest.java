@@ -89,10 +89,10 @@ class CheckedFileTest {
 
     @Test
     void cachedAndUncachedReadsReturnTheContent() throws IOException {
-        try (CheckedFile file = CheckedFile.uncached(path)) {
+        try (CheckedFile file = CheckedFile.openUncached(path)) {
             assertReadsAll(file);
         }
-        try (CheckedFile file = CheckedFile.cached(path)) {
+        try (CheckedFile file = CheckedFile.openCached(path)) {
             assertReadsAll(file);
         }
     }
@@ -122,7 +122,7 @@ class CheckedFileTest {
         try (CheckedFile file = open(new Disk(blockBytes, 66_000, 67_000))) {
             assertReads(file, 0, 152);
             assertThatThrownBy(() -> file.read(66_500, ByteBuffer.allocate(16)))
-                    .isInstanceOf(CheckedFile.Unreadable.class)
+                    .isInstanceOf(CheckedFile.UnreadableException.class)
                     .hasMessageContaining("Input/output error");
             assertReads(file, 200_000, 4096);
         }

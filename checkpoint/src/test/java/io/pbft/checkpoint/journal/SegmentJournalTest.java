@@ -140,7 +140,7 @@ class SegmentJournalTest {
 
     /** Returns the entries that a restart would find if the writer crashed now. */
     private List<JournalEntry> written() {
-        return JournalScan.read(SegmentJournal.folder(folder), java.util.Optional.empty())
+        return JournalScan.read(SegmentJournal.directory(folder), java.util.Optional.empty())
                 .entries();
     }
 
@@ -163,7 +163,7 @@ class SegmentJournalTest {
     void withoutAThreadTheExecutorWritesGroups() {
         ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         List<Integer> order = new ArrayList<>();
-        int appends = JournalWriter.WAITING_MAX + 10;
+        int appends = JournalWriter.QUEUE_CAPACITY + 10;
         try (SegmentJournal journal = SegmentJournal.openWithoutThread(folder, tasks::add, failures::add)) {
             for (int i = 0; i < 3; i++) {
                 int number = i;
@@ -278,7 +278,7 @@ class SegmentJournalTest {
             for (int i = 0; i < 2; i++) {
                 Files.delete(folder.resolve("journal").resolve(DirectoryLock.FILE_NAME));
                 assertThat(journal.scrub()).isEmpty();
-                ChildProcess.Said second = ChildProcess.run("ulimit -t 20", JournalChild.class, 1, folder, 1);
+                ChildProcess.Output second = ChildProcess.run("ulimit -t 20", JournalChild.class, 1, folder, 1);
                 assertThat(second.last()).isZero();
                 assertThat(second.otherLines())
                         .singleElement()
@@ -510,7 +510,7 @@ class SegmentJournalTest {
             assertThat(segments().size()).isGreaterThan(2);
             Files.write(segments().get(old), copy);
             assertRefused("missing or damaged");
-            SegmentJournal.putAside(folder);
+            SegmentJournal.quarantine(folder);
         }
     }
 
@@ -575,15 +575,15 @@ class SegmentJournalTest {
                 appendAndWait(journal, entry(Kind.COMMIT, i, 0, "content " + i));
             }
         }
-        long id = JournalMark.peek(folder).orElseThrow().journal();
+        long id = JournalMark.peek(folder).orElseThrow().journalId();
         // The segment header and each group occupy one block.
-        flip(segments().get(0), 2 * JournalFormat.BLOCK_BYTES + JournalFormat.GROUP_HEAD_BYTES + 3);
+        flip(segments().get(0), 2 * JournalFormat.BLOCK_BYTES + JournalFormat.GROUP_HEADER_BYTES + 3);
         Path journal = folder.resolve("journal");
         assertThat(JournalScan.readUncached(journal, new JournalMark.Mark(id, 1))
-                        .damages())
+                        .problems())
                 .isEmpty();
         assertThat(JournalScan.readUncached(journal, new JournalMark.Mark(id, 3))
-                        .damages())
+                        .problems())
                 .isNotEmpty();
     }
 
@@ -653,7 +653,7 @@ class SegmentJournalTest {
 
     @Test
     void missingJournalIsDetectedAndRecreatedAfterQuarantine() throws IOException {
-        assertThat(SegmentJournal.wasBegun(folder)).isFalse();
+        assertThat(SegmentJournal.exists(folder)).isFalse();
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
         }
@@ -662,8 +662,8 @@ class SegmentJournalTest {
         }
         assertRefused("is gone");
         for (int i = 0; i < 2; i++) {
-            SegmentJournal.putAside(folder);
-            assertThat(SegmentJournal.wasBegun(folder)).isFalse();
+            SegmentJournal.quarantine(folder);
+            assertThat(SegmentJournal.exists(folder)).isFalse();
             try (SegmentJournal journal = open()) {
                 assertThat(journal.load()).isEmpty();
                 appendAndWait(journal, entry(Kind.COMMIT, 2, 0, "b"));
@@ -746,7 +746,7 @@ class SegmentJournalTest {
         long first = 1;
         for (int round = 0; round < 3; round++) {
             long killAt = first + 3_000L + 777L * round;
-            ChildProcess.Said said = ChildProcess.run("true", JournalChild.class, killAt, folder, first);
+            ChildProcess.Output said = ChildProcess.run("true", JournalChild.class, killAt, folder, first);
             assertThat(said.last()).isGreaterThanOrEqualTo(killAt);
             first = checkJournal(said.last());
         }
@@ -755,7 +755,7 @@ class SegmentJournalTest {
     /** Durable entries survive a failed write, and the journal continues once space is available. */
     @Test
     void fullDiskIsReportedAndDurableEntriesSurvive() throws IOException, InterruptedException {
-        ChildProcess.Said said = ChildProcess.run("ulimit -f 3000", JournalChild.class, Long.MAX_VALUE, folder, 1);
+        ChildProcess.Output said = ChildProcess.run("ulimit -f 3000", JournalChild.class, Long.MAX_VALUE, folder, 1);
         assertThat(said.last()).isPositive();
         assertThat(said.otherLines()).hasSize(1);
         assertThat(said.otherLines().get(0))

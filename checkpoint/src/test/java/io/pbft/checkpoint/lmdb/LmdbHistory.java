@@ -161,21 +161,21 @@ public final class LmdbHistory implements AutoCloseable {
     }
 
     /** Returns the same checksum as computed by LmdbPages. */
-    static long readByUs(Path data) throws IOException, LmdbPages.Damage {
+    static long readByFileCheck(Path data) throws IOException, LmdbFileCheck.CorruptionException {
         Sum sum = new Sum();
-        LmdbPages.check(data, sum);
+        LmdbFileCheck.check(data, sum);
         return sum.value();
     }
 
     /** Checks every table a few pages at a time, like the scrub. */
-    void scrub() throws IOException, LmdbPages.Damage {
+    void scrub() throws IOException, LmdbFileCheck.CorruptionException {
         for (String table : TABLES) {
             Bytes after = Bytes.EMPTY;
             do {
                 try (Txn<ByteBuffer> txn = env.txnRead();
-                        CheckedFile file = CheckedFile.uncached(data())) {
-                    after = LmdbPages.checkSome(file, txn.getId(), table, after, 7, new Sum())
-                            .next()
+                        CheckedFile file = CheckedFile.openUncached(data())) {
+                    after = LmdbFileCheck.checkPartially(file, txn.getId(), table, after, 7, new Sum())
+                            .resumeKey()
                             .orElse(Bytes.EMPTY);
                 }
             } while (!after.isEmpty());
@@ -195,7 +195,7 @@ public final class LmdbHistory implements AutoCloseable {
         env.close();
     }
 
-    public static final class Sum implements LmdbPages.Values {
+    public static final class Sum implements LmdbFileCheck.RecordCheck {
         private final CRC32C sum = new CRC32C();
 
         @Override

@@ -16,20 +16,20 @@ class LmdbHistoryTest {
 
     @ParameterizedTest
     @ValueSource(ints = {512, 1024, 2048, 4096, 8192, 16_384, 32_768})
-    void pageCheckAgreesWithLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbPages.Damage {
+    void pageCheckAgreesWithLmdbAfterEachCommit(int pageBytes) throws IOException, LmdbFileCheck.CorruptionException {
         for (int seed = 0; seed < 2; seed++) {
             try (LmdbHistory history = new LmdbHistory(folder.resolve("history-" + seed), seed, pageBytes, 600)) {
                 for (int i = 0; i < 40; i++) {
                     history.step();
-                    assertThat(LmdbHistory.readByUs(history.data()))
+                    assertThat(LmdbHistory.readByFileCheck(history.data()))
                             .as("seed %d, transaction %d", seed, i)
                             .isEqualTo(history.readByLmdb());
                     if (i % 10 == 0) {
                         history.scrub();
                     }
                 }
-                assertThat(LmdbHistory.readByUs(history.copy())).isEqualTo(history.readByLmdb());
-                assertThat(LmdbHistory.readByUs(history.copy(CopyFlags.MDB_CP_COMPACT)))
+                assertThat(LmdbHistory.readByFileCheck(history.copy())).isEqualTo(history.readByLmdb());
+                assertThat(LmdbHistory.readByFileCheck(history.copy(CopyFlags.MDB_CP_COMPACT)))
                         .isEqualTo(history.readByLmdb());
             }
         }

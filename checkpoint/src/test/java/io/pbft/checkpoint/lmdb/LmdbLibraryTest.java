@@ -21,7 +21,7 @@ class LmdbLibraryTest {
     void aKilledProcessLeavesNoNativeCodeBehind() throws IOException, InterruptedException {
         Path temporary = Files.createDirectory(folder.resolve("tmp"));
         String shell = "export JAVA_TOOL_OPTIONS='-Djava.io.tmpdir=" + temporary + "'";
-        ChildProcess.Said said = ChildProcess.run(shell, StateChild.class, 1, folder.resolve("state"));
+        ChildProcess.Output said = ChildProcess.run(shell, StateChild.class, 1, folder.resolve("state"));
         assertThat(said.last()).isPositive();
         assertThat(temporary).isEmptyDirectory();
     }

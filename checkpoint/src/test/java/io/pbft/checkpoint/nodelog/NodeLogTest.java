@@ -24,10 +24,10 @@ class NodeLogTest {
             env.write(txn -> {
                 log.append(txn, 1, ByteBuffer.allocate(1_000));
                 log.append(txn, 1L << 29, ByteBuffer.allocate(1_000));
-                assertThat(log.cleaning(txn, root, 2_000, 100, 0).requiredBefore())
+                assertThat(log.planCleaning(txn, root, 2_000, 100, 0).requiredBefore())
                         .isEqualTo(1);
                 log.append(txn, (1L << 30) + 1, ByteBuffer.allocate(1_000));
-                assertThat(log.cleaning(txn, root, 3_000, 100, 0).requiredBefore())
+                assertThat(log.planCleaning(txn, root, 3_000, 100, 0).requiredBefore())
                         .isEqualTo(2);
             });
         }

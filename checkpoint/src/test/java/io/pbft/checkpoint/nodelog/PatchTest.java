@@ -17,7 +17,7 @@ class PatchTest {
         byte[] value = new byte[valueBytes];
         random.nextBytes(value);
         return LeafItem.of(Bytes.utf8("key/" + random.nextInt()), Bytes.wrap(value))
-                .at(NodeLog.address(1 + random.nextInt(1000), 0));
+                .withValueAddress(NodeLog.address(1 + random.nextInt(1000), 0));
     }
 
     private List<LeafItem> items(int count, int valueBytesMin, int valueBytesMax) {
@@ -29,7 +29,7 @@ class PatchTest {
     }
 
     private static byte[] between(StoredNode base, StoredNode node) {
-        return Patch.between(new StoredNode.Base(7, base.body(), base.links()), node);
+        return Patch.between(new StoredNode.Base(7, base.body(), base.linkCount()), node);
     }
 
     @Test
@@ -92,7 +92,7 @@ class PatchTest {
         for (int bit = 0; bit < Byte.SIZE * base.body().length; bit++) {
             byte[] corrupt = base.body().clone();
             corrupt[bit / Byte.SIZE] ^= (byte) (1 << (bit % Byte.SIZE));
-            byte[] patch = Patch.between(new StoredNode.Base(7, corrupt, base.links()), node);
+            byte[] patch = Patch.between(new StoredNode.Base(7, corrupt, base.linkCount()), node);
             if (patch != null) {
                 patched++;
                 assertThat(Arrays.equals(Patch.apply(corrupt, patch), node.body()))

@@ -76,12 +76,12 @@ public class MemoryStateStoreTest extends StateStoreContract {
 
         StateInstall install = target.install(10, root.get(0));
         offerMissing(source, install);
-        assertThat(install.missing(Set.of(), 1)).isEmpty();
-        assertThat(install.complete()).isFalse();
+        assertThat(install.missingPaths(Set.of(), 1)).isEmpty();
+        assertThat(install.isComplete()).isFalse();
         writes.remove().run();
-        assertThat(install.missing(Set.of(), 1)).isNotEmpty();
+        assertThat(install.missingPaths(Set.of(), 1)).isNotEmpty();
         offerMissing(source, install);
-        assertThat(install.complete()).isTrue();
+        assertThat(install.isComplete()).isTrue();
         List<Boolean> ends = new ArrayList<>();
         install.commit(ends::add);
         assertThat(ends).isEmpty();
@@ -92,13 +92,13 @@ public class MemoryStateStoreTest extends StateStoreContract {
     }
 
     private static void offerMissing(StateStore source, StateInstall install) {
-        List<Bytes> missing = install.missing(Set.of(), 9);
+        List<Bytes> missing = install.missingPaths(Set.of(), 9);
         while (!missing.isEmpty()) {
             for (Bytes path : missing) {
                 assertThat(install.offer(source.node(install.seq(), path).orElseThrow()))
                         .isTrue();
             }
-            missing = install.missing(Set.of(), 9);
+            missing = install.missingPaths(Set.of(), 9);
         }
     }
 }

@@ -23,7 +23,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests the behavior that every {@link StateStore} must have. */
-public abstract class StateStoreContract extends HeldCheckpointsContract {
+public abstract class StateStoreContract extends RetainedCheckpointsContract {
     /** Opens a second, empty store. */
     public abstract StateStore openOther();
 
@@ -31,7 +31,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     public void settle() {}
 
     /** Waits for the store's background work without running its callbacks. */
-    public void letTheDiskWork() {}
+    public void awaitDiskWrites() {}
 
     public static Bytes utf8(String text) {
         return Bytes.utf8(text);
@@ -63,7 +63,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             assertThat(store.state().get(utf8("a"))).isEmpty();
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10)).isEmpty();
             assertThat(store.state().delete(utf8("a"))).isFalse();
-            assertThat(store.holds(0)).isTrue();
+            assertThat(store.hasCheckpoint(0)).isTrue();
         }
     }
 
@@ -261,7 +261,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             store.state().put(utf8("k"), utf8("3"));
             checkpoint(store, 30, Map.of());
             store.release(30, Set.of());
-            assertThat(store.holds(10)).isFalse();
+            assertThat(store.hasCheckpoint(10)).isFalse();
             assertThat(store.node(10, Bytes.EMPTY)).isEmpty();
             assertThat(rootOf(store, 20)).contains(second);
             assertThat(store.node(30, Bytes.fromHex("05"))).isEmpty();
@@ -283,8 +283,8 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
     }
 
     public static void fetch(StateStore source, StateInstall install) {
-        while (!install.complete()) {
-            for (Bytes path : install.missing(Set.of(), 7)) {
+        while (!install.isComplete()) {
+            for (Bytes path : install.missingPaths(Set.of(), 7)) {
                 assertThat(install.offer(source.node(install.seq(), path).orElseThrow()))
                         .isTrue();
             }
@@ -359,8 +359,8 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             Digest root = checkpoint(source, 10, Map.of());
             StateInstall install = target.install(10, root);
             Random random = new Random(1);
-            while (!install.complete()) {
-                Bytes path = install.missing(Set.of(), 1).get(0);
+            while (!install.isComplete()) {
+                Bytes path = install.missingPaths(Set.of(), 1).get(0);
                 StateNodes.Node right = source.node(10, path).orElseThrow();
                 byte[] wrong = right.content().toByteArray();
                 wrong[random.nextInt(wrong.length)] ^= (byte) (1 + random.nextInt(255));
@@ -368,7 +368,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
                         .isFalse();
                 assertThat(install.offer(new StateNodes.Node(path, Bytes.EMPTY)))
                         .isFalse();
-                assertThat(install.missing(Set.of(), 1)).containsExactly(path);
+                assertThat(install.missingPaths(Set.of(), 1)).containsExactly(path);
                 assertThat(install.offer(right)).isTrue();
                 assertThat(install.offer(right)).isTrue();
             }
@@ -384,7 +384,7 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             fill(source.state(), 0, 500, 0);
             StateInstall first = target.install(10, checkpoint(source, 10, Map.of()));
             for (int i = 0; i < 60; i++) {
-                Bytes path = first.missing(Set.of(), 1).get(0);
+                Bytes path = first.missingPaths(Set.of(), 1).get(0);
                 assertThat(first.offer(source.node(10, path).orElseThrow())).isTrue();
             }
             assertThatThrownBy(() -> first.commit(end -> {})).isInstanceOf(IllegalStateException.class);
@@ -413,14 +413,14 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             fetch(source, install);
             List<Boolean> ends = new ArrayList<>();
             install.commit(ends::add);
-            letTheDiskWork();
+            awaitDiskWrites();
             if (ends.isEmpty()) {
                 assertThat(target.seq()).isEqualTo(5);
                 assertThat(target.root()).isEqualTo(before);
                 assertThat(scan(target.state(), "", "", 9)).isEqualTo("k1=before k2=since");
                 assertThat(target.systemEntries()).containsExactly(new StateView.Entry(utf8("t"), utf8("5")));
-                assertThat(install.complete()).isFalse();
-                assertThat(install.missing(Set.of(), 9)).isEmpty();
+                assertThat(install.isComplete()).isFalse();
+                assertThat(install.missingPaths(Set.of(), 9)).isEmpty();
                 assertThatThrownBy(install::abandon).isInstanceOf(IllegalStateException.class);
                 assertThatThrownBy(() -> target.install(20, root)).isInstanceOf(IllegalStateException.class);
                 assertThatThrownBy(() -> target.checkpoint(6, Map.of(), digest -> {}))
@@ -445,12 +445,12 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             fetch(source, target.install(10, first));
             StateInstall between = target.install(20, second);
             for (int i = 0; i < 30; i++) {
-                Bytes path = between.missing(Set.of(), 1).get(0);
+                Bytes path = between.missingPaths(Set.of(), 1).get(0);
                 assertThat(between.offer(source.node(20, path).orElseThrow())).isTrue();
             }
-            assertThat(between.complete()).isFalse();
+            assertThat(between.isComplete()).isFalse();
             StateInstall back = target.install(10, first);
-            assertThat(back.complete()).isFalse();
+            assertThat(back.isComplete()).isFalse();
             fetch(source, back);
             assertThat(back.progress().bytesReceived())
                     .isPositive()
@@ -468,8 +468,8 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
             fill(source.state(), 0, 2_000, 0);
             StateInstall install = target.install(10, checkpoint(source, 10, Map.of()));
             long missing = Long.MAX_VALUE;
-            while (!install.complete()) {
-                for (Bytes path : install.missing(Set.of(), 50)) {
+            while (!install.isComplete()) {
+                for (Bytes path : install.missingPaths(Set.of(), 50)) {
                     assertThat(install.offer(source.node(10, path).orElseThrow()))
                             .isTrue();
                 }
@@ -493,15 +493,17 @@ public abstract class StateStoreContract extends HeldCheckpointsContract {
                 checkpoint(store, i, Map.of());
                 store.release(i, Set.of(2L));
             }
-            assertThat(store.holds(1)).isFalse();
-            assertThat(store.holds(2)).isTrue();
-            assertThat(store.holds(3)).isFalse();
+            assertThat(store.hasCheckpoint(1)).isFalse();
+            assertThat(store.hasCheckpoint(2)).isTrue();
+            assertThat(store.hasCheckpoint(3)).isFalse();
             for (int i = 7; i <= 30; i++) {
                 store.state().put(utf8("k"), utf8("v" + i));
                 checkpoint(store, i, Map.of());
                 store.release(i, LongStream.rangeClosed(1, i).boxed().collect(Collectors.toSet()));
             }
-            assertThat(LongStream.rangeClosed(1, 30).filter(store::holds).count())
+            assertThat(LongStream.rangeClosed(1, 30)
+                            .filter(store::hasCheckpoint)
+                            .count())
                     .isEqualTo(8);
         }
     }

@@ -122,7 +122,7 @@ class StateTreeTest {
         }
         assertThat(oneByOne.digest()).isEqualTo(tree.digest());
         TreeMap<Bytes, Bytes> found = new TreeMap<>();
-        TREE.forEach(tree, entry -> found.put(entry.key(), entry.valueAtHand()));
+        TREE.forEach(tree, entry -> found.put(entry.key(), entry.requireValue()));
         assertThat(found).isEqualTo(model);
     }
 
@@ -157,7 +157,7 @@ class StateTreeTest {
             flipped[flipped.length - 1] ^= 1;
             seen.add(changed(tree, key(i), Optional.of(Bytes.wrap(flipped))));
             seen.add(changed(tree, key(1000 + i), Optional.of(value)));
-            Bytes system = StateTree.key(StateTree.SYSTEM, StateTree.bare(key(i)));
+            Bytes system = StateTree.key(StateTree.SYSTEM, StateTree.stripKeyspace(key(i)));
             seen.add(changed(tree, system, Optional.of(value)));
         }
         assertThat(seen).doesNotHaveDuplicates();

@@ -21,9 +21,9 @@ class TreeInstallTest {
     private Digest root = Digest.ZERO;
 
     /** A store that has only a staging area. */
-    private static final class StagingOnly implements TreeInstall.Local {
+    private static final class StagingOnly implements TreeInstall.Target {
         @Override
-        public boolean holds(long seq, Digest root) {
+        public boolean hasCheckpoint(long seq, Digest root) {
             return false;
         }
 
@@ -53,12 +53,12 @@ class TreeInstallTest {
         }
 
         @Override
-        public boolean keepsUp() {
+        public boolean hasStagingCapacity() {
             return keepsUp;
         }
 
         @Override
-        public boolean settled() {
+        public boolean isIdle() {
             return true;
         }
 
@@ -81,8 +81,8 @@ class TreeInstallTest {
 
     private int fetch(TreeInstall install) {
         int nodes = 0;
-        while (!install.complete()) {
-            for (Bytes path : install.missing(Set.of(), 100)) {
+        while (!install.isComplete()) {
+            for (Bytes path : install.missingPaths(Set.of(), 100)) {
                 assertThat(install.offer(source.node(install.seq(), path).orElseThrow()))
                         .isTrue();
                 nodes++;
@@ -111,8 +111,8 @@ class TreeInstallTest {
         local.lookedUp = 0;
         TreeInstall again = new TreeInstall(1, root, local, null);
         int before = 0;
-        while (!again.complete()) {
-            assertThat(again.missing(Set.of(), 100)).isEmpty();
+        while (!again.isComplete()) {
+            assertThat(again.missingPaths(Set.of(), 100)).isEmpty();
             assertThat(local.lookedUp - before).isBetween(1, TreeInstall.EXAMINED_PER_CALL_MAX);
             before = local.lookedUp;
         }
@@ -124,18 +124,18 @@ class TreeInstallTest {
     void noNodesAreRequestedWhileTheDiskIsBehind() {
         TreeInstall install = new TreeInstall(1, root, local, null);
         local.keepsUp = false;
-        assertThat(install.missing(Set.of(), 9)).isEmpty();
+        assertThat(install.missingPaths(Set.of(), 9)).isEmpty();
         local.keepsUp = true;
-        assertThat(install.missing(Set.of(), 9)).containsExactly(Bytes.EMPTY);
-        assertThat(install.missing(Set.of(Bytes.EMPTY), 9)).isEmpty();
+        assertThat(install.missingPaths(Set.of(), 9)).containsExactly(Bytes.EMPTY);
+        assertThat(install.missingPaths(Set.of(Bytes.EMPTY), 9)).isEmpty();
     }
 
     @Test
     void missingListStaysShort() {
         TreeInstall install = new TreeInstall(1, root, local, null);
         int longest = 0;
-        while (!install.complete()) {
-            List<Bytes> missing = install.missing(Set.of(), 1_000_000);
+        while (!install.isComplete()) {
+            List<Bytes> missing = install.missingPaths(Set.of(), 1_000_000);
             longest = Math.max(longest, missing.size());
             for (Bytes path : missing.subList(0, Math.min(8, missing.size()))) {
                 install.offer(source.node(1, path).orElseThrow());

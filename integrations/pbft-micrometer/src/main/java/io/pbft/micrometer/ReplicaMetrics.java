@@ -27,10 +27,10 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
     private static final List<String> STATES =
             List.of("NORMAL", "NO_QUORUM", "VIEW_CHANGE", "REJOINING", "JOINING", "HALTED", "REMOVED");
 
-    private record Bound(MeterRegistry registry, Meter meter) {}
+    private record RegisteredMeter(MeterRegistry registry, Meter meter) {}
 
     private final ReplicaServer server;
-    private final List<Bound> bound = new ArrayList<>();
+    private final List<RegisteredMeter> registeredMeters = new ArrayList<>();
 
     public ReplicaMetrics(ReplicaServer server) {
         this.server = server;
@@ -41,7 +41,7 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
         ReplicaStatus now = server.status();
         Tags tags = Tags.of("replica", Integer.toString(now.id()));
         gauge(registry, tags, "pbft.view", "the current or pending view", ReplicaStatus::view);
-        gauge(registry, tags, "pbft.primary", "1 if this replica is the primary", ReplicaMetrics::primary);
+        gauge(registry, tags, "pbft.primary", "1 if this replica is the primary", ReplicaMetrics::primaryGaugeValue);
         gauge(registry, tags, "pbft.last.executed", "the last sequence number executed", ReplicaStatus::lastExecuted);
         gauge(registry, tags, "pbft.stable.checkpoint", "last stable checkpoint", ReplicaStatus::stableCheckpoint);
         gauge(registry, tags, "pbft.log.slots", "log window slots in use", ReplicaStatus::logSlots);
@@ -84,13 +84,13 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
         }
     }
 
-    private static double primary(ReplicaStatus status) {
+    private static double primaryGaugeValue(ReplicaStatus status) {
         return status.role().equals("primary") ? 1 : 0;
     }
 
     private void gauge(
             MeterRegistry registry, Tags tags, String name, String what, ToDoubleFunction<ReplicaStatus> value) {
-        bound.add(new Bound(
+        registeredMeters.add(new RegisteredMeter(
                 registry,
                 Gauge.builder(name, server, replica -> value.applyAsDouble(replica.status()))
                         .description(what)
@@ -100,7 +100,7 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
 
     private void counter(
             MeterRegistry registry, Tags tags, String name, String what, ToDoubleFunction<ReplicaStatus> value) {
-        bound.add(new Bound(
+        registeredMeters.add(new RegisteredMeter(
                 registry,
                 FunctionCounter.builder(name, server, replica -> value.applyAsDouble(replica.status()))
                         .description(what)
@@ -110,7 +110,7 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
 
     @Override
     public void close() {
-        bound.forEach(one -> one.registry().remove(one.meter()));
-        bound.clear();
+        registeredMeters.forEach(one -> one.registry().remove(one.meter()));
+        registeredMeters.clear();
     }
 }

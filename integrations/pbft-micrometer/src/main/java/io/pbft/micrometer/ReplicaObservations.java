@@ -34,7 +34,7 @@ public final class ReplicaObservations implements StateMachine {
 
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaObservations.class);
 
-    private static final String UNOBSERVED = "an operation could not be observed";
+    private static final String OBSERVATION_FAILED_MESSAGE = "an operation could not be observed";
 
     private final StateMachine inner;
     private final String replica;
@@ -57,12 +57,12 @@ public final class ReplicaObservations implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        return observed(operation, "ordered", unwrapped -> inner.apply(unwrapped, state));
+        return runObserved(operation, "ordered", unwrapped -> inner.apply(unwrapped, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return observed(operation, "read", unwrapped -> inner.query(unwrapped, state));
+        return runObserved(operation, "read", unwrapped -> inner.query(unwrapped, state));
     }
 
     @Override
@@ -70,7 +70,7 @@ public final class ReplicaObservations implements StateMachine {
         return inner.versionedServices();
     }
 
-    private Bytes observed(Operation operation, String mode, Function<Operation, Bytes> run) {
+    private Bytes runObserved(Operation operation, String mode, Function<Operation, Bytes> run) {
         if (!Traced.is(operation.payloadView())) {
             return run.apply(operation);
         }
@@ -79,10 +79,10 @@ public final class ReplicaObservations implements StateMachine {
         try {
             return run.apply(operation.withPayload(traced.operation()));
         } catch (RuntimeException e) {
-            quietly(() -> observation.error(e));
+            runIgnoringFailure(() -> observation.error(e));
             throw e;
         } finally {
-            quietly(observation::stop);
+            runIgnoringFailure(observation::stop);
         }
     }
 
@@ -98,17 +98,17 @@ public final class ReplicaObservations implements StateMachine {
                     .highCardinalityKeyValue("pbft.seq", Long.toString(seq))
                     .start();
         } catch (RuntimeException e) {
-            LOG.warn(UNOBSERVED, e);
+            LOG.warn(OBSERVATION_FAILED_MESSAGE, e);
             return Observation.NOOP;
         }
     }
 
     /** Logs and suppresses observation failures, because a local failure must not change a replicated result. */
-    private static void quietly(Runnable step) {
+    private static void runIgnoringFailure(Runnable step) {
         try {
             step.run();
         } catch (RuntimeException e) {
-            LOG.warn(UNOBSERVED, e);
+            LOG.warn(OBSERVATION_FAILED_MESSAGE, e);
         }
     }
 }

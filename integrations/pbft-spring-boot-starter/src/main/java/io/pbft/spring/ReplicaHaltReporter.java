@@ -15,7 +15,7 @@ import org.springframework.context.ApplicationListener;
 /** Reports a halted replica through the application's liveness state and health details. Thread-safe. */
 final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyEvent> {
     private final ApplicationEventPublisher events;
-    private volatile @Nullable Throwable cause;
+    private volatile @Nullable Throwable haltCause;
 
     /** The health of a replica, in a form that is independent of the version of Spring Boot. */
     record Report(String status, Map<String, Object> details) {}
@@ -27,7 +27,7 @@ final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyE
     /** Returns options that report a halt here and then call the application's own handler. */
     ServerOptions attachTo(ServerOptions options) {
         return options.withOnHalt(halt -> {
-            cause = halt;
+            haltCause = halt;
             try {
                 publishIfHalted();
             } finally {
@@ -43,7 +43,7 @@ final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyE
     }
 
     private void publishIfHalted() {
-        Throwable halt = cause;
+        Throwable halt = haltCause;
         if (halt != null) {
             AvailabilityChangeEvent.publish(events, halt, LivenessState.BROKEN);
         }
@@ -55,7 +55,7 @@ final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyE
         Map<String, Object> details = new LinkedHashMap<>();
         details.put("replica", status.id());
         details.put("state", status.state());
-        Throwable halt = cause;
+        Throwable halt = haltCause;
         String reason = status.halted() == null && halt != null ? halt.toString() : status.halted();
         if (reason != null) {
             details.put("halted", reason);

@@ -99,7 +99,7 @@ public final class InMemoryState implements State {
     }
 
     private <T> T run(boolean writable, Function<State, T> call) {
-        OperationView view = new OperationView(store, writable, new OperationView.EventRoom());
+        OperationView view = new OperationView(store, writable, new OperationView.EventBudget());
         boolean succeeded = false;
         try {
             T result = call.apply(view);

@@ -2,7 +2,7 @@ package io.pbft.testing;
 
 import io.pbft.replica.server.Corruption;
 import io.pbft.simulator.BehaviourSpec;
-import io.pbft.simulator.byzantine.LiveLiar;
+import io.pbft.simulator.byzantine.LiveByzantineReplica;
 
 /**
  * Injects Byzantine behavior into a replica to test a cluster's fault tolerance. Use this class for a replica that you
@@ -25,6 +25,6 @@ public final class Lies {
      * @throws IllegalArgumentException if a behavior is unknown
      */
     public static Corruption of(String behaviours, long seed, Runnable crash) {
-        return new LiveLiar(BehaviourSpec.ofReplica("behaviours", behaviours), seed, crash);
+        return new LiveByzantineReplica(BehaviourSpec.ofReplica("behaviours", behaviours), seed, crash);
     }
 }

@@ -60,33 +60,33 @@ public final class TestCluster implements AutoCloseable {
         private final int replicas;
         private final int clients;
         private final ProtocolParameters parameters;
-        private final Map<Integer, String> liars;
+        private final Map<Integer, String> byzantineBehaviours;
 
         private Plan(
                 Supplier<? extends StateMachine> machines,
                 int replicas,
                 int clients,
                 ProtocolParameters parameters,
-                Map<Integer, String> liars) {
+                Map<Integer, String> byzantineBehaviours) {
             this.machines = machines;
             this.replicas = replicas;
             this.clients = clients;
             this.parameters = parameters;
-            this.liars = liars;
+            this.byzantineBehaviours = byzantineBehaviours;
         }
 
         /** Sets the number of replicas. The default is 4. */
         public Plan withReplicas(int count) {
-            return new Plan(machines, count, clients, parameters, liars);
+            return new Plan(machines, count, clients, parameters, byzantineBehaviours);
         }
 
         /** Sets the number of client identities. The default is 1. */
         public Plan withClients(int count) {
-            return new Plan(machines, replicas, count, parameters, liars);
+            return new Plan(machines, replicas, count, parameters, byzantineBehaviours);
         }
 
         public Plan withParameters(ProtocolParameters other) {
-            return new Plan(machines, replicas, clients, other, liars);
+            return new Plan(machines, replicas, clients, other, byzantineBehaviours);
         }
 
         /**
@@ -98,7 +98,7 @@ public final class TestCluster implements AutoCloseable {
          */
         public Plan withLiar(int replica, String behaviours) {
             BehaviourSpec.ofReplica("withLiar", behaviours);
-            Map<Integer, String> more = new TreeMap<>(liars);
+            Map<Integer, String> more = new TreeMap<>(byzantineBehaviours);
             more.put(replica, behaviours);
             return new Plan(machines, replicas, clients, parameters, more);
         }
@@ -112,7 +112,7 @@ public final class TestCluster implements AutoCloseable {
     private final Plan plan;
     private final Path directory;
     private final ClusterConfig config;
-    private final List<Wire> wires = new ArrayList<>();
+    private final List<FaultInjector> faultInjectors = new ArrayList<>();
     private final List<@Nullable ReplicaServer> servers = new ArrayList<>();
     private final Map<Integer, PbftClient> clients = new TreeMap<>();
     private final Map<Integer, StateMachine> machines = new TreeMap<>();
@@ -126,7 +126,7 @@ public final class TestCluster implements AutoCloseable {
                     .withParameters(plan.parameters)
                     .in(directory);
             for (int id = 0; id < plan.replicas; id++) {
-                wires.add(new Wire());
+                faultInjectors.add(new FaultInjector());
                 servers.add(null);
                 restart(id);
             }
@@ -193,7 +193,7 @@ public final class TestCluster implements AutoCloseable {
     public void stop(int id) {
         ReplicaServer server = servers.get(id);
         if (server != null) {
-            wires.get(id).resume();
+            faultInjectors.get(id).resume();
             server.close();
             servers.set(id, null);
         }
@@ -202,11 +202,11 @@ public final class TestCluster implements AutoCloseable {
     /** Starts a replica from its stored data. A running replica is stopped first. */
     public void restart(int id) {
         stop(id);
-        Corruption corruption = wires.get(id);
-        String lies = plan.liars.get(id);
+        Corruption corruption = faultInjectors.get(id);
+        String lies = plan.byzantineBehaviours.get(id);
         if (lies != null) {
             // A crash is simulated by pausing the replica, because the test's process must continue.
-            Wire wire = wires.get(id);
+            FaultInjector wire = faultInjectors.get(id);
             Corruption liar = Lies.of(lies, id, wire::pause);
             corruption = (core, sealer, honest) -> liar.corrupt(core, sealer, wire.corrupt(core, sealer, honest));
         }
@@ -234,15 +234,16 @@ public final class TestCluster implements AutoCloseable {
         Bytes key = KeyFiles.readPrivate(directory.resolve("admin-0").resolve("key.pem"));
         Signer signer = new Ed25519().signer(key);
         try (PbftClient admin = PbftClient.connect(ClientConfig.of(config, Administrators.FIRST_ID, key))) {
-            int active = serve(admin, signer, ServiceChange.query(service, Long.MAX_VALUE));
-            serve(admin, signer, new ServiceChange(service, active, version, Long.MAX_VALUE));
+            int active = submitServiceChange(admin, signer, ServiceChange.query(service, Long.MAX_VALUE));
+            submitServiceChange(admin, signer, new ServiceChange(service, active, version, Long.MAX_VALUE));
         }
     }
 
     /** Returns the active version. */
-    private int serve(PbftClient admin, Signer signer, ServiceChange change) {
-        AdminOperation operation = new AdminOperation.Serve(change.approve(config.clusterId(), List.of(signer)));
-        AdminResult.Made made = (AdminResult.Made)
+    private int submitServiceChange(PbftClient admin, Signer signer, ServiceChange change) {
+        AdminOperation operation =
+                new AdminOperation.ActivateService(change.approve(config.clusterId(), List.of(signer)));
+        AdminResult.ChangeResult made = (AdminResult.ChangeResult)
                 AdminResult.decode(admin.call(operation.encode()).result());
         if (made.verdict() != AdminResult.Verdict.DONE) {
             throw new IllegalStateException("The replicas rejected the activation: " + made.verdict());
@@ -256,12 +257,12 @@ public final class TestCluster implements AutoCloseable {
      */
     public void pause(int id) {
         replica(id);
-        wires.get(id).pause();
+        faultInjectors.get(id).pause();
     }
 
     /** Resumes a paused replica, which then processes the messages that arrived in the meantime. */
     public void resume(int id) {
-        wires.get(id).resume();
+        faultInjectors.get(id).resume();
     }
 
     /** Partitions the given replicas from the rest in both directions. Clients can still reach both sides. */
@@ -271,18 +272,18 @@ public final class TestCluster implements AutoCloseable {
             one.add(id);
         }
         Set<Integer> other = new TreeSet<>();
-        for (int id = 0; id < wires.size(); id++) {
+        for (int id = 0; id < faultInjectors.size(); id++) {
             if (!one.contains(id)) {
                 other.add(id);
             }
         }
-        one.forEach(id -> wires.get(id).cut(other));
-        other.forEach(id -> wires.get(id).cut(one));
+        one.forEach(id -> faultInjectors.get(id).blockPeers(other));
+        other.forEach(id -> faultInjectors.get(id).blockPeers(one));
     }
 
     /** Ends a partition. */
     public void heal() {
-        wires.forEach(wire -> wire.cut(Set.of()));
+        faultInjectors.forEach(wire -> wire.blockPeers(Set.of()));
     }
 
     /** Closes the clients, stops the replicas and deletes the cluster directory. */

@@ -1,7 +1,7 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.GeneratedKeys;
 import io.pbft.crypto.PublicKey;
 import java.nio.file.Path;
@@ -30,8 +30,8 @@ public final class AdminOptions {
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
-    ClusterFolder folder() {
-        return dir.folder();
+    ClusterDirectory clusterDirectory() {
+        return dir.clusterDirectory();
     }
 
     boolean dryRun() {
@@ -43,7 +43,7 @@ public final class AdminOptions {
     }
 
     List<Path> keyFiles() {
-        return keyFiles(folder(), admins);
+        return keyFiles(clusterDirectory(), admins);
     }
 
     List<Path> keyFilesExcept(PublicKey key) {
@@ -53,7 +53,7 @@ public final class AdminOptions {
     }
 
     /** Returns the files given with {@code --admin}, or by default the key of administrator 0. */
-    static List<Path> keyFiles(ClusterFolder folder, List<Path> admins) {
+    static List<Path> keyFiles(ClusterDirectory folder, List<Path> admins) {
         return admins.isEmpty() ? List.of(folder.admin(0).resolve("key.pem")) : admins;
     }
 
@@ -63,10 +63,10 @@ public final class AdminOptions {
      * @throws io.pbft.cli.support.CliException if the cluster has no administrators, or the keys are not theirs
      */
     AdminSession connect() {
-        AdminSession session = connect(folder(), admins);
+        AdminSession session = connect(clusterDirectory(), admins);
         try {
             if (!dryRun) {
-                folder().advanceEra(session.inForce(session.standing()));
+                clusterDirectory().advanceEra(session.activeConfig(session.eraStatus()));
             }
             return session;
         } catch (RuntimeException e) {
@@ -75,7 +75,7 @@ public final class AdminOptions {
         }
     }
 
-    public static AdminSession connect(ClusterFolder folder, List<Path> admins) {
+    public static AdminSession connect(ClusterDirectory folder, List<Path> admins) {
         List<Path> keys = keyFiles(folder, admins);
         keys.forEach(key -> AdminSession.endRotation(folder, key));
         return AdminSession.connect(folder, folder.read(), keys);

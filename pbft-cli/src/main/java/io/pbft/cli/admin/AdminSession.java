@@ -1,9 +1,9 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.probe.ClientKey;
-import io.pbft.cli.probe.ClusterLook;
+import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
@@ -12,8 +12,8 @@ import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.Advice;
-import io.pbft.client.admin.internal.Configuration;
 import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
@@ -44,31 +44,31 @@ import org.slf4j.LoggerFactory;
  * Adapts an {@link AdminConnection} to the command line. It reads the keys from files, records changes in
  * {@code cluster.json}, and names commands in error messages. The caller must close it.
  */
-public final class AdminSession extends AdminConnection implements KeyRotation.Replicas {
+public final class AdminSession extends AdminConnection implements KeyRotation.Session {
     private static final Logger LOG = LoggerFactory.getLogger(AdminSession.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final Duration NEXT_KEY_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
     /** Long enough for a busy cluster to advance by a full log window. */
-    private static final Duration BEGIN_PATIENCE = Duration.ofSeconds(60);
+    private static final Duration ACTIVATION_TIMEOUT = Duration.ofSeconds(60);
 
-    private final ClusterFolder folder;
+    private final ClusterDirectory clusterDirectory;
 
     /** The active era as read before this session rotated its own key, after which the replicas reject its requests. */
-    private Optional<AdminResult.Standing> lastHeard = Optional.empty();
+    private Optional<AdminResult.EraStatus> eraBeforeRotation = Optional.empty();
 
-    private AdminSession(ClusterFolder folder, ClusterConfig cluster, List<Bytes> keys, Duration timeout) {
+    private AdminSession(ClusterDirectory clusterDirectory, ClusterConfig cluster, List<Bytes> keys, Duration timeout) {
         super(cluster, keys, timeout);
-        this.folder = folder;
+        this.clusterDirectory = clusterDirectory;
     }
 
-    static AdminSession connect(ClusterFolder folder, ClusterConfig cluster, List<Path> keyFiles) {
+    static AdminSession connect(ClusterDirectory folder, ClusterConfig cluster, List<Path> keyFiles) {
         return connect(folder, cluster, keyFiles, TIMEOUT);
     }
 
     private static AdminSession connect(
-            ClusterFolder folder, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
+            ClusterDirectory folder, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
         if (!cluster.administrators().exist()) {
             throw CliException.usage(folder.configFile()
                     + " lists no administrators, so the cluster serves only the clients in that file."
@@ -97,7 +97,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
      * Completes an interrupted rotation of an administrator's key. If the replicas accept the pending key, it replaces
      * the key file.
      */
-    static void endRotation(ClusterFolder folder, Path keyFile) {
+    static void endRotation(ClusterDirectory folder, Path keyFile) {
         Path next = keyFile.resolveSibling(KeyRotation.NEXT_KEY);
         ClusterConfig cluster = folder.read();
         if (!Files.exists(next)
@@ -131,9 +131,9 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
 
     @Override
     protected String advice(Advice advice) {
-        String dir = " --dir " + folder.path();
+        String dir = " --dir " + clusterDirectory.path();
         return switch (advice) {
-            case NO_ANSWER -> ". To check whether the change was applied, run: pbft config" + dir;
+            case NO_REPLY -> ". To check whether the change was applied, run: pbft config" + dir;
             case UPGRADE_UNFINISHED -> ". Finish the upgrade with: pbft upgrade activate" + dir;
             case CONCURRENT_CHANGE -> ". Check 'pbft config' and retry";
             case MISSING_SIGNATURES -> ". Pass each key with --admin";
@@ -151,7 +151,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
 
     /** Starts a change that updates the cluster directory and reports its progress on {@code err}. */
     Reconfiguration reconfiguration(PrintWriter err) {
-        return new Reconfiguration(this, new ReconfigurationProgress(folder, err));
+        return new Reconfiguration(this, new ReconfigurationProgress(clusterDirectory, err));
     }
 
     /**
@@ -159,15 +159,16 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
      *
      * @return the sequence number after which they are active
      */
-    long begin() {
-        long after = call(new AdminOperation.Begin(), AdminResult.Made.class).number();
-        long deadline = System.nanoTime() + BEGIN_PATIENCE.toNanos();
-        while (!isBegun()) {
+    long activateAdministrators() {
+        long after = call(new AdminOperation.ActivateRegistry(), AdminResult.ChangeResult.class)
+                .number();
+        long deadline = System.nanoTime() + ACTIVATION_TIMEOUT.toNanos();
+        while (!areAdministratorsActive()) {
             if (System.nanoTime() - deadline > 0) {
                 throw CliException.unreachable("version 2 becomes active after sequence number " + after
-                        + ", but the cluster did not reach it within " + BEGIN_PATIENCE.toSeconds()
-                        + " s. Find the cause with: pbft doctor --dir " + folder.path()
-                        + ". Then check with: pbft upgrade status --dir " + folder.path());
+                        + ", but the cluster did not reach it within " + ACTIVATION_TIMEOUT.toSeconds()
+                        + " s. Find the cause with: pbft doctor --dir " + clusterDirectory.path()
+                        + ". Then check with: pbft upgrade status --dir " + clusterDirectory.path());
             }
         }
         return after;
@@ -177,10 +178,11 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
      * Before the activation, replicas reject or ignore this query. Each attempt uses a new client to avoid the growing
      * retransmission backoff.
      */
-    private boolean isBegun() {
+    private boolean areAdministratorsActive() {
         try (PbftClient asking = PbftClient.connect(identity().withDeadline(POLL_TIMEOUT))) {
-            Bytes answer = asking.call(new AdminOperation.Standing().encode()).result();
-            return AdminResult.decode(answer) instanceof AdminResult.Standing;
+            Bytes answer =
+                    asking.call(new AdminOperation.ReadEraStatus().encode()).result();
+            return AdminResult.decode(answer) instanceof AdminResult.EraStatus;
         } catch (RejectedException e) {
             throw e;
         } catch (PbftException e) {
@@ -190,71 +192,72 @@ public final class AdminSession extends AdminConnection implements KeyRotation.R
     }
 
     /** Returns the active version of the service. */
-    int serviceInForce(String service) {
-        return serve(ServiceChange.query(service, validUntilMillis()));
+    int activeServiceVersion(String service) {
+        return submitServiceChange(ServiceChange.query(service, validUntilMillis()));
     }
 
     /** Upgrades the service from one version to another. */
     void upgradeService(String service, int from, int to) {
-        serve(new ServiceChange(service, from, to, validUntilMillis()));
+        submitServiceChange(new ServiceChange(service, from, to, validUntilMillis()));
     }
 
     /** Queries the status of each replica with the administrator's key, so no client key is needed. */
     List<ProbeResult> probe(ClusterConfig active) {
-        return ClusterLook.by(new ClientKey(identity().clientId(), identity().privateKey()), active, PROBE_TIMEOUT);
+        return ClusterProbe.queryAll(
+                new ClientKey(identity().clientId(), identity().privateKey()), active, PROBE_TIMEOUT);
     }
 
     /** Asks the replicas that run from this directory first, and probes over the network only if some are missing. */
     @Override
     protected Set<Integer> servingReplicas(ClusterConfig active) {
-        List<ReplicaRow> rows = ReplicaRow.askHere(folder, active);
-        Stream<ReplicaRow> remote = rows.stream().allMatch(row -> row.status() != null)
+        List<StatusResult> rows = StatusResult.queryLocal(clusterDirectory, active);
+        Stream<StatusResult> remote = rows.stream().allMatch(row -> row.status() != null)
                 ? Stream.empty()
                 : probe(active).stream()
-                        .map(seen -> new ReplicaRow(
+                        .map(seen -> new StatusResult(
                                 seen.id(),
                                 seen.news() == null ? null : seen.news().status(),
                                 seen.problem()));
         return Stream.concat(rows.stream(), remote)
-                .filter(ReplicaRow::serves)
-                .map(ReplicaRow::id)
+                .filter(StatusResult::isServing)
+                .map(StatusResult::id)
                 .collect(Collectors.toSet());
     }
 
     @Override
-    public void requireUnused(PublicKey key, Configuration now) {
+    public void requireUnusedKey(PublicKey key, RegistrySnapshot now) {
         try {
-            super.requireUnused(key, now);
+            super.requireUnusedKey(key, now);
         } catch (AdminException e) {
             if (e.reason() != AdminException.Reason.KEY_IN_USE) {
                 throw e;
             }
             throw CliException.failed("--public-key: this key is already in use, and each node needs its own. To see"
-                    + " its owner, run: pbft config --dir " + folder.path());
+                    + " its owner, run: pbft config --dir " + clusterDirectory.path());
         }
     }
 
     /** Uses a new client for each attempt. */
     @Override
-    protected Optional<AdminResult.Standing> recentStanding() {
+    protected Optional<AdminResult.EraStatus> recentEraStatus() {
         try (PbftClient reader = PbftClient.connect(identity().withDeadline(POLL_TIMEOUT))) {
-            return Optional.of(readStanding(reader, ReadMode.STALE, POLL_TIMEOUT));
+            return Optional.of(readEraStatus(reader, ReadMode.STALE, POLL_TIMEOUT));
         } catch (PbftException e) {
             return Optional.empty();
         }
     }
 
     @Override
-    public AdminResult.Made make(Registration next) {
+    public AdminResult.ChangeResult submitRegistration(Registration next) {
         if (next.id() == identity().clientId()) {
-            lastHeard = Optional.of(standing());
+            eraBeforeRotation = Optional.of(eraStatus());
         }
-        return super.make(next);
+        return super.submitRegistration(next);
     }
 
     /** Writes the client and administrator keys of {@code now} to {@code cluster.json}. */
     @Override
-    public void updateFile(Configuration now) {
-        folder.replaceConfig(config(now, lastHeard.orElseGet(this::standing)));
+    public void updateFile(RegistrySnapshot now) {
+        clusterDirectory.replaceConfig(config(now, eraBeforeRotation.orElseGet(this::eraStatus)));
     }
 }

@@ -1,7 +1,7 @@
 package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
@@ -104,18 +104,20 @@ public final class ClientCommand extends CommandGroup {
 
         private void requireNewKey(AdminSession session, int id) {
             if (publicKey.isPresent()) {
-                session.requireUnused(publicKey.get(), session.configuration());
-            } else if (Files.exists(options.folder().client(id))) {
-                throw CliException.usage("cannot create " + options.folder().client(id) + " for the new client's key,"
-                        + " because it already exists. If it is left from an interrupted attempt, move it away");
+                session.requireUnusedKey(publicKey.get(), session.configuration());
+            } else if (Files.exists(options.clusterDirectory().client(id))) {
+                throw CliException.usage(
+                        "cannot create " + options.clusterDirectory().client(id) + " for the new client's key,"
+                                + " because it already exists. If it is left from an interrupted attempt,"
+                                + " move it away");
             }
         }
 
         private PublicKey newKey(AdminSession session, int id) {
             requireNewKey(session, id);
-            Path own = options.folder().client(id);
+            Path own = options.clusterDirectory().client(id);
             try {
-                return publicKey.isPresent() ? publicKey.get() : ClusterFolder.newKey(own, new SecureRandom());
+                return publicKey.isPresent() ? publicKey.get() : ClusterDirectory.newKey(own, new SecureRandom());
             } catch (IOException e) {
                 throw CliException.usage(
                         "cannot create " + own + " for the new client's key: " + e
@@ -126,7 +128,7 @@ public final class ClientCommand extends CommandGroup {
 
         private void discardKey(int id) {
             if (publicKey.isEmpty()) {
-                remove(options.folder().client(id));
+                remove(options.clusterDirectory().client(id));
             }
         }
 

@@ -6,8 +6,8 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
-import io.pbft.client.admin.internal.Configuration;
 import io.pbft.client.admin.internal.PendingPlan;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.client.admin.internal.SettingsChanges;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -49,33 +49,33 @@ public final class ConfigCommand implements Callable<Integer> {
             names = "--at",
             paramLabel = "NUMBER",
             description = "Show an earlier configuration and the signers of the change that created it.")
-    private long at;
+    private long configNumber;
 
     @Override
     public Integer call() {
-        if (at < 0) {
-            throw CliException.usage("--at: expected the number of a configuration, found " + at);
+        if (configNumber < 0) {
+            throw CliException.usage("--at: expected the number of a configuration, found " + configNumber);
         }
         PrintWriter out = spec.commandLine().getOut();
         try (AdminSession session = options.connect()) {
-            Configuration shown = at == 0 ? session.configuration() : session.configuration(at);
-            if (shown.registered().isEmpty()) {
-                throw CliException.failed("configuration " + at + " does not exist. The latest is "
+            RegistrySnapshot shown = configNumber == 0 ? session.configuration() : session.configuration(configNumber);
+            if (shown.registrations().isEmpty()) {
+                throw CliException.failed("configuration " + configNumber + " does not exist. The latest is "
                         + session.configuration().number());
             }
-            AdminResult.Standing standing = session.standing();
-            Made made = at == 0 ? Made.NOT_ASKED : made(session);
+            AdminResult.EraStatus standing = session.eraStatus();
+            Origin made = configNumber == 0 ? Origin.NOT_QUERIED : readOrigin(session);
             // A past configuration lists replicas only if it was created by a plan or the cluster is still in era 0.
             List<ReplicaInfo> replicas = made.plan().isPresent()
                     ? made.plan().get().replicas()
-                    : at == 0 || standing.number() == 0
-                            ? session.inForce(standing).replicas()
+                    : configNumber == 0 || standing.number() == 0
+                            ? session.activeConfig(standing).replicas()
                             : List.of();
-            Optional<PendingPlan> pending = standing.awaited()
-                    .filter(approved -> at == 0)
-                    .map(approved -> new PendingPlan(approved, session.inForce(standing)));
+            Optional<PendingPlan> pending = standing.waitingPlan()
+                    .filter(approved -> configNumber == 0)
+                    .map(approved -> new PendingPlan(approved, session.activeConfig(standing)));
             Optional<ClusterSettings> settings =
-                    at == 0 ? Optional.of(new SettingsChanges(session).read()) : Optional.empty();
+                    configNumber == 0 ? Optional.of(new SettingsChanges(session).read()) : Optional.empty();
             if (options.json()) {
                 ObjectNode document = document(shown, standing, replicas, made);
                 pending.ifPresent(plan -> document.set("pending", document(plan, shown)));
@@ -92,110 +92,110 @@ public final class ConfigCommand implements Callable<Integer> {
     }
 
     /** The change that created a configuration: either a registration, or a plan for replicas and parameters. */
-    private record Made(Optional<Change> change, Optional<Plan> plan, List<Change.Approval> approvals) {
-        static final Made NOT_ASKED = new Made(Optional.empty(), Optional.empty(), List.of());
+    private record Origin(Optional<Change> change, Optional<Plan> plan, List<Change.Approval> approvals) {
+        static final Origin NOT_QUERIED = new Origin(Optional.empty(), Optional.empty(), List.of());
     }
 
-    private Made made(AdminSession session) {
+    private Origin readOrigin(AdminSession session) {
         Digest cluster = session.cluster().clusterId();
-        AdminResult proof = session.proof(at);
+        AdminResult proof = session.proof(configNumber);
         if (proof instanceof AdminResult.PlanProof found) {
             requireSigned(found.plan().isSigned(cluster, new Ed25519()));
-            return new Made(
+            return new Origin(
                     Optional.empty(),
                     Optional.of(found.plan().plan()),
                     found.plan().approvals());
         }
-        Optional<Change.Approved> found = ((AdminResult.Proof) proof).change();
+        Optional<Change.Approved> found = ((AdminResult.ChangeProof) proof).change();
         found.ifPresent(change -> requireSigned(change.isSigned(cluster, new Ed25519())));
-        return found.map(change -> new Made(Optional.of(change.change()), Optional.empty(), change.approvals()))
-                .orElse(Made.NOT_ASKED);
+        return found.map(change -> new Origin(Optional.of(change.change()), Optional.empty(), change.approvals()))
+                .orElse(Origin.NOT_QUERIED);
     }
 
     private void requireSigned(boolean signed) {
         if (!signed) {
-            throw CliException.failed("the signatures of change " + at + " are not valid");
+            throw CliException.failed("the signatures of change " + configNumber + " are not valid");
         }
     }
 
     private ObjectNode document(
-            Configuration shown, AdminResult.Standing standing, List<ReplicaInfo> replicas, Made made) {
+            RegistrySnapshot shown, AdminResult.EraStatus standing, List<ReplicaInfo> replicas, Origin made) {
         ObjectNode document = Json.object();
         document.put("id", shown.number());
-        document.put("needed", shown.needed());
-        if (at == 0) {
+        document.put("needed", shown.requiredSignatures());
+        if (configNumber == 0) {
             document.put("era", standing.number());
-            document.put("since", standing.base() + 1);
+            document.put("since", standing.baseSeq() + 1);
         }
         ArrayNode members = document.putArray("replicas");
         replicas.forEach(replica -> members.addObject()
                 .put("id", replica.id())
                 .put("address", replica.address())
                 .put("publicKey", replica.publicKey().toString()));
-        if (at == 0) {
+        if (configNumber == 0) {
             ArrayNode joining = document.putArray("joining");
-            newcomers(standing, replicas)
+            learners(standing, replicas)
                     .forEach(replica -> joining.addObject()
                             .put("id", replica.id())
                             .put("address", replica.address())
-                            .put("hasState", standing.ready().contains(replica.id())));
+                            .put("hasState", standing.readyLearners().contains(replica.id())));
         }
         ArrayNode registered = document.putArray("registered");
-        shown.registered().forEach(one -> registered.add(document(one)));
-        made.change().ifPresent(change -> document.set("change", document(change.next())));
+        shown.registrations().forEach(one -> registered.add(document(one)));
+        made.change().ifPresent(change -> document.set("change", document(change.registration())));
         made.plan().ifPresent(plan -> document.put("makesEra", plan.era()));
         if (!made.approvals().isEmpty()) {
             ArrayNode signed = document.putArray("signedBy");
-            made.approvals().forEach(approval -> signed.add(approval.by().toString()));
+            made.approvals().forEach(approval -> signed.add(approval.signerKey().toString()));
         }
         return document;
     }
 
     private void print(
-            Configuration shown,
-            AdminResult.Standing standing,
+            RegistrySnapshot shown,
+            AdminResult.EraStatus standing,
             List<ReplicaInfo> replicas,
-            Made made,
+            Origin made,
             PrintWriter out) {
         out.println("configuration " + shown.number() + "; a change needs "
-                + Failures.count(shown.needed(), "signature") + " of administrators");
-        made.change().ifPresent(change -> out.println("created by a change to " + name(change.next())));
+                + Failures.count(shown.requiredSignatures(), "signature") + " of administrators");
+        made.change().ifPresent(change -> out.println("created by a change to " + name(change.registration())));
         made.plan().ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
-        made.approvals().forEach(approval -> out.println("  signed with the key " + approval.by()));
-        if (at == 0 && standing.number() > 0) {
-            out.println("era " + standing.number() + ", from sequence number " + (standing.base() + 1) + " on");
+        made.approvals().forEach(approval -> out.println("  signed with the key " + approval.signerKey()));
+        if (configNumber == 0 && standing.number() > 0) {
+            out.println("era " + standing.number() + ", from sequence number " + (standing.baseSeq() + 1) + " on");
         }
-        if (at == 0 && standing.border() > 0) {
-            out.println("a reconfiguration takes effect after sequence number " + standing.border());
+        if (configNumber == 0 && standing.boundary() > 0) {
+            out.println("a reconfiguration takes effect after sequence number " + standing.boundary());
         }
         replicas.forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()));
-        if (at == 0) {
-            newcomers(standing, replicas)
+        if (configNumber == 0) {
+            learners(standing, replicas)
                     .forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()
                             + ", joining"
-                            + (standing.ready().contains(replica.id()) ? ", state transfer complete" : "")));
+                            + (standing.readyLearners().contains(replica.id()) ? ", state transfer complete" : "")));
         }
-        shown.registered().forEach(one -> out.println(line(one)));
+        shown.registrations().forEach(one -> out.println(line(one)));
     }
 
-    private static ObjectNode document(PendingPlan pending, Configuration now) {
+    private static ObjectNode document(PendingPlan pending, RegistrySnapshot now) {
         ObjectNode node = Json.object().put("id", pending.id());
-        node.put("signedWithRetiredKey", !pending.isApprovedBy(now.administratorKeys(), now.needed()));
+        node.put("signedWithRetiredKey", !pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures()));
         ArrayNode leaving = node.putArray("leaving");
         pending.leaving().forEach(replica -> leaving.add(replica.id()));
         return node;
     }
 
-    private static void print(PendingPlan pending, Configuration now, PrintWriter out) {
+    private static void print(PendingPlan pending, RegistrySnapshot now, PrintWriter out) {
         out.println("pending change " + pending.id() + ": " + pending.describe());
-        if (!pending.isApprovedBy(now.administratorKeys(), now.needed())) {
+        if (!pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures())) {
             out.println("  It was signed with a retired administrator key. Cancel it with: pbft member cancel");
         }
     }
 
     /** Returns the replicas that become members once they have copied the state. */
-    private static List<ReplicaInfo> newcomers(AdminResult.Standing standing, List<ReplicaInfo> members) {
-        return standing.awaited().stream()
+    private static List<ReplicaInfo> learners(AdminResult.EraStatus standing, List<ReplicaInfo> members) {
+        return standing.waitingPlan().stream()
                 .flatMap(approved -> approved.plan().replicas().stream())
                 .filter(replica -> members.stream().noneMatch(member -> member.id() == replica.id()))
                 .toList();
@@ -218,7 +218,7 @@ public final class ConfigCommand implements Callable<Integer> {
                     .ifPresentOrElse(
                             prefixes::add, () -> node.withArray("prefixesHex").add(prefix.toHex()));
         }
-        node.put("since", one.number());
+        node.put("since", one.configuration());
         return node;
     }
 

@@ -3,7 +3,7 @@ package io.pbft.cli.admin;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.GeneratedKeys;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
@@ -89,7 +89,8 @@ public final class KeyCommand extends CommandGroup {
                 throw CliException.usage("expected replica-I, found \"" + name
                         + "\"; omit the name to generate a key for a client, an administrator or a new replica");
             }
-            ReplicaFolder replica = new ReplicaFolder(dir.folder().path().resolve(name));
+            ReplicaFolder replica =
+                    new ReplicaFolder(dir.clusterDirectory().path().resolve(name));
             if (!Files.exists(replica.key())) {
                 throw CliException.usage("cannot generate the next key of " + name + ": " + replica.key()
                         + " does not exist. Run this on the replica's machine, or omit the name for a new replica");
@@ -98,7 +99,7 @@ public final class KeyCommand extends CommandGroup {
         }
 
         private PublicKey unassignedKey() {
-            GeneratedKeys keys = new GeneratedKeys(dir.folder().path());
+            GeneratedKeys keys = new GeneratedKeys(dir.clusterDirectory().path());
             try {
                 return keys.generate();
             } catch (IOException e) {
@@ -132,7 +133,7 @@ public final class KeyCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            ClusterFolder folder = dir.folder();
+            ClusterDirectory folder = dir.clusterDirectory();
             GeneratedKeys keys = new GeneratedKeys(folder.path());
             Map<Path, PublicKey> nodes = nodes(folder);
             nodes.values().removeIf(key -> !keys.contains(key));
@@ -156,7 +157,7 @@ public final class KeyCommand extends CommandGroup {
         }
 
         /** Replicas count only if their directory exists, because a new replica needs more than a key. */
-        private static Map<Path, PublicKey> nodes(ClusterFolder folder) {
+        private static Map<Path, PublicKey> nodes(ClusterDirectory folder) {
             ClusterConfig cluster = folder.read();
             Map<Path, PublicKey> nodes = new LinkedHashMap<>();
             cluster.clients().forEach(client -> nodes.put(folder.client(client.id()), client.publicKey()));

@@ -5,7 +5,7 @@ import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
-import io.pbft.client.admin.internal.Configuration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Administrators;
 import io.pbft.protocol.membership.AdminResult;
@@ -91,7 +91,7 @@ final class KeyRotateCommand implements Callable<Integer> {
         ObjectNode document = Json.object().put("id", index);
         if (kind.equals("replica")) {
             try (AdminSession session = options.connect()) {
-                ReplicaKeyRotation rotation = new ReplicaKeyRotation(options.folder(), session, index, err());
+                ReplicaKeyRotation rotation = new ReplicaKeyRotation(options.clusterDirectory(), session, index, err());
                 document.put("configuration", rotation.rotate(publicKey, force, options.dryRun()));
             }
         } else {
@@ -106,28 +106,28 @@ final class KeyRotateCommand implements Callable<Integer> {
     }
 
     private void rotateRegistered(boolean admin, int index, ObjectNode document) {
-        Path directory = options.folder().path().resolve(node);
+        Path directory = options.clusterDirectory().path().resolve(node);
         if (publicKey.isEmpty() && !Files.isDirectory(directory)) {
             throw CliException.usage("there is no directory " + directory + " for the new key. If " + node
                     + " is on another machine, run 'pbft key generate' there and pass the result with --public-key");
         }
         try (AdminSession session = options.connect()) {
-            Configuration now = session.configuration();
+            RegistrySnapshot now = session.configuration();
             Registration before = now.find(admin ? Administrators.FIRST_ID + index : index)
                     .filter(one -> one.active() && one.isAdministrator() == admin)
                     .orElseThrow(() -> CliException.usage("cannot rotate the key, because " + node
                             + " does not exist or is revoked. See: pbft config --dir "
-                            + options.folder().path()));
+                            + options.clusterDirectory().path()));
             session.requireSignatures(now);
             if (publicKey.equals(Optional.of(before.key()))) {
                 // A repeated command: the earlier attempt took effect.
                 if (!options.dryRun()) {
                     session.updateFile(now);
                 }
-                document.put("configuration", before.number());
+                document.put("configuration", before.configuration());
                 return;
             }
-            publicKey.ifPresent(key -> session.requireUnused(key, now));
+            publicKey.ifPresent(key -> session.requireUnusedKey(key, now));
             if (admin) {
                 rotateAdministrator(session, now, before, document);
             } else {
@@ -137,8 +137,8 @@ final class KeyRotateCommand implements Callable<Integer> {
     }
 
     private void rotateAdministrator(
-            AdminSession session, Configuration now, Registration before, ObjectNode document) {
-        PendingPlanReview review = new PendingPlanReview(options.folder(), keepPending, err());
+            AdminSession session, RegistrySnapshot now, Registration before, ObjectNode document) {
+        PendingPlanReview review = new PendingPlanReview(options.clusterDirectory(), keepPending, err());
         List<Path> otherKeys = options.keyFilesExcept(before.key());
         boolean signs = otherKeys.size() < options.keyFiles().size();
         review.beforeRotation(session.reconfiguration(err()), now, before.key(), options.dryRun());
@@ -159,27 +159,27 @@ final class KeyRotateCommand implements Callable<Integer> {
     }
 
     /** Returns the number of the configuration that contains the node's key. */
-    private long replaceKey(AdminSession session, Configuration now, Registration before) {
+    private long replaceKey(AdminSession session, RegistrySnapshot now, Registration before) {
         if (options.dryRun()) {
-            return before.number();
+            return before.configuration();
         }
         if (publicKey.isEmpty()) {
             return new KeyRotation(keyFile(), options::connect).rotate(session, now, before);
         }
-        Registration next =
-                new Registration(before.id(), publicKey.get(), before.name(), before.rights(), true, before.number());
-        AdminResult.Made made = session.make(next);
+        Registration next = new Registration(
+                before.id(), publicKey.get(), before.name(), before.rights(), true, before.configuration());
+        AdminResult.ChangeResult made = session.submitRegistration(next);
         if (made.verdict() != AdminResult.Verdict.DONE) {
-            throw session.refused(made.verdict(), now);
+            throw session.rejectionException(made.verdict(), now);
         }
         session.updateFile(now.with(made.number(), next));
-        err().println("Copy " + options.folder().configFile() + " to the machine of " + node
+        err().println("Copy " + options.clusterDirectory().configFile() + " to the machine of " + node
                 + " and run 'pbft key install' there.");
         return made.number();
     }
 
     private Path keyFile() {
-        return options.folder().path().resolve(node).resolve("key.pem");
+        return options.clusterDirectory().path().resolve(node).resolve("key.pem");
     }
 
     private PrintWriter err() {

@@ -1,7 +1,7 @@
 package io.pbft.cli.admin;
 
 import io.pbft.cli.support.CliException;
-import io.pbft.client.admin.internal.Configuration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
@@ -25,14 +25,14 @@ public final class KeyRotation {
     static final String NEXT_KEY = "next.pem";
 
     /** The cluster operations that a rotation uses. */
-    public interface Replicas extends AutoCloseable {
-        Configuration configuration();
+    public interface Session extends AutoCloseable {
+        RegistrySnapshot configuration();
 
-        AdminResult.Made make(Registration next);
+        AdminResult.ChangeResult submitRegistration(Registration next);
 
-        RuntimeException refused(Verdict verdict, Configuration now);
+        RuntimeException rejectionException(Verdict verdict, RegistrySnapshot now);
 
-        void updateFile(Configuration now);
+        void updateFile(RegistrySnapshot now);
 
         @Override
         void close();
@@ -40,13 +40,13 @@ public final class KeyRotation {
 
     private final Path file;
     private final Path next;
-    private final Supplier<? extends Replicas> connect;
+    private final Supplier<? extends Session> connect;
 
     /**
      * @param file the node's private key
      * @param connect opens a new connection with the administrator keys that are current at that time
      */
-    public KeyRotation(Path file, Supplier<? extends Replicas> connect) {
+    public KeyRotation(Path file, Supplier<? extends Session> connect) {
         this.file = file;
         this.next = file.resolveSibling(NEXT_KEY);
         this.connect = connect;
@@ -56,28 +56,28 @@ public final class KeyRotation {
      * @param before the node's registration in {@code now}
      * @return the number of the configuration that contains the new key
      */
-    public long rotate(Replicas replicas, Configuration now, Registration before) {
+    public long rotate(Session replicas, RegistrySnapshot now, Registration before) {
         if (!Files.exists(next)) {
             KeyFiles.writePrivate(next, Ed25519.newPrivateKey(new SecureRandom()));
         }
         PublicKey key = new Ed25519().signer(KeyFiles.readPrivate(next)).publicKey();
-        long number = before.number();
+        long number = before.configuration();
         if (key.equals(before.key())) {
             replicas.updateFile(now);
         } else {
             Registration wanted =
-                    new Registration(before.id(), key, before.name(), before.rights(), true, before.number());
-            AdminResult.Made made = replicas.make(wanted);
+                    new Registration(before.id(), key, before.name(), before.rights(), true, before.configuration());
+            AdminResult.ChangeResult made = replicas.submitRegistration(wanted);
             if (made.verdict() == Verdict.DONE) {
                 number = made.number();
                 replicas.updateFile(now.with(number, wanted));
             } else if (made.verdict() == Verdict.OUTDATED) {
-                number = madeBefore(wanted);
+                number = findEarlierRotation(wanted);
             } else if (made.verdict() == Verdict.KEY_IN_USE) {
                 throw CliException.failed("the key in " + next
                         + " is already in use by another client or a replica. Move that file away and retry");
             } else {
-                throw replicas.refused(made.verdict(), now);
+                throw replicas.rejectionException(made.verdict(), now);
             }
         }
         replaceFile();
@@ -88,14 +88,14 @@ public final class KeyRotation {
      * Checks whether an earlier attempt took effect. Reconnects, because that attempt may have retired this session's
      * key.
      */
-    private long madeBefore(Registration wanted) {
-        try (Replicas replicas = connect.get()) {
-            Configuration now = replicas.configuration();
+    private long findEarlierRotation(Registration wanted) {
+        try (Session replicas = connect.get()) {
+            RegistrySnapshot now = replicas.configuration();
             Registration registered = now.find(wanted.id())
                     .filter(one -> one.active() && one.key().equals(wanted.key()))
-                    .orElseThrow(() -> replicas.refused(Verdict.OUTDATED, now));
+                    .orElseThrow(() -> replicas.rejectionException(Verdict.OUTDATED, now));
             replicas.updateFile(now);
-            return registered.number();
+            return registered.configuration();
         }
     }
 

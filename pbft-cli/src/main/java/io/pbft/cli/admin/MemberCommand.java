@@ -1,7 +1,7 @@
 package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.cluster.PublicPack;
 import io.pbft.cli.support.CliException;
@@ -49,17 +49,17 @@ import picocli.CommandLine.Spec;
             MemberWaitCommand.class
         })
 public final class MemberCommand extends CommandGroup {
-    private static final String OLD_CLIENTS =
+    private static final String OLD_CLIENTS_WARNING =
             "Upgrade clients of release 0.1.0 first, because they do not follow membership changes.";
 
     /** Computes and submits the next set of replicas. */
-    private static final class Members {
+    private static final class MemberChange {
         private final AdminOptions options;
         private final CommandSpec spec;
         private final AdminSession session;
         private final Reconfiguration change;
 
-        Members(AdminOptions options, CommandSpec spec, AdminSession session) {
+        MemberChange(AdminOptions options, CommandSpec spec, AdminSession session) {
             this.options = options;
             this.spec = spec;
             this.session = session;
@@ -69,15 +69,15 @@ public final class MemberCommand extends CommandGroup {
         /** Returns the member or joining replica with this ID. */
         ReplicaInfo find(int id) {
             if (!change.hasReplica(id)) {
-                throw CliException.usage(
-                        "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before()));
+                throw CliException.usage("there is no replica " + id + "; expected "
+                        + ClusterDirectory.formatReplicaIds(change.currentConfig()));
             }
             return change.find(id);
         }
 
         /** Returns the first ID above those in use that has no directory or pack here. */
         private int nextId() {
-            int id = change.before().era().members().end();
+            int id = change.currentConfig().era().members().idLimit();
             while (isTaken(id)) {
                 id++;
             }
@@ -91,41 +91,42 @@ public final class MemberCommand extends CommandGroup {
             if (id >= Limits.REPLICAS_MAX) {
                 throw CliException.usage("all replica IDs up to " + (Limits.REPLICAS_MAX - 1)
                         + " are in use. Move the directories and packs of removed replicas out of "
-                        + options.folder().path());
+                        + options.clusterDirectory().path());
             }
             return id;
         }
 
         private boolean isTaken(int id) {
             return change.hasReplica(id)
-                    || Files.exists(options.folder().replica(id))
-                    || Files.exists(options.folder().publicPack(id));
+                    || Files.exists(options.clusterDirectory().replica(id))
+                    || Files.exists(options.clusterDirectory().publicPack(id));
         }
 
         /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
-        int bring(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
+        int addReplica(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
             int id = nextId();
             boolean local = publicKey.isEmpty() && !options.dryRun();
-            PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterFolder::placeholderKey);
+            PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterDirectory::placeholderKey);
             ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
-            Path pack = options.folder().publicPack(id);
+            Path pack = options.clusterDirectory().publicPack(id);
             boolean sent = false;
             try {
-                List<ReplicaInfo> replicas = change.with(
+                List<ReplicaInfo> replicas = change.replicasWith(
                         joining, leaving.stream().mapToInt(ReplicaInfo::id).findFirst());
                 // The files are written first, because the change may take effect even if this command is interrupted.
                 if (local) {
-                    ReplicaFolder.of(options.folder().path(), id).markJoining(joining.address());
+                    ReplicaFolder.of(options.clusterDirectory().path(), id).markJoining(joining.address());
                 } else if (!options.dryRun()) {
-                    PublicPack.write(options.folder().publicPack(joining.id()), session.updatedConfig(), joining);
+                    PublicPack.write(
+                            options.clusterDirectory().publicPack(joining.id()), session.updatedConfig(), joining);
                 }
                 sent = true;
-                make(id, replicas, () -> change.stage(replicas));
+                applyChange(id, replicas, () -> change.stage(replicas));
             } catch (CliException | AdminException e) {
                 // After a timeout or a local failure, the change may be pending, and it needs the files.
                 boolean rejected = e instanceof AdminException && Failures.exitCode(e) != Exit.UNREACHABLE;
                 if (!options.dryRun() && (!sent || rejected)) {
-                    remove(local ? options.folder().replica(id) : pack);
+                    remove(local ? options.clusterDirectory().replica(id) : pack);
                 }
                 throw e;
             }
@@ -139,10 +140,10 @@ public final class MemberCommand extends CommandGroup {
         }
 
         private PublicKey createDirectory(int id) {
-            Path folder = options.folder().replica(id);
+            Path folder = options.clusterDirectory().replica(id);
             try {
-                PublicKey key = ClusterFolder.newKey(folder, new SecureRandom());
-                ReplicaFolder.of(options.folder().path(), id).markNew();
+                PublicKey key = ClusterDirectory.newKey(folder, new SecureRandom());
+                ReplicaFolder.of(options.clusterDirectory().path(), id).markNew();
                 return key;
             } catch (IOException e) {
                 throw CliException.usage("cannot create " + folder + " for the new replica's key: " + e, e);
@@ -151,13 +152,13 @@ public final class MemberCommand extends CommandGroup {
 
         void without(ReplicaInfo leaving) {
             int id = leaving.id();
-            List<ReplicaInfo> remaining = change.without(id);
-            make(id, remaining, () -> change.remove(id));
-            if (change.before().replica(id).isPresent()) {
-                say("replica " + id + " is no longer a member; stop it");
+            List<ReplicaInfo> remaining = change.replicasWithout(id);
+            applyChange(id, remaining, () -> change.remove(id));
+            if (change.currentConfig().replica(id).isPresent()) {
+                printMessage("replica " + id + " is no longer a member; stop it");
                 return;
             }
-            say("replica " + id + " will not join; stop it"
+            printMessage("replica " + id + " will not join; stop it"
                     + change.pending().orElseThrow().leaving().stream()
                             .filter(member -> remaining.stream().anyMatch(one -> one.id() == member.id()))
                             .map(member -> ". Replica " + member.id() + " stays a member")
@@ -165,15 +166,18 @@ public final class MemberCommand extends CommandGroup {
         }
 
         void move(int id, String host, int port) {
-            List<ReplicaInfo> replicas = change.moved(id, host, port);
-            make(id, replicas, () -> change.apply(replicas, change.before().parameters()));
-            say("replica " + id + " now has the address " + Addresses.format(host, port));
+            List<ReplicaInfo> replicas = change.replicasWithAddress(id, host, port);
+            applyChange(
+                    id,
+                    replicas,
+                    () -> change.apply(replicas, change.currentConfig().parameters()));
+            printMessage("replica " + id + " now has the address " + Addresses.format(host, port));
         }
 
-        private void make(int id, List<ReplicaInfo> replicas, LongSupplier command) {
+        private void applyChange(int id, List<ReplicaInfo> replicas, LongSupplier command) {
             long number = 0;
             if (options.dryRun()) {
-                Quorum quorum = change.check(replicas, change.before().parameters());
+                Quorum quorum = change.check(replicas, change.currentConfig().parameters());
                 if (!options.json()) {
                     spec.commandLine()
                             .getOut()
@@ -210,7 +214,7 @@ public final class MemberCommand extends CommandGroup {
             }
         }
 
-        void say(String text) {
+        void printMessage(String text) {
             if (!options.json() && !options.dryRun()) {
                 spec.commandLine().getOut().println(text);
             }
@@ -223,7 +227,7 @@ public final class MemberCommand extends CommandGroup {
             description = {
                 "Add a replica and print its ID, K. It becomes a member once it has copied the state.",
                 "With --public-key, start it from D/packs/replica-K.pack. Otherwise, its key is in D/replica-K.",
-                OLD_CLIENTS
+                OLD_CLIENTS_WARNING
             },
             footer = {"Example:", "  pbft member add --dir D --host 10.0.0.5 --port 7000 --public-key KEY"})
     static final class Add implements Callable<Integer> {
@@ -253,8 +257,8 @@ public final class MemberCommand extends CommandGroup {
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
-                Members members = new Members(options, spec, session);
-                members.say(String.valueOf(members.bring(Optional.empty(), host, port, publicKey)));
+                MemberChange members = new MemberChange(options, spec, session);
+                members.printMessage(String.valueOf(members.addReplica(Optional.empty(), host, port, publicKey)));
             }
             return Exit.OK;
         }
@@ -267,7 +271,7 @@ public final class MemberCommand extends CommandGroup {
                 "Replace a replica with a new one in a single step, and print the new ID.",
                 "Use this after a machine or disk is lost, or if a key may be compromised.",
                 "The old replica remains a member until the new one has copied the state.",
-                OLD_CLIENTS
+                OLD_CLIENTS_WARNING
             },
             footer = {
                 "Examples:",
@@ -300,11 +304,11 @@ public final class MemberCommand extends CommandGroup {
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
-                Members members = new Members(options, spec, session);
+                MemberChange members = new MemberChange(options, spec, session);
                 ReplicaInfo leaving = members.find(id);
-                int made = members.bring(
+                int made = members.addReplica(
                         Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
-                members.say(String.valueOf(made));
+                members.printMessage(String.valueOf(made));
             }
             return Exit.OK;
         }
@@ -316,7 +320,7 @@ public final class MemberCommand extends CommandGroup {
             description = {
                 "Change the agreed address of a member, which keeps its key and data.",
                 "A running replica then listens there. To move it to another machine, stop it first.",
-                OLD_CLIENTS
+                OLD_CLIENTS_WARNING
             },
             footer = {"Example:", "  pbft member move --dir D 2 --host 10.0.0.9"})
     static final class Move implements Callable<Integer> {
@@ -341,7 +345,7 @@ public final class MemberCommand extends CommandGroup {
                 throw CliException.usage("specify the new address with --host, --port or both");
             }
             try (AdminSession session = options.connect()) {
-                Members members = new Members(options, spec, session);
+                MemberChange members = new MemberChange(options, spec, session);
                 ReplicaInfo member = members.find(id);
                 members.move(id, host.orElse(member.host()), port.orElse(member.port()));
             }
@@ -354,7 +358,7 @@ public final class MemberCommand extends CommandGroup {
             name = "remove",
             description = {
                 "Remove a member, or withdraw a replica that has not joined yet. Stop its process afterwards.",
-                OLD_CLIENTS
+                OLD_CLIENTS_WARNING
             },
             footer = {"Example:", "  pbft member remove --dir D 4"})
     static final class Remove implements Callable<Integer> {
@@ -370,7 +374,7 @@ public final class MemberCommand extends CommandGroup {
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
-                Members members = new Members(options, spec, session);
+                MemberChange members = new MemberChange(options, spec, session);
                 members.without(members.find(id));
             }
             return Exit.OK;
@@ -394,7 +398,7 @@ public final class MemberCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
-                if (change.isUnderWay()) {
+                if (change.isPlanCommitted()) {
                     throw CliException.failed("cannot cancel the reconfiguration, because it is already committed. Wait"
                             + " for it with 'pbft member wait', then undo it with the other 'pbft member' commands");
                 }

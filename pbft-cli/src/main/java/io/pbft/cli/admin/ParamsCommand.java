@@ -2,7 +2,7 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -63,14 +63,14 @@ public final class ParamsCommand extends CommandGroup {
         private List<Path> admins = new ArrayList<>();
 
         @Mixin
-        private TermsOptions terms;
+        private OfflineChangeOptions offlineOptions;
 
         @Override
         public Integer call() {
-            ClusterFolder folder = dir.folder();
+            ClusterDirectory folder = dir.clusterDirectory();
             ClusterConfig before = folder.read();
             if (before.administrators().exist()) {
-                changeWhileItRuns(folder);
+                changeOnline(folder);
                 return Exit.OK;
             }
             ClusterConfig next = changed(folder.configFile(), before);
@@ -80,16 +80,16 @@ public final class ParamsCommand extends CommandGroup {
                         + " administrators, because the replicas' journaled votes depend on them."
                         + " Nothing was changed");
             }
-            long from = terms.change(folder, before, next);
-            if (!terms.dryRun()) {
+            long from = offlineOptions.change(folder, before, next);
+            if (!offlineOptions.dryRun()) {
                 folder.replaceConfig(next);
             }
             print(folder, from);
             return Exit.OK;
         }
 
-        private void changeWhileItRuns(ClusterFolder folder) {
-            if (terms.after() != 0) {
+        private void changeOnline(ClusterDirectory folder) {
+            if (offlineOptions.afterSeq() != 0) {
                 throw CliException.usage("--after does not apply to a cluster with administrators, because its"
                         + " replicas choose the sequence number");
             }
@@ -99,9 +99,9 @@ public final class ParamsCommand extends CommandGroup {
             try (AdminSession session = AdminOptions.connect(folder, admins)) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
-                ClusterConfig before = change.before();
+                ClusterConfig before = change.currentConfig();
                 ClusterConfig next = changed(folder.configFile(), before);
-                if (terms.dryRun()) {
+                if (offlineOptions.dryRun()) {
                     change.check(before.replicas(), next.parameters());
                     said = "The new values can be applied. Nothing was changed.";
                 } else {
@@ -109,11 +109,11 @@ public final class ParamsCommand extends CommandGroup {
                     said = "The new values are active and saved in " + folder.configFile() + ".";
                 }
             }
-            if (terms.json()) {
+            if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
                 document.put("id", number);
                 document.put("configuration", number);
-                document.put("changed", !terms.dryRun());
+                document.put("changed", !offlineOptions.dryRun());
                 Json.print(out, document);
             } else {
                 out.println(said);
@@ -139,15 +139,15 @@ public final class ParamsCommand extends CommandGroup {
                     file.toString(), document.toString().getBytes(StandardCharsets.UTF_8), new Ed25519());
         }
 
-        private void print(ClusterFolder folder, long from) {
+        private void print(ClusterDirectory folder, long from) {
             PrintWriter out = spec.commandLine().getOut();
-            if (terms.json()) {
+            if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
                 document.put("id", from);
                 document.put("after", from);
-                document.put("changed", !terms.dryRun());
+                document.put("changed", !offlineOptions.dryRun());
                 Json.print(out, document);
-            } else if (terms.dryRun()) {
+            } else if (offlineOptions.dryRun()) {
                 out.println("The new values can take effect after sequence number " + from + ". Nothing was changed.");
             } else {
                 out.println("Updated " + folder.configFile()

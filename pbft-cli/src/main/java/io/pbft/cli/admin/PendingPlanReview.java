@@ -1,13 +1,13 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.client.admin.AdminException;
-import io.pbft.client.admin.internal.Configuration;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.PublicKey;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -24,15 +24,15 @@ import java.util.Optional;
  * old key can sign a new plan until then. If only another machine has the new key, its holder must do the second check.
  */
 public final class PendingPlanReview {
-    private final ClusterFolder folder;
+    private final ClusterDirectory clusterDirectory;
     private final Optional<String> keep;
     private final PrintWriter err;
     private boolean cancelled;
     private Optional<RuntimeException> cancellationFailure = Optional.empty();
 
     /** @param keep the ID of the plan to sign with the new key */
-    public PendingPlanReview(ClusterFolder folder, Optional<String> keep, PrintWriter err) {
-        this.folder = folder;
+    public PendingPlanReview(ClusterDirectory clusterDirectory, Optional<String> keep, PrintWriter err) {
+        this.clusterDirectory = clusterDirectory;
         this.keep = keep;
         this.err = err;
     }
@@ -41,15 +41,16 @@ public final class PendingPlanReview {
         return cancelled;
     }
 
-    void beforeRotation(Reconfiguration change, Configuration now, PublicKey retiring, boolean dryRun) {
+    void beforeRotation(Reconfiguration change, RegistrySnapshot now, PublicKey retiring, boolean dryRun) {
         Optional<PendingPlan> pending = change.pending();
         if (keep.isPresent() && !keep.equals(pending.map(PendingPlan::id))) {
             throw CliException.failed("--keep-pending: no pending membership change has the ID " + keep.get()
-                    + ". Nothing was changed. Review the current one with: pbft config --dir " + folder.path());
+                    + ". Nothing was changed. Review the current one with: pbft config --dir "
+                    + clusterDirectory.path());
         }
         List<PublicKey> remaining = new ArrayList<>(now.administratorKeys());
         remaining.remove(retiring);
-        if (keep.isPresent() || pending.isEmpty() || pending.get().isApprovedBy(remaining, now.needed())) {
+        if (keep.isPresent() || pending.isEmpty() || pending.get().isApprovedBy(remaining, now.requiredSignatures())) {
             return;
         }
         if (dryRun) {
@@ -69,16 +70,16 @@ public final class PendingPlanReview {
 
     /** @param keyFiles the administrators' keys that are valid after the rotation */
     public void afterRotation(List<Path> keyFiles) {
-        try (AdminSession session = AdminOptions.connect(folder, keyFiles)) {
+        try (AdminSession session = AdminOptions.connect(clusterDirectory, keyFiles)) {
             Reconfiguration change = session.reconfiguration(err);
-            Configuration now = session.configuration();
+            RegistrySnapshot now = session.configuration();
             Optional<PendingPlan> pending = change.pending();
-            if (change.isUnderWay()) {
+            if (change.isPlanCommitted()) {
                 err.println("Warning: a reconfiguration was already committed and cannot be cancelled. The replicas are"
                         + " now " + change.awaitCommitted().era().members().ids() + ".");
             } else if (pending.isEmpty()) {
                 return;
-            } else if (pending.get().isApprovedBy(now.administratorKeys(), now.needed())) {
+            } else if (pending.get().isApprovedBy(now.administratorKeys(), now.requiredSignatures())) {
                 err.println("A membership change signed by another administrator is still pending: "
                         + pending.get().describe() + ".");
             } else if (keep.equals(pending.map(PendingPlan::id))) {

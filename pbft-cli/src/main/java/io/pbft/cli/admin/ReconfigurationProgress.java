@@ -1,6 +1,6 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.admin.internal.PendingPlan;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
@@ -9,7 +9,7 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 
 /** Records the steps of a reconfiguration in the cluster directory, and reports them on standard error. */
-record ReconfigurationProgress(ClusterFolder folder, PrintWriter err) implements Reconfiguration.Listener {
+record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter err) implements Reconfiguration.Listener {
     @Override
     public void membersWillChange() {
         err.println("Warning: clients of release 0.1.0 do not follow changes of replicas or their keys. They keep"
@@ -18,7 +18,7 @@ record ReconfigurationProgress(ClusterFolder folder, PrintWriter err) implements
 
     @Override
     public void configChanged(ClusterConfig config) {
-        folder.replaceConfig(config);
+        clusterDirectory.replaceConfig(config);
     }
 
     /** Shows the whole pending change, because the operator has just signed all of it, including earlier parts. */
@@ -30,7 +30,7 @@ record ReconfigurationProgress(ClusterFolder folder, PrintWriter err) implements
     /** Keeps {@code pbft up} from starting a local replica that will no longer join. */
     @Override
     public void withdrawn(int replicaId) {
-        ReplicaFolder replica = ReplicaFolder.of(folder.path(), replicaId);
+        ReplicaFolder replica = ReplicaFolder.of(clusterDirectory.path(), replicaId);
         if (Files.exists(replica.path())) {
             replica.setJoined();
         }

@@ -1,6 +1,6 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PublicKeyConverter;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -10,8 +10,8 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Renewal;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
@@ -108,13 +108,14 @@ public final class RecoveryPolicyCommand {
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
-                RecoveryPolicy policy = policy(change.before(), change.recovery());
+                RecoveryPolicy policy = policy(change.currentConfig(), change.recovery());
                 // An earlier release cannot decode the change. Registered agents prove support.
-                if (!change.before().era().recovery().isEnabled()) {
-                    requireSupport(session, change.before(), RecoveryAgents.FEATURE, "enable proactive recovery");
+                if (!change.currentConfig().era().recovery().isEnabled()) {
+                    requireSupport(
+                            session, change.currentConfig(), RecoveryAgents.FEATURE, "enable proactive recovery");
                 }
                 if (prunes) {
-                    requireSupport(session, change.before(), Renewal.PRUNING_FEATURE, "prune the history");
+                    requireSupport(session, change.currentConfig(), Renewal.PRUNING_FEATURE, "prune the history");
                     if (!options.dryRun()) {
                         session.upgradeService(Renewal.PRUNING_SERVICE, 1, 2);
                     }
@@ -126,8 +127,8 @@ public final class RecoveryPolicyCommand {
         private RecoveryPolicy policy(ClusterConfig cluster, RecoveryPolicy before) {
             for (int id : keys.keySet()) {
                 if (cluster.replica(id).isEmpty()) {
-                    throw CliException.usage(
-                            "--agent: there is no replica " + id + "; expected " + ClusterFolder.numbers(cluster));
+                    throw CliException.usage("--agent: there is no replica " + id + "; expected "
+                            + ClusterDirectory.formatReplicaIds(cluster));
                 }
             }
             List<RecoveryPolicy.Agent> agents = cluster.replicas().stream()
@@ -139,7 +140,7 @@ public final class RecoveryPolicyCommand {
                         period == null ? periodBefore : period,
                         lifetime == null ? before.keyLifetimeSeconds() : lifetime,
                         agents);
-                policy.requireFits(cluster.replicas());
+                policy.checkAgents(cluster.replicas());
                 return policy;
             } catch (IllegalArgumentException e) {
                 throw CliException.usage(String.valueOf(e.getMessage()), e);
@@ -166,7 +167,7 @@ public final class RecoveryPolicyCommand {
 
         private static void requireSupport(AdminSession session, ClusterConfig cluster, String feature, String action) {
             for (ProbeResult seen : session.probe(cluster)) {
-                ReplicaNews news = seen.news();
+                HealthReport news = seen.news();
                 if (news == null || !news.versions().features().contains(feature)) {
                     throw CliException.failed("cannot " + action + ", because replica " + seen.id()
                             + (news == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
@@ -202,7 +203,7 @@ public final class RecoveryPolicyCommand {
     private static int apply(Reconfiguration change, RecoveryPolicy policy, AdminOptions options, PrintWriter out) {
         boolean differs = !policy.equals(change.recovery());
         change.setRecovery(policy);
-        ClusterConfig cluster = change.before();
+        ClusterConfig cluster = change.currentConfig();
         if (options.dryRun()) {
             change.check(cluster.replicas(), cluster.parameters());
         } else if (differs) {

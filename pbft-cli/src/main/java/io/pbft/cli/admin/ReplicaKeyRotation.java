@@ -1,8 +1,8 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.GeneratedKeys;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.crypto.Ed25519;
@@ -10,8 +10,8 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.security.SecureRandom;
@@ -23,13 +23,13 @@ import java.util.Optional;
  * does not hold the registered key, so the rotation first checks that the key is in the directory the replica uses.
  */
 final class ReplicaKeyRotation {
-    private final ClusterFolder folder;
+    private final ClusterDirectory clusterDirectory;
     private final AdminSession session;
     private final Reconfiguration change;
     private final int id;
 
-    ReplicaKeyRotation(ClusterFolder folder, AdminSession session, int id, PrintWriter err) {
-        this.folder = folder;
+    ReplicaKeyRotation(ClusterDirectory clusterDirectory, AdminSession session, int id, PrintWriter err) {
+        this.clusterDirectory = clusterDirectory;
         this.session = session;
         this.change = session.reconfiguration(err);
         this.id = id;
@@ -48,32 +48,32 @@ final class ReplicaKeyRotation {
      * @return the number of the resulting configuration, or 0 for a dry run
      */
     long rotate(Optional<PublicKey> given, boolean force, boolean dryRun) {
-        ReplicaInfo current = change.before()
+        ReplicaInfo current = change.currentConfig()
                 .replica(id)
-                .orElseThrow(() -> CliException.usage(
-                        "there is no replica " + id + "; expected " + ClusterFolder.numbers(change.before())));
+                .orElseThrow(() -> CliException.usage("there is no replica " + id + "; expected "
+                        + ClusterDirectory.formatReplicaIds(change.currentConfig())));
         if (given.equals(Optional.of(current.publicKey()))) {
             // A repeated command: the earlier attempt took effect.
             return dryRun ? 0 : session.configuration().number();
         }
-        ReplicaFolder local = ReplicaFolder.of(folder.path(), id);
+        ReplicaFolder local = ReplicaFolder.of(clusterDirectory.path(), id);
         if (given.isEmpty()) {
             requireOwnDirectory(local, force);
         } else {
-            session.requireUnused(given.get(), session.configuration());
+            session.requireUnusedKey(given.get(), session.configuration());
             if (!force) {
                 requireConfirmed(given.get());
             }
         }
-        PublicKey key = given.orElseGet(() -> dryRun ? ClusterFolder.placeholderKey() : generateNextKey(local));
-        List<ReplicaInfo> replicas = change.before().replicas().stream()
+        PublicKey key = given.orElseGet(() -> dryRun ? ClusterDirectory.placeholderKey() : generateNextKey(local));
+        List<ReplicaInfo> replicas = change.currentConfig().replicas().stream()
                 .map(one -> one.id() == id ? new ReplicaInfo(id, one.host(), one.port(), key) : one)
                 .toList();
         if (dryRun) {
-            change.check(replicas, change.before().parameters());
+            change.check(replicas, change.currentConfig().parameters());
             return 0;
         }
-        return change.apply(replicas, change.before().parameters());
+        return change.apply(replicas, change.currentConfig().parameters());
     }
 
     /** {@code pbft init} and {@code pbft pack} leave a copy of each replica's directory on the operator's machine. */
@@ -81,7 +81,7 @@ final class ReplicaKeyRotation {
         String problem;
         if (!Files.exists(local.key())) {
             problem = local.key() + " does not exist";
-        } else if (force || ReplicaRow.ask(folder, id).status() != null) {
+        } else if (force || StatusResult.query(clusterDirectory, id).status() != null) {
             return;
         } else if (!Files.isDirectory(local.journal())) {
             problem = "the replica has never run from " + local.path();
@@ -95,7 +95,7 @@ final class ReplicaKeyRotation {
     }
 
     private void requireConfirmed(PublicKey key) {
-        Optional<ReplicaNews> status = status();
+        Optional<HealthReport> status = status();
         if (status.isEmpty()) {
             throw CliException.failed("cannot confirm that replica " + id + " has the new private key, because it does"
                     + " not respond. Start it, or add --force if '" + generateCommand() + "' printed this key on its"
@@ -108,8 +108,8 @@ final class ReplicaKeyRotation {
         }
     }
 
-    private Optional<ReplicaNews> status() {
-        return session.probe(change.before()).stream()
+    private Optional<HealthReport> status() {
+        return session.probe(change.currentConfig()).stream()
                 .filter(seen -> seen.id() == id)
                 .findFirst()
                 .map(ProbeResult::news);

@@ -1,9 +1,9 @@
 package io.pbft.cli.admin;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,11 +38,11 @@ final class ServiceUpgrade {
      * @return the previously active version
      * @throws CliException if a replica lacks the version; the message names that replica
      */
-    int run(ClusterFolder folder, List<Path> admins, UpgradeSight sight, boolean dryRun) {
+    int run(ClusterDirectory folder, List<Path> admins, UpgradeReadiness sight, boolean dryRun) {
         try (AdminSession session = AdminOptions.connect(folder, admins)) {
             // Replicas that do not know the service would answer differently, and the answer is replicated state.
             require(sight, List.of());
-            int before = session.serviceInForce(service);
+            int before = session.activeServiceVersion(service);
             if (version <= before) {
                 throw CliException.usage("version " + before + " of " + service
                         + " is active. Only a newer version can be activated, because the state may depend on"
@@ -57,10 +57,10 @@ final class ServiceUpgrade {
     }
 
     /** Fails unless every replica reports the service with all of these versions. */
-    private void require(UpgradeSight sight, List<Integer> versions) {
+    private void require(UpgradeReadiness sight, List<Integer> versions) {
         List<String> missing = new ArrayList<>();
         for (ProbeResult seen : sight.replicas()) {
-            ReplicaNews news = seen.news();
+            HealthReport news = seen.news();
             if (news == null) {
                 missing.add("replica " + seen.id() + ": " + seen.problem());
                 continue;
@@ -79,7 +79,7 @@ final class ServiceUpgrade {
         }
     }
 
-    String done(int before, boolean dryRun) {
+    String successMessage(int before, boolean dryRun) {
         return dryRun
                 ? "Version " + version + " of " + service + " can replace version " + before + ". Nothing was changed."
                 : "Version " + version + " of " + service + " is active on all replicas and replaces version " + before

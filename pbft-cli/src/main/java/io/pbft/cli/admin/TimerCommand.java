@@ -7,7 +7,7 @@ import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.client.admin.internal.AdminConnection;
 import io.pbft.client.admin.internal.TimerChanges;
 import io.pbft.crypto.Bytes;
@@ -40,7 +40,8 @@ public final class TimerCommand extends CommandGroup {
     private static int withConnection(AdminOptions options, ToIntFunction<AdminConnection> work) {
         List<Bytes> keys =
                 options.keyFiles().stream().map(KeyFiles::readPrivate).toList();
-        try (AdminConnection connection = new AdminConnection(options.folder().read(), keys, TIMEOUT)) {
+        try (AdminConnection connection =
+                new AdminConnection(options.clusterDirectory().read(), keys, TIMEOUT)) {
             return work.applyAsInt(connection);
         }
     }
@@ -95,8 +96,8 @@ public final class TimerCommand extends CommandGroup {
                 return;
             }
             for (TimerInfo timer : timers) {
-                out.println(timer.client() + "\t" + Screen.line(timer.name()) + "\t" + phase(timer) + "\t"
-                        + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + Screen.line(timer.service()));
+                out.println(timer.client() + "\t" + TerminalText.line(timer.name()) + "\t" + phase(timer) + "\t"
+                        + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + TerminalText.line(timer.service()));
             }
             out.flush();
         }

@@ -2,8 +2,8 @@ package io.pbft.cli.admin;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -56,8 +56,8 @@ public final class UpgradeCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            ClusterFolder folder = dir.folder();
-            UpgradeSight sight = UpgradeSight.of(folder, folder.read());
+            ClusterDirectory folder = dir.clusterDirectory();
+            UpgradeReadiness sight = UpgradeReadiness.of(folder, folder.read());
             PrintWriter out = spec.commandLine().getOut();
             if (json) {
                 Json.print(out, sight.document());
@@ -99,7 +99,7 @@ public final class UpgradeCommand extends CommandGroup {
         private ClusterDirOption dir;
 
         @Mixin
-        private TermsOptions terms;
+        private OfflineChangeOptions offlineOptions;
 
         @Option(
                 names = "--service",
@@ -112,14 +112,14 @@ public final class UpgradeCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            ClusterFolder folder = dir.folder();
+            ClusterDirectory folder = dir.clusterDirectory();
             ClusterConfig found = folder.read();
             if (service != null) {
                 return activate(folder, new ServiceUpgrade(service));
             }
-            Optional<UpgradeSight> running = running(folder, found);
+            Optional<UpgradeReadiness> running = onlineReadiness(folder, found);
             if (running.isPresent()) {
-                return whileItRuns(folder, found, running.get());
+                return activateOnline(folder, found, running.get());
             }
             if (found.administrators().configuration() > 1) {
                 throw CliException.usage(folder.configFile()
@@ -129,7 +129,7 @@ public final class UpgradeCommand extends CommandGroup {
             }
             ClusterConfig before = new ClusterConfig(
                     found.clusterId(), found.replicas(), found.clients(), found.parameters(), Administrators.NONE);
-            List<ReplicaFolder> here = TermsOptions.here(folder, before);
+            List<ReplicaFolder> here = OfflineChangeOptions.localReplicas(folder, before);
             if (found.administrators().exist()
                     && !here.isEmpty()
                     && here.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
@@ -138,12 +138,12 @@ public final class UpgradeCommand extends CommandGroup {
             }
             ClusterConfig next = found;
             if (!found.administrators().exist()) {
-                next = terms.dryRun()
-                        ? before.with(new Administrators(1, List.of(ClusterFolder.placeholderKey())))
-                        : administered(folder, before);
+                next = offlineOptions.dryRun()
+                        ? before.with(new Administrators(1, List.of(ClusterDirectory.placeholderKey())))
+                        : withAdministrator(folder, before);
             }
-            long after = terms.change(folder, before, next);
-            if (!terms.dryRun()) {
+            long after = offlineOptions.change(folder, before, next);
+            if (!offlineOptions.dryRun()) {
                 for (ReplicaFolder replica : here) {
                     replica.keepFirstCluster(next);
                 }
@@ -153,76 +153,80 @@ public final class UpgradeCommand extends CommandGroup {
             return Exit.OK;
         }
 
-        private Integer activate(ClusterFolder folder, ServiceUpgrade upgrade) {
-            UpgradeSight sight = UpgradeSight.of(folder, folder.read());
-            int before = upgrade.run(folder, admins, sight, terms.dryRun());
+        private Integer activate(ClusterDirectory folder, ServiceUpgrade upgrade) {
+            UpgradeReadiness sight = UpgradeReadiness.of(folder, folder.read());
+            int before = upgrade.run(folder, admins, sight, offlineOptions.dryRun());
             PrintWriter out = spec.commandLine().getOut();
-            if (terms.json()) {
+            if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
                 document.put("id", upgrade.version());
                 document.put("before", before);
-                document.put("changed", !terms.dryRun());
+                document.put("changed", !offlineOptions.dryRun());
                 Json.print(out, document);
             } else {
-                out.println(upgrade.done(before, terms.dryRun()));
+                out.println(upgrade.successMessage(before, offlineOptions.dryRun()));
             }
             return Exit.OK;
         }
 
         /** Returns the replicas' version reports, or empty if no replica appears to be running. */
-        private static Optional<UpgradeSight> running(ClusterFolder folder, ClusterConfig cluster) {
-            boolean here = ReplicaRow.askHere(folder, cluster).stream().anyMatch(row -> row.status() != null);
+        private static Optional<UpgradeReadiness> onlineReadiness(ClusterDirectory folder, ClusterConfig cluster) {
+            boolean here = StatusResult.queryLocal(folder, cluster).stream().anyMatch(row -> row.status() != null);
             boolean elsewhere =
                     cluster.replicas().stream().anyMatch(replica -> !Files.isDirectory(folder.replica(replica.id())));
             return here || elsewhere
-                    ? Optional.of(UpgradeSight.of(folder, cluster)).filter(UpgradeSight::anyRuns)
+                    ? Optional.of(UpgradeReadiness.of(folder, cluster)).filter(UpgradeReadiness::anyRuns)
                     : Optional.empty();
         }
 
-        private Integer whileItRuns(ClusterFolder folder, ClusterConfig found, UpgradeSight sight) {
+        private Integer activateOnline(ClusterDirectory folder, ClusterConfig found, UpgradeReadiness sight) {
             if (sight.isActive()) {
                 throw CliException.usage(
-                        "version " + sight.inForce() + " is already active, and this cluster has administrators");
+                        "version " + sight.activeVersion() + " is already active, and this cluster has administrators");
             }
-            if (terms.after() != 0) {
+            if (offlineOptions.afterSeq() != 0) {
                 throw CliException.usage("--after applies only to a stopped cluster, but this cluster is running");
             }
             if (!sight.mayActivate()) {
-                throw CliException.failed("version 2 cannot be activated: " + sight.why() + ". Nothing was changed");
+                throw CliException.failed(
+                        "version 2 cannot be activated: " + sight.describeObstacles() + ". Nothing was changed");
             }
             requireSameAdministrator(folder, found, sight);
             PrintWriter out = spec.commandLine().getOut();
-            RunningUpgrade.Done done = new RunningUpgrade.Done(0, List.of());
-            if (!terms.dryRun()) {
-                ClusterConfig next = found.administrators().exist() ? found : administered(folder, found);
-                done = new RunningUpgrade(folder, next).run(admins);
+            OnlineUpgrade.Outcome done = new OnlineUpgrade.Outcome(0, List.of());
+            if (!offlineOptions.dryRun()) {
+                ClusterConfig next = found.administrators().exist() ? found : withAdministrator(folder, found);
+                done = new OnlineUpgrade(folder, next).run(admins);
             }
-            if (terms.json()) {
+            if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
-                document.put("id", done.after());
-                document.put("after", done.after());
-                document.put("changed", done.after() > 0);
-                done.waitsFor().forEach(document.putArray("waitsFor")::add);
+                document.put("id", done.activeAfterSeq());
+                document.put("after", done.activeAfterSeq());
+                document.put("changed", done.activeAfterSeq() > 0);
+                done.unpreparedReplicas().forEach(document.putArray("waitsFor")::add);
                 Json.print(out, document);
-            } else if (terms.dryRun()) {
+            } else if (offlineOptions.dryRun()) {
                 out.println("Version 2 can be activated. Nothing was changed.");
-            } else if (done.after() > 0) {
-                out.println("Version 2 is active after sequence number " + done.after()
+            } else if (done.activeAfterSeq() > 0) {
+                out.println("Version 2 is active after sequence number " + done.activeAfterSeq()
                         + ". The administrator's key is "
                         + AdminOptions.keyFiles(folder, admins).get(0) + ".");
-            } else if (done.waitsFor().isEmpty()) {
+            } else if (done.unpreparedReplicas().isEmpty()) {
                 out.println("All replicas are prepared, but version 2 is not active yet. To activate it, run this"
                         + " command again on the machine where you ran it first, which has the administrator's key.");
             } else {
-                out.println("Replicas " + done.waitsFor() + " are not prepared yet. Copy " + folder.configFile()
-                        + " to their machines and run this command on each. Then run it again on the machine that has"
-                        + " the administrator's key.");
+                out.println(
+                        "Replicas " + done.unpreparedReplicas() + " are not prepared yet. Copy " + folder.configFile()
+                                + " to their machines and run this command on each."
+                                + " Then run it again on the machine that has"
+                                + " the administrator's key.");
             }
             return Exit.OK;
         }
 
         /** Replicas that were prepared with different administrators would diverge after the activation. */
-        private static void requireSameAdministrator(ClusterFolder folder, ClusterConfig found, UpgradeSight sight) {
+        private static void requireSameAdministrator(
+                ClusterDirectory folder, ClusterConfig found, UpgradeReadiness sight) {
             boolean begun = sight.unprepared().size() < sight.replicas().size();
             if (begun
                     && !found.administrators().exist()
@@ -234,7 +238,7 @@ public final class UpgradeCommand extends CommandGroup {
         }
 
         /** Adds an administrator to the configuration. Reuses the key of an interrupted attempt if there is one. */
-        private static ClusterConfig administered(ClusterFolder folder, ClusterConfig before) {
+        private static ClusterConfig withAdministrator(ClusterDirectory folder, ClusterConfig before) {
             Path own = folder.admin(0);
             PublicKey key;
             try {
@@ -242,7 +246,7 @@ public final class UpgradeCommand extends CommandGroup {
                         ? new Ed25519()
                                 .signer(KeyFiles.readPrivate(own.resolve("key.pem")))
                                 .publicKey()
-                        : ClusterFolder.newKey(own, new SecureRandom());
+                        : ClusterDirectory.newKey(own, new SecureRandom());
             } catch (IOException e) {
                 throw CliException.usage("cannot create " + own + " for the administrator's key: " + e, e);
             }
@@ -254,15 +258,15 @@ public final class UpgradeCommand extends CommandGroup {
                     new Administrators(1, List.of(key)));
         }
 
-        private void print(ClusterFolder folder, long after) {
+        private void print(ClusterDirectory folder, long after) {
             PrintWriter out = spec.commandLine().getOut();
-            if (terms.json()) {
+            if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
                 document.put("id", after);
                 document.put("after", after);
-                document.put("changed", !terms.dryRun());
+                document.put("changed", !offlineOptions.dryRun());
                 Json.print(out, document);
-            } else if (terms.dryRun()) {
+            } else if (offlineOptions.dryRun()) {
                 out.println("Version 2 can be activated after sequence number " + after + ". Nothing was changed.");
             } else {
                 out.println("Version 2 becomes active after sequence number " + after + ". The administrator's key is "

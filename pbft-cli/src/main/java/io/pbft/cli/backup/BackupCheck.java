@@ -26,7 +26,7 @@ import java.util.Optional;
  * restore}.
  */
 public final class BackupCheck {
-    private static final int BEGINNING_BYTES = 8;
+    private static final int PREFIX_BYTES = 8;
 
     /** Decompressors, by the magic number of their format. */
     private static final Map<String, String> DECOMPRESSORS =
@@ -40,55 +40,57 @@ public final class BackupCheck {
      * @throws CliException if the input is compressed
      */
     static boolean isBackup(InputFile file, BufferedInputStream in) throws IOException {
-        Bytes start = InputFile.peek(in, BEGINNING_BYTES);
+        Bytes start = InputFile.peek(in, PREFIX_BYTES);
         DECOMPRESSORS.forEach((magic, program) -> {
             if (start.startsWith(Bytes.fromHex(magic))) {
                 throw CliException.usage(file + " is compressed. Decompress it first, or pipe the output of \""
                         + program + " -dc\" into this command and pass - as the file");
             }
         });
-        return BackupFile.isOne(start);
+        return BackupFile.isBackup(start);
     }
 
     /** The summary of a fully verified backup. */
-    record Whole(BackupFile.Head head, BackupFile.Passed passed) {}
+    record VerifiedBackup(BackupFile.Header head, BackupFile.EntrySummary totals) {}
 
     /**
      * Reads and verifies a backup to its end.
      *
      * @param known the trusted cluster; if empty, the configuration inside the backup is used
      * @param sink receives the entries
-     * @throws BackupFile.NotWhole if the input is not a backup or does not match its certificate
+     * @throws BackupFile.InvalidBackupException if the input is not a backup or does not match its certificate
      */
-    static Whole read(InputStream input, Optional<KnownEras> known, PrintWriter err, String doing, BackupFile.Sink sink)
+    static VerifiedBackup read(
+            InputStream input, Optional<KnownEras> known, PrintWriter err, String doing, BackupFile.EntrySink sink)
             throws IOException {
         NativeProvider.register();
         DataInputStream in = new DataInputStream(input);
-        BackupFile.Head head = BackupFile.readHead(in);
+        BackupFile.Header head = BackupFile.readHeader(in);
         known.ifPresentOrElse(
                 eras -> BackupTrust.require(head, eras), () -> BackupFile.requireCertified(head, head.cluster()));
-        return new Whole(
+        return new VerifiedBackup(
                 head, BackupFile.readEntries(in, head, new ProgressReporter(err, doing, head.entries()), sink));
     }
 
-    static Finding of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
+    static VerificationResult of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
         ObjectNode document = Json.object();
         document.put("kind", "backup");
-        Whole whole;
+        VerifiedBackup whole;
         try {
             whole = read(in, known, err, "checked", entry -> {});
-        } catch (BackupFile.NotWhole e) {
+        } catch (BackupFile.InvalidBackupException e) {
             document.put("valid", false);
             document.put("reason", e.getMessage());
-            return new Finding(false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
+            return new VerificationResult(
+                    false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
         }
         document.put("valid", true);
-        describe(document, whole.head(), whole.passed());
-        return new Finding(
+        describe(document, whole.head(), whole.totals());
+        return new VerificationResult(
                 true,
                 List.of(
                         "The backup is valid.",
-                        sentence(whole.head(), whole.passed()),
+                        sentence(whole.head(), whole.totals()),
                         known.isPresent()
                                 ? "Replicas " + BackupTrust.signers(whole.head()) + " of the cluster signed this state."
                                 : "Replicas " + BackupTrust.signers(whole.head())
@@ -97,14 +99,14 @@ public final class BackupCheck {
                 document);
     }
 
-    static String sentence(BackupFile.Head head, BackupFile.Passed passed) {
+    static String sentence(BackupFile.Header head, BackupFile.EntrySummary passed) {
         return "It contains the state of checkpoint " + head.checkpoint().seq() + ", at the agreed time "
                 + Instant.ofEpochMilli(passed.timeMillis())
                 + String.format(Locale.ROOT, ": %,d entries, ", passed.entries())
-                + PlainText.megabytes(passed.bytes()) + ".";
+                + PlainText.formatMegabytes(passed.bytes()) + ".";
     }
 
-    static void describe(ObjectNode document, BackupFile.Head head, BackupFile.Passed passed) {
+    static void describe(ObjectNode document, BackupFile.Header head, BackupFile.EntrySummary passed) {
         document.put("clusterId", head.cluster().clusterId().toHex());
         document.put("seq", head.checkpoint().seq());
         document.put("timeMillis", passed.timeMillis());

@@ -3,7 +3,7 @@ package io.pbft.cli.backup;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -13,7 +13,7 @@ import io.pbft.cli.support.StandardOutput;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupHeads;
+import io.pbft.replica.server.disk.BackupHeaders;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -86,14 +86,14 @@ public final class BackupCommand implements Callable<Integer> {
             throw CliException.usage(file + " exists and is not overwritten; name another file");
         }
         NativeProvider.register();
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
         PrintWriter err = spec.commandLine().getErr();
         BackupSource source =
                 BackupSource.open(folder, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
         StateSnapshot state = source.state();
         try {
-            long earliest = BackupHeads.earliestEra(source.head());
+            long earliest = BackupHeaders.earliestEra(source.head());
             if (earliest > 0) {
                 err.println("pbft: warning: replica " + source.replica() + " lacks the transition proof of era "
                         + earliest + ", so verify this backup with a cluster.json of that era or a later one."
@@ -101,21 +101,21 @@ public final class BackupCommand implements Callable<Integer> {
             }
             ProgressReporter passing =
                     new ProgressReporter(err, "written", source.head().entries());
-            Writing writing = out -> {
+            BackupWriter writing = out -> {
                 try (SpoolingOutput spooling = new SpoolingOutput(out, state.file())) {
                     OutputStream buffered = new BufferedOutputStream(spooling, BUFFER_BYTES);
-                    BackupFile.Passed written = BackupFile.write(buffered, source.head(), state, passing);
+                    BackupFile.EntrySummary written = BackupFile.write(buffered, source.head(), state, passing);
                     state.close();
                     spooling.finish();
                     return written;
                 }
             };
-            BackupFile.Passed passed = toOutput ? toOutput(writing) : toFile(writing);
+            BackupFile.EntrySummary passed = toOutput ? toOutput(writing) : toFile(writing);
             if (!toOutput) {
                 print(folder, source, passed);
             }
             return Exit.OK;
-        } catch (BackupFile.NotWhole e) {
+        } catch (BackupFile.InvalidBackupException e) {
             throw CliException.failed(
                     "the state of replica " + source.replica() + " does not match its certified checkpoint: "
                             + e.getMessage()
@@ -126,14 +126,14 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     /** Writes a backup to a stream. */
-    private interface Writing {
-        BackupFile.Passed to(OutputStream out) throws IOException;
+    private interface BackupWriter {
+        BackupFile.EntrySummary writeTo(OutputStream out) throws IOException;
     }
 
-    private static BackupFile.Passed toOutput(Writing writing) {
+    private static BackupFile.EntrySummary toOutput(BackupWriter writing) {
         try {
             OutputStream out = StandardOutput.stream();
-            BackupFile.Passed passed = writing.to(out);
+            BackupFile.EntrySummary passed = writing.writeTo(out);
             out.flush();
             return passed;
         } catch (IOException e) {
@@ -144,15 +144,15 @@ public final class BackupCommand implements Callable<Integer> {
     /**
      * Writes a file that only its owner can read. The file gets its final name once it is complete and synced to disk.
      */
-    private BackupFile.Passed toFile(Writing writing) {
+    private BackupFile.EntrySummary toFile(BackupWriter writing) {
         Path unfinished = file.resolveSibling(file.getFileName() + ".unfinished");
         var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
         try {
             Files.deleteIfExists(unfinished);
-            BackupFile.Passed passed;
+            BackupFile.EntrySummary passed;
             try (FileChannel channel = FileChannel.open(
                     unfinished, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), owner)) {
-                passed = writing.to(Channels.newOutputStream(channel));
+                passed = writing.writeTo(Channels.newOutputStream(channel));
                 channel.force(true);
             }
             Files.move(unfinished, file);
@@ -168,7 +168,7 @@ public final class BackupCommand implements Callable<Integer> {
         }
     }
 
-    private void print(ClusterFolder folder, BackupSource source, BackupFile.Passed passed) {
+    private void print(ClusterDirectory folder, BackupSource source, BackupFile.EntrySummary passed) {
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             ObjectNode document = Json.object();

@@ -3,18 +3,18 @@ package io.pbft.cli.backup;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.StateSnapshot;
 import io.pbft.checkpoint.journal.JournalEntry;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.Loopback;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.LocalAdminClient;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupHeads;
+import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
-import io.pbft.replica.server.disk.FolderInspection;
+import io.pbft.replica.server.disk.DirectoryInspection;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -29,8 +29,8 @@ import java.util.concurrent.TimeUnit;
  * @param state the snapshot, which the caller must close
  * @param upToDate whether the checkpoint is known to include everything that the replica had executed
  */
-record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, boolean upToDate) {
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, boolean upToDate) {
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     /** A cluster with light but continuous traffic can take a long time to reach its next checkpoint. */
     private static final long CHECKPOINT_SECONDS_MAX = 60;
@@ -44,7 +44,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
      * @param err receives progress messages and warnings about missing writes
      * @throws CliException if no backup can be taken on this machine
      */
-    static BackupSource open(ClusterFolder folder, ClusterConfig cluster, OptionalInt chosen, PrintWriter err) {
+    static BackupSource open(ClusterDirectory folder, ClusterConfig cluster, OptionalInt chosen, PrintWriter err) {
         int id = chosen.orElseGet(() -> choose(folder, cluster));
         ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
         if (!Files.isDirectory(own.state())) {
@@ -55,12 +55,12 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
         return port.isPresent() ? ofRunning(cluster, id, own, port.getAsInt(), err) : ofStopped(cluster, id, own, err);
     }
 
-    private static int choose(ClusterFolder folder, ClusterConfig cluster) {
+    private static int choose(ClusterDirectory folder, ClusterConfig cluster) {
         int found = -1;
         for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
             ReplicaFolder own = ReplicaFolder.of(folder.path(), replica.id());
             if (Files.isDirectory(own.state())) {
-                if (ReplicaRow.ask(folder, replica.id()).works()) {
+                if (StatusResult.query(folder, replica.id()).isRunning()) {
                     return replica.id();
                 }
                 found = found < 0 ? replica.id() : found;
@@ -75,7 +75,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
 
     private static OptionalInt port(ReplicaFolder own) {
         try {
-            AdminEndpoint.Address address = AdminEndpoint.locate(own.admin());
+            AdminEndpoint.Address address = AdminEndpoint.readAddress(own.admin());
             return ProcessHandle.of(address.pid()).isPresent() ? OptionalInt.of(address.port()) : OptionalInt.empty();
         } catch (IOException e) {
             // The replica is not running.
@@ -88,7 +88,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
         CertifiedCheckpoint first = ask(id, port);
         boolean told = false;
         while (true) {
-            CheckpointCertificate stable = ask(id, port).read();
+            CheckpointCertificate stable = ask(id, port).decodeCertificate();
             boolean whole = stable.seq() >= first.executed();
             boolean late = System.nanoTime() - deadline >= 0;
             if (whole && stable.seq() == 0) {
@@ -100,7 +100,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
                     ? StateSnapshot.open(own.path(), true, stable.seq(), stable.state())
                     : Optional.empty();
             if (state.isPresent()) {
-                BackupFile.Head head = BackupHeads.of(own, cluster, stable, state.get());
+                BackupFile.Header head = BackupHeaders.of(own, cluster, stable, state.get());
                 if (BackupFile.isCertified(head)) {
                     if (!whole) {
                         err.println("pbft: warning: the latest certified checkpoint is " + stable.seq()
@@ -136,7 +136,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
 
     private static CertifiedCheckpoint ask(int id, int port) {
         try {
-            return Loopback.get(port, "/checkpoint", PATIENCE, CertifiedCheckpoint.class);
+            return LocalAdminClient.get(port, "/checkpoint", TIMEOUT, CertifiedCheckpoint.class);
         } catch (IOException e) {
             throw CliException.unreachable(
                     "replica " + id + " is running but did not report its certified checkpoint (" + e.getMessage()
@@ -146,7 +146,7 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
     }
 
     private static BackupSource ofStopped(ClusterConfig cluster, int id, ReplicaFolder own, PrintWriter err) {
-        FolderInspection inspection = FolderInspection.of(cluster, id, own);
+        DirectoryInspection inspection = DirectoryInspection.of(cluster, id, own);
         CheckpointCertificate stable = inspection.stable();
         if (stable.seq() == 0) {
             throw CliException.failed("replica " + id + " has no certified checkpoint. Start it and retry");
@@ -158,12 +158,12 @@ record BackupSource(int replica, BackupFile.Head head, StateSnapshot state, bool
         err.println("pbft: warning: replica " + id + " is not running, so the backup ends at its last certified"
                 + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes." + journalAfter(inspection)
                 + " For a complete backup, start the cluster and back up a running replica.");
-        return new BackupSource(id, BackupHeads.of(own, cluster, stable, state), state, false);
+        return new BackupSource(id, BackupHeaders.of(own, cluster, stable, state), state, false);
     }
 
     /** An empty journal proves nothing, because the other replicas may have continued after it stopped. */
-    private static String journalAfter(FolderInspection inspection) {
-        FolderInspection.Range proposals = inspection.promises().get(JournalEntry.Kind.PROPOSAL);
+    private static String journalAfter(DirectoryInspection inspection) {
+        DirectoryInspection.Range proposals = inspection.promises().get(JournalEntry.Kind.PROPOSAL);
         return proposals == null || proposals.last() <= inspection.stable().seq()
                 ? ""
                 : " Its journal has later requests, up to sequence number " + proposals.last() + ".";

@@ -22,16 +22,16 @@ import java.util.Optional;
 public final class BackupTrust {
     private BackupTrust() {}
 
-    /** @throws BackupFile.NotWhole if the trusted replicas did not sign the checkpoint */
-    public static void require(BackupFile.Head head, KnownEras trusted) {
-        ClusterConfig given = trusted.given();
+    /** @throws BackupFile.InvalidBackupException if the trusted replicas did not sign the checkpoint */
+    public static void require(BackupFile.Header head, KnownEras trusted) {
+        ClusterConfig given = trusted.trustedConfig();
         BackupFile.requireSameCluster(head, given);
         long era = head.cluster().era().number();
         long seq = head.checkpoint().seq();
         boolean older = era < given.era().number();
         if (older && seq > given.era().base().seq()) {
-            throw new BackupFile.NotWhole("it names era " + era + ", which ended before its checkpoint " + seq
-                    + ". It may have been forged with retired keys");
+            throw new BackupFile.InvalidBackupException("it names era " + era + ", which ended before its checkpoint "
+                    + seq + ". It may have been forged with retired keys");
         }
         KnownEras known = trusted.forSeq(seq);
         Optional<ClusterConfig> ofEra = known.find(era, head.history());
@@ -50,7 +50,7 @@ public final class BackupTrust {
                 return;
             }
         }
-        throw new BackupFile.NotWhole("it was signed in era " + era + ", the configuration is from era "
+        throw new BackupFile.InvalidBackupException("it was signed in era " + era + ", the configuration is from era "
                 + given.era().number() + ", and too few of the signers have the same key in both. Use the"
                 + " cluster.json of era " + era + ", which commands that change the cluster retain as "
                 + KnownEras.fileName(era));
@@ -64,13 +64,13 @@ public final class BackupTrust {
                 && base.state().equals(checkpoint.state());
     }
 
-    public static List<Integer> signers(BackupFile.Head head) {
+    public static List<Integer> signers(BackupFile.Header head) {
         return head.checkpoint().proof().stream()
                 .map(signed -> signed.statement().replica())
                 .toList();
     }
 
-    private static long signersIn(ClusterConfig trusted, BackupFile.Head head) {
+    private static long signersIn(ClusterConfig trusted, BackupFile.Header head) {
         return signers(head).stream()
                 .map(NodeId::replica)
                 .filter(signer -> trusted.has(signer)

@@ -1,7 +1,7 @@
 package io.pbft.cli.backup;
 
 import io.pbft.cli.cluster.ClientIdentity;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.kv.KvCommand;
 import io.pbft.cli.support.CliException;
@@ -9,7 +9,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.support.StandardOutput;
-import io.pbft.cli.text.Words;
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.ReadMode;
@@ -81,7 +81,7 @@ public final class ExportCommand implements Callable<Integer> {
     public Integer call() {
         NativeProvider.register();
         PrintWriter out = spec.commandLine().getOut();
-        Bytes beginning = Words.bytes(prefix);
+        Bytes beginning = ArgumentBytes.bytes(prefix);
         if (backup.isPresent()) {
             fromBackup(new InputFile(backup.get()), beginning, out);
         } else {
@@ -95,14 +95,14 @@ public final class ExportCommand implements Callable<Integer> {
     }
 
     private void fromBackup(InputFile file, Bytes beginning, PrintWriter out) {
-        ClusterFolder folder = identity.folder();
+        ClusterDirectory folder = identity.clusterDirectory();
         try (BufferedInputStream in = file.open()) {
             if (!BackupCheck.isBackup(file, in)) {
                 throw CliException.failed(file + " is not a backup");
             }
             BackupCheck.read(
                     in,
-                    Optional.of(KnownEras.around(folder.configFile(), folder.read())),
+                    Optional.of(KnownEras.loadBeside(folder.configFile(), folder.read())),
                     spec.commandLine().getErr(),
                     "exported",
                     entry -> {
@@ -110,7 +110,7 @@ public final class ExportCommand implements Callable<Integer> {
                             print(out, entry.key(), entry.value());
                         }
                     });
-        } catch (BackupFile.NotWhole e) {
+        } catch (BackupFile.InvalidBackupException e) {
             out.flush();
             throw CliException.failed(
                     "this backup cannot be used: " + e.getMessage() + ". Discard any output, because it is unverified");

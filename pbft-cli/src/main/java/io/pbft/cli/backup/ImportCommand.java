@@ -59,9 +59,9 @@ public final class ImportCommand implements Callable<Integer> {
     private Path file;
 
     /** A write in flight. */
-    private record Sent(long line, int bytes, CompletableFuture<Reply> reply) {}
+    private record PendingPut(long line, int bytes, CompletableFuture<Reply> reply) {}
 
-    private final Deque<Sent> outstanding = new ArrayDeque<>();
+    private final Deque<PendingPut> outstanding = new ArrayDeque<>();
     private long outstandingBytes;
     private long imported;
 
@@ -88,23 +88,23 @@ public final class ImportCommand implements Callable<Integer> {
         try {
             for (Optional<EntryReader.Entry> entry = entries.next(); entry.isPresent(); entry = entries.next()) {
                 Bytes operation = entry.get().put().encode();
-                settle(OUTSTANDING_MAX - 1, OUTSTANDING_BYTES_MAX - operation.size());
-                outstanding.add(new Sent(entry.get().line(), operation.size(), client.submit(operation)));
+                awaitInFlightLimit(OUTSTANDING_MAX - 1, OUTSTANDING_BYTES_MAX - operation.size());
+                outstanding.add(new PendingPut(entry.get().line(), operation.size(), client.submit(operation)));
                 outstandingBytes += operation.size();
                 bytes += operation.size();
-                passing.passed(++puts, bytes);
+                passing.onProgress(++puts, bytes);
             }
         } catch (IOException e) {
-            settle(0, 0);
+            awaitInFlightLimit(0, 0);
             throw e;
         }
-        settle(0, 0);
+        awaitInFlightLimit(0, 0);
     }
 
     /** Waits until at most {@code count} puts with at most {@code bytes} bytes are in flight. */
-    private void settle(int count, long bytes) {
+    private void awaitInFlightLimit(int count, long bytes) {
         while (outstanding.size() > count || (outstandingBytes > bytes && !outstanding.isEmpty())) {
-            Sent first = outstanding.remove();
+            PendingPut first = outstanding.remove();
             outstandingBytes -= first.bytes();
             try {
                 PbftClient.await(first.reply());

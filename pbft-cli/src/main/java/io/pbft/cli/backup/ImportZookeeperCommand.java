@@ -2,13 +2,13 @@ package io.pbft.cli.backup;
 
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.PlanOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.disk.RestoredReplicas;
+import io.pbft.replica.server.disk.ClusterRestorer;
 import io.pbft.zookeeper.snapshot.ImportException;
 import io.pbft.zookeeper.snapshot.ImportedTree;
 import io.pbft.zookeeper.snapshot.ZookeeperData;
@@ -72,8 +72,8 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         if (!Files.exists(source)) {
             throw CliException.usage("Cannot import " + source + ", because it does not exist.");
         }
-        ClusterFolder folder = dir.folder();
-        ClusterFolder.Plan planned = plan.plan();
+        ClusterDirectory folder = dir.clusterDirectory();
+        ClusterDirectory.Plan planned = plan.plan();
         // Read and validate everything first, so that bad input leaves nothing behind.
         ImportedTree tree = read();
         folder.create(planned, cluster -> write(tree, folder, cluster));
@@ -111,9 +111,9 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         spec.commandLine().getErr().flush();
     }
 
-    private static void write(ImportedTree tree, ClusterFolder folder, ClusterConfig cluster) {
-        try (RestoredReplicas replicas = new RestoredReplicas(folder.path(), cluster)) {
-            tree.writeTo((key, value) -> replicas.take(new StateEntry(false, key, value)));
+    private static void write(ImportedTree tree, ClusterDirectory folder, ClusterConfig cluster) {
+        try (ClusterRestorer replicas = new ClusterRestorer(folder.path(), cluster)) {
+            tree.writeTo((key, value) -> replicas.addEntry(new StateEntry(false, key, value)));
             var unused = replicas.finish(0);
         } catch (IOException e) {
             throw CliException.usage(

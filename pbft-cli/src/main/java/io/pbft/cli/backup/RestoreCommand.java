@@ -2,7 +2,7 @@ package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.cluster.PlanOptions;
@@ -14,7 +14,7 @@ import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.ClusterIds;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.RestoredReplicas;
+import io.pbft.replica.server.disk.ClusterRestorer;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -56,7 +56,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private static final int BUFFER_BYTES = 1 << 20;
 
     /** From this size on, copying the state is slow enough to warrant a progress message. */
-    private static final long COPY_TOLD_BYTES = 100_000_000;
+    private static final long PROGRESS_BYTES_MIN = 100_000_000;
 
     @Spec
     private CommandSpec spec;
@@ -87,7 +87,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private Path file;
 
     /** The restored backup and the sequence number at which the new cluster starts, and etcd's revision if it advanced. */
-    private record Restored(BackupCheck.Whole backup, long begins, OptionalLong etcdRevision) {}
+    private record RestoreResult(BackupCheck.VerifiedBackup backup, long startSeq, OptionalLong etcdRevision) {}
 
     @Override
     public Integer call() {
@@ -97,13 +97,13 @@ public final class RestoreCommand implements Callable<Integer> {
                 throw CliException.usage(input + " is not a backup. Create one with 'pbft backup'");
             }
             Optional<KnownEras> known = config.map(KnownEras::read);
-            ClusterFolder folder = dir.folder();
-            ClusterFolder.Plan planned = plan.plan();
+            ClusterDirectory folder = dir.clusterDirectory();
+            ClusterDirectory.Plan planned = plan.plan();
             // The backup is read twice, so that nothing is created before all of it has been verified.
             try (FileChannel copy = input.isRegularFile() ? FileChannel.open(file) : spool(in, folder.path())) {
                 ClusterConfig source =
                         read(copy, known, "checked", entry -> {}).head().cluster();
-                Restored[] restored = new Restored[1];
+                RestoreResult[] restored = new RestoreResult[1];
                 ClusterConfig cluster = folder.create(
                         planned.without(ClusterIds.disabledServices(source.clusterId())),
                         made -> restored[0] = restore(copy, folder, made, known));
@@ -139,25 +139,26 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
-    private BackupCheck.Whole read(FileChannel backup, Optional<KnownEras> known, String doing, BackupFile.Sink sink)
-            throws IOException {
+    private BackupCheck.VerifiedBackup read(
+            FileChannel backup, Optional<KnownEras> known, String doing, BackupFile.EntrySink sink) throws IOException {
         InputStream in = new BufferedInputStream(Channels.newInputStream(backup.position(0)), BUFFER_BYTES);
         try {
             return BackupCheck.read(in, known, spec.commandLine().getErr(), doing, sink);
-        } catch (BackupFile.NotWhole e) {
+        } catch (BackupFile.InvalidBackupException e) {
             throw CliException.failed("this backup cannot be used: " + e.getMessage());
         }
     }
 
-    private Restored restore(FileChannel copy, ClusterFolder folder, ClusterConfig cluster, Optional<KnownEras> known) {
-        try (RestoredReplicas replicas = new RestoredReplicas(folder.path(), cluster)) {
-            BackupCheck.Whole backup = read(copy, known, "restored", replicas::take);
-            if (backup.passed().bytes() >= COPY_TOLD_BYTES) {
+    private RestoreResult restore(
+            FileChannel copy, ClusterDirectory folder, ClusterConfig cluster, Optional<KnownEras> known) {
+        try (ClusterRestorer replicas = new ClusterRestorer(folder.path(), cluster)) {
+            BackupCheck.VerifiedBackup backup = read(copy, known, "restored", replicas::addEntry);
+            if (backup.totals().bytes() >= PROGRESS_BYTES_MIN) {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
                 spec.commandLine().getErr().flush();
             }
             OptionalLong etcdRevision = RestoredEtcd.adapt(replicas.state(), !keepEtcdRevision);
-            return new Restored(
+            return new RestoreResult(
                     backup, replicas.finish(backup.head().checkpoint().seq()), etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
@@ -168,13 +169,13 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
-    private void print(ClusterFolder folder, ClusterConfig cluster, Restored restored) {
+    private void print(ClusterDirectory folder, ClusterConfig cluster, RestoreResult restored) {
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             ObjectNode document = Json.object();
             document.put("dir", folder.path().toString());
             document.put("clusterId", cluster.clusterId().toHex());
-            document.put("begins", restored.begins());
+            document.put("begins", restored.startSeq());
             restored.etcdRevision().ifPresent(revision -> document.put("etcdRevision", revision));
             document.set("backup", backup(restored.backup()));
             Json.print(out, document);
@@ -188,9 +189,9 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
-    private static ObjectNode backup(BackupCheck.Whole backup) {
+    private static ObjectNode backup(BackupCheck.VerifiedBackup backup) {
         ObjectNode document = Json.object();
-        BackupCheck.describe(document, backup.head(), backup.passed());
+        BackupCheck.describe(document, backup.head(), backup.totals());
         return document;
     }
 }

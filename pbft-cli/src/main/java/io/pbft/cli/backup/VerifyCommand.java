@@ -8,7 +8,7 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.InputFile;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.client.Receipt;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Ed25519;
@@ -83,19 +83,19 @@ public final class VerifyCommand implements Callable<Integer> {
             throw CliException.usage(
                     file + " is a directory; expected a receipt, evidence or a backup, one file at a time");
         }
-        Finding finding = verify(new InputFile(file), config.map(KnownEras::read));
+        VerificationResult finding = verify(new InputFile(file), config.map(KnownEras::read));
         if (json) {
             Json.print(spec.commandLine().getOut(), finding.document());
         } else {
             finding.sentences().stream()
-                    .map(Screen::line)
+                    .map(TerminalText::line)
                     .forEach(spec.commandLine().getOut()::println);
         }
         spec.commandLine().getOut().flush();
         return finding.valid() ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 
-    private Finding verify(InputFile input, Optional<KnownEras> known) {
+    private VerificationResult verify(InputFile input, Optional<KnownEras> known) {
         PrintWriter err = spec.commandLine().getErr();
         try (BufferedInputStream in = input.open()) {
             if (BackupCheck.isBackup(input, in)) {
@@ -107,7 +107,7 @@ public final class VerifyCommand implements Callable<Integer> {
             if (content.size() > FILE_BYTES_MAX) {
                 throw CliException.usage(input + " is too large to be a receipt or evidence");
             }
-            return Equivocation.isOne(content)
+            return Equivocation.hasMagic(content)
                     ? evidence(eras, content)
                     : receipt(ReceiptHistory.read(input, err, history -> signers(eras, content, history)), content);
         } catch (IOException e) {
@@ -116,7 +116,8 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     /** Selects the configuration of the receipt's era, or else a known one in which the signers have the same keys. */
-    private static ClusterConfig signers(KnownEras known, Bytes content, Iterable<EraProofChain.Answer> history) {
+    private static ClusterConfig signers(
+            KnownEras known, Bytes content, Iterable<EraProofChain.ProofResponse> history) {
         try {
             Receipt receipt = Receipt.decode(content);
             KnownEras eligible = known.forSeq(receipt.leaf().seq());
@@ -124,21 +125,22 @@ public final class VerifyCommand implements Callable<Integer> {
                     .or(() -> eligible.all().stream()
                             .filter(cluster -> receipt.verify(cluster).valid())
                             .findFirst())
-                    .orElse(known.given());
+                    .orElse(known.trustedConfig());
         } catch (Receipt.MalformedReceipt e) {
             // The verdict reports the cause.
-            return known.given();
+            return known.trustedConfig();
         }
     }
 
-    private Finding receipt(ClusterConfig cluster, Bytes content) {
+    private VerificationResult receipt(ClusterConfig cluster, Bytes content) {
         ObjectNode document = Json.object();
         document.put("kind", "receipt");
         Receipt.Verdict verdict = Receipt.verify(cluster, new Ed25519(), content);
         document.put("valid", verdict.valid());
         if (!verdict.valid()) {
             document.put("reason", verdict.reason());
-            return new Finding(false, List.of("The receipt is invalid: " + verdict.reason() + "."), document);
+            return new VerificationResult(
+                    false, List.of("The receipt is invalid: " + verdict.reason() + "."), document);
         }
         Receipt receipt = Receipt.decode(content);
         List<Integer> signed = new ArrayList<>();
@@ -152,7 +154,7 @@ public final class VerifyCommand implements Callable<Integer> {
         document.put("outcome", receipt.leaf().outcome().name());
         document.put("result", result);
         signed.forEach(document.putArray("replicas")::add);
-        return new Finding(
+        return new VerificationResult(
                 true,
                 List.of(
                         "The receipt is valid.",
@@ -166,7 +168,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 document);
     }
 
-    private Finding evidence(KnownEras known, Bytes content) {
+    private VerificationResult evidence(KnownEras known, Bytes content) {
         ObjectNode document = Json.object();
         document.put("kind", "evidence");
         String reason;
@@ -174,12 +176,12 @@ public final class VerifyCommand implements Callable<Integer> {
             Equivocation evidence = Equivocation.decode(content);
             document.put("accused", evidence.accused().toString());
             ClusterConfig cluster =
-                    known.find(Math.max(0, Era.of(evidence.first())), List.of()).orElse(known.given());
+                    known.find(Math.max(0, Era.of(evidence.first())), List.of()).orElse(known.trustedConfig());
             if (evidence.verify(new Verifier(cluster, new Ed25519(), 0))) {
                 document.put("valid", true);
                 document.put("first", describe(evidence.first().statement()));
                 document.put("second", describe(evidence.second().statement()));
-                return new Finding(
+                return new VerificationResult(
                         true,
                         List.of(
                                 "The evidence is valid: " + evidence.accused()
@@ -195,7 +197,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         document.put("valid", false);
         document.put("reason", reason);
-        return new Finding(false, List.of("The evidence is invalid: " + reason + "."), document);
+        return new VerificationResult(false, List.of("The evidence is invalid: " + reason + "."), document);
     }
 
     private static String describe(Statement statement) {

@@ -1,6 +1,6 @@
 package io.pbft.cli.bench;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.Load;
 import io.pbft.cli.load.ProcessUsage;
@@ -33,7 +33,7 @@ final class Bench implements AutoCloseable {
 
     private final ClientThreads threads =
             ClientThreads.of(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
-    private final ClusterFolder folder;
+    private final ClusterDirectory clusterDirectory;
     private final ClusterConfig cluster;
     private final Plan plan;
     private final Consumer<String> progress;
@@ -68,19 +68,19 @@ final class Bench implements AutoCloseable {
      * @param loaded the measurement of the load phase, if there was one
      */
     record Result(
-            Load.Measured measured,
+            Load.IntervalResult measured,
             List<ReplicaCost> replicas,
             double clientCpuSeconds,
             StageTimes stages,
-            Optional<Load.Measured> loaded) {}
+            Optional<Load.IntervalResult> loaded) {}
 
     Bench(
-            ClusterFolder folder,
+            ClusterDirectory clusterDirectory,
             ClusterConfig cluster,
             List<ClientConfig> identities,
             Plan plan,
             Consumer<String> progress) {
-        this.folder = folder;
+        this.clusterDirectory = clusterDirectory;
         this.cluster = cluster;
         this.plan = plan;
         this.progress = progress;
@@ -101,26 +101,26 @@ final class Bench implements AutoCloseable {
 
     Result run() throws InterruptedException {
         clients.get(0).call(new KvOperation.Put(READ_KEY, Bytes.wrap(new byte[plan.replySize()])).encode());
-        Optional<Load.Measured> loaded = plan.load() && plan.keySpace().isPresent()
+        Optional<Load.IntervalResult> loaded = plan.load() && plan.keySpace().isPresent()
                 ? Optional.of(loadKeys(plan.keySpace().get().keys()))
                 : Optional.empty();
-        try (Load load = new Load(2, this::begin)) {
+        try (Load load = new Load(2, this::startOperation)) {
             if (plan.perSecond() > 0) {
                 load.startOpen(plan.perSecond(), workers());
             } else {
                 load.startClosed(workers());
             }
-            pass(load, "warm-up", plan.warmUpSeconds());
-            long answeredBefore = load.answered();
-            List<ReplicaCost.Sample> before = ReplicaCost.sample(folder, cluster);
+            runPhase(load, "warm-up", plan.warmUpSeconds());
+            long answeredBefore = load.completedCount();
+            List<ReplicaCost.Sample> before = ReplicaCost.sample(clusterDirectory, cluster);
             ProcessUsage own = ProcessUsage.of(ProcessHandle.current().pid());
             load.beginMeasuring();
-            pass(load, "measured", plan.seconds());
-            Load.Measured measured = load.endMeasuring();
+            runPhase(load, "measured", plan.seconds());
+            Load.IntervalResult measured = load.endMeasuring();
             ProcessUsage ownCost =
                     ProcessUsage.of(ProcessHandle.current().pid()).since(own);
-            long answered = load.answered() - answeredBefore;
-            List<ReplicaCost.Sample> after = ReplicaCost.sample(folder, cluster);
+            long answered = load.completedCount() - answeredBefore;
+            List<ReplicaCost.Sample> after = ReplicaCost.sample(clusterDirectory, cluster);
             return new Result(
                     measured,
                     ReplicaCost.between(before, after, measured.operations()),
@@ -131,7 +131,7 @@ final class Bench implements AutoCloseable {
     }
 
     /** Writes each key once. */
-    private Load.Measured loadKeys(int keys) throws InterruptedException {
+    private Load.IntervalResult loadKeys(int keys) throws InterruptedException {
         AtomicInteger next = new AtomicInteger();
         try (Load load = new Load(1, worker -> put(worker, KeySpace.key(next.getAndIncrement())))) {
             load.beginMeasuring();
@@ -139,9 +139,9 @@ final class Bench implements AutoCloseable {
             CountDownLatch ended = new CountDownLatch(1);
             var unused = load.ended().whenComplete((nothing, failure) -> ended.countDown());
             while (!ended.await(REPORT_SECONDS, TimeUnit.SECONDS)) {
-                progress.accept("loaded " + load.answered() + "/" + keys + " keys");
+                progress.accept("loaded " + load.completedCount() + "/" + keys + " keys");
             }
-            Load.Measured measured = load.endMeasuring();
+            Load.IntervalResult measured = load.endMeasuring();
             if (!measured.errors().isEmpty()) {
                 throw CliException.unreachable("cannot load the keys, because some writes failed: " + measured.errors()
                         + ". Check the cluster with pbft doctor");
@@ -150,13 +150,17 @@ final class Bench implements AutoCloseable {
         }
     }
 
-    private Load.Started put(int worker, Bytes key) {
+    private Load.PendingOperation put(int worker, Bytes key) {
         Bytes operation = new KvOperation.Put(key, KeySpace.randomValue(plan.size())).encode();
-        return new Load.Started(WRITE, clients.get(worker % clients.size()).submit(operation));
+        return new Load.PendingOperation(
+                WRITE, clients.get(worker % clients.size()).submit(operation));
     }
 
     private StageTimes stages(
-            List<ReplicaCost.Sample> before, List<ReplicaCost.Sample> after, Load.Measured measured, long answered) {
+            List<ReplicaCost.Sample> before,
+            List<ReplicaCost.Sample> after,
+            Load.IntervalResult measured,
+            long answered) {
         Histogram ordered = plan.readMode() == ReadMode.ORDERED
                 ? measured.all()
                 : measured.latencyMicros().get(WRITE);
@@ -164,28 +168,28 @@ final class Bench implements AutoCloseable {
         return StageTimes.between(before, after, ordered, share * answered);
     }
 
-    private void pass(Load load, String phase, int seconds) throws InterruptedException {
-        long last = load.answered();
+    private void runPhase(Load load, String phase, int seconds) throws InterruptedException {
+        long last = load.completedCount();
         for (int i = 0; i < seconds; i += REPORT_SECONDS) {
             TimeUnit.SECONDS.sleep(REPORT_SECONDS);
-            long now = load.answered();
+            long now = load.completedCount();
             progress.accept(phase + " " + (i + REPORT_SECONDS) + "/" + seconds + " s: " + (now - last) / REPORT_SECONDS
                     + " operations/s");
             last = now;
         }
     }
 
-    private Load.Started begin(int worker) {
+    private Load.PendingOperation startOperation(int worker) {
         PbftClient client = clients.get(worker % clients.size());
         boolean reads = plan.readShare() > 0 && randoms.get(worker).nextDouble() < plan.readShare();
         if (plan.keySpace().isPresent()) {
             Bytes key = plan.keySpace().get().randomKey();
             return reads
-                    ? new Load.Started(READ, client.read(new KvOperation.Get(key).encode(), plan.readMode()))
+                    ? new Load.PendingOperation(READ, client.read(new KvOperation.Get(key).encode(), plan.readMode()))
                     : put(worker, key);
         }
         CompletableFuture<?> answer = reads ? client.read(read, plan.readMode()) : client.submit(writes.get(worker));
-        return new Load.Started(reads ? READ : WRITE, answer);
+        return new Load.PendingOperation(reads ? READ : WRITE, answer);
     }
 
     @Override

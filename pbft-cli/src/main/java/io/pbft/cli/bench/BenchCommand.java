@@ -1,7 +1,7 @@
 package io.pbft.cli.bench;
 
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.load.KeySpace;
 import io.pbft.cli.load.Load;
 import io.pbft.cli.support.CliException;
@@ -148,7 +148,7 @@ public final class BenchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         NativeProvider.register();
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
         CliException.checkRange("--clients", clients, 1, cluster.clients().size());
         CliException.checkRange("--outstanding", outstanding, 1, 1 << 16);
@@ -204,7 +204,7 @@ public final class BenchCommand implements Callable<Integer> {
         return Optional.of(new KeySpace(keys, distribution == null ? KeySpace.Distribution.UNIFORM : distribution));
     }
 
-    private List<ClientConfig> identities(ClusterFolder folder, ClusterConfig cluster) {
+    private List<ClientConfig> identities(ClusterDirectory folder, ClusterConfig cluster) {
         List<ClientConfig> identities = new ArrayList<>();
         int most = rate > 0 ? Load.OPEN_OUTSTANDING_MAX : outstanding;
         for (int i = 0; i < clients; i++) {

@@ -16,7 +16,7 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
     private static final double MIB = 1 << 20;
 
     ObjectNode document() {
-        Load.Measured measured = result.measured();
+        Load.IntervalResult measured = result.measured();
         ObjectNode document = Json.object();
         document.put("clients", clients);
         document.put("outstanding", plan.outstanding());
@@ -56,7 +56,7 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
         return operations == 0 ? 0 : 1_000 * seconds / operations;
     }
 
-    private static ObjectNode document(Load.Measured measured, int kind) {
+    private static ObjectNode document(Load.IntervalResult measured, int kind) {
         Histogram micros = measured.latencyMicros().get(kind);
         ObjectNode document = Json.object();
         document.put("operations", micros.getTotalCount());
@@ -111,7 +111,7 @@ record BenchReport(int clients, Bench.Plan plan, Bench.Result result) {
         result.stages().table(out);
     }
 
-    private static void row(String name, Load.Measured measured, int kind, PrintWriter out) {
+    private static void row(String name, Load.IntervalResult measured, int kind, PrintWriter out) {
         Histogram micros = measured.latencyMicros().get(kind);
         if (micros.getTotalCount() == 0) {
             return;

@@ -1,6 +1,6 @@
 package io.pbft.cli.bench;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
@@ -39,7 +39,7 @@ record ReplicaCost(
         long operations) {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaCost.class);
     private static final int TIMEOUT_MILLIS = 2_000;
-    private static final int ANSWER_BYTES_MAX = 4 << 20;
+    private static final int RESPONSE_BYTES_MAX = 4 << 20;
 
     /** A replica's counters at one point in time. */
     record Sample(int id, long pid, ProcessUsage usage, Map<String, Double> metrics) {
@@ -54,11 +54,11 @@ record ReplicaCost(
     }
 
     /** Samples the local replicas that respond. */
-    static List<Sample> sample(ClusterFolder folder, ClusterConfig cluster) {
+    static List<Sample> sample(ClusterDirectory folder, ClusterConfig cluster) {
         List<Sample> samples = new ArrayList<>();
         for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
             try {
-                AdminEndpoint.Address address = AdminEndpoint.locate(
+                AdminEndpoint.Address address = AdminEndpoint.readAddress(
                         ReplicaFolder.of(folder.path(), replica.id()).admin());
                 Map<String, Double> metrics = scrape(address.port());
                 samples.add(new Sample(replica.id(), address.pid(), ProcessUsage.of(address.pid()), metrics));
@@ -89,13 +89,13 @@ record ReplicaCost(
                 used.cpuSeconds(),
                 used.residentBytes(),
                 used.waits() + used.preemptions(),
-                grown(begin, end, "pbft_network_bytes_total{direction=\"in\"}"),
-                grown(begin, end, "pbft_network_bytes_total{direction=\"out\"}"),
-                grown(begin, end, "pbft_journal_writes_total"),
+                metricDelta(begin, end, "pbft_network_bytes_total{direction=\"in\"}"),
+                metricDelta(begin, end, "pbft_network_bytes_total{direction=\"out\"}"),
+                metricDelta(begin, end, "pbft_journal_writes_total"),
                 operations);
     }
 
-    private static double grown(Sample begin, Sample end, String metric) {
+    private static double metricDelta(Sample begin, Sample end, String metric) {
         return end.metric(metric) - begin.metric(metric);
     }
 
@@ -105,7 +105,7 @@ record ReplicaCost(
         connection.setConnectTimeout(TIMEOUT_MILLIS);
         connection.setReadTimeout(TIMEOUT_MILLIS);
         try (InputStream in = connection.getInputStream()) {
-            return parse(new String(in.readNBytes(ANSWER_BYTES_MAX), StandardCharsets.UTF_8));
+            return parse(new String(in.readNBytes(RESPONSE_BYTES_MAX), StandardCharsets.UTF_8));
         } finally {
             connection.disconnect();
         }

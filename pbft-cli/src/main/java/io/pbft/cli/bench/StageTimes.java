@@ -18,12 +18,12 @@ import org.HdrHistogram.Histogram;
  * Breaks down the latency of ordered operations into the stages that the primary measured and a remainder. All values
  * are means over operations.
  *
- * @param notKnown the reason why no breakdown is available, or an empty string
+ * @param unavailableReason the reason why no breakdown is available, or an empty string
  * @param millis the mean duration of each stage
  * @param latencyMillis the latency that the client measured; empty if the primary's means include other clients'
  *     operations
  */
-record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, OptionalDouble latencyMillis) {
+record StageTimes(String unavailableReason, int primary, Map<Stage, Double> millis, OptionalDouble latencyMillis) {
     /**
      * Allows for a few extra operations, because samples are not taken exactly when the measurement starts and ends.
      */
@@ -33,8 +33,8 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
         millis = Collections.unmodifiableMap(new EnumMap<>(millis));
     }
 
-    private StageTimes(String notKnown) {
-        this(notKnown, -1, new EnumMap<>(Stage.class), OptionalDouble.empty());
+    private StageTimes(String unavailableReason) {
+        this(unavailableReason, -1, new EnumMap<>(Stage.class), OptionalDouble.empty());
     }
 
     /**
@@ -58,10 +58,10 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
         }
         Map<Stage, Double> millis = new EnumMap<>(Stage.class);
         for (Stage stage : Stage.values()) {
-            double operations = grown(begin, end, stage, "count");
-            millis.put(stage, operations == 0 ? 0 : 1e3 * grown(begin, end, stage, "sum") / operations);
+            double operations = metricDelta(begin, end, stage, "count");
+            millis.put(stage, operations == 0 ? 0 : 1e3 * metricDelta(begin, end, stage, "sum") / operations);
         }
-        double served = grown(begin, end, Stage.REPLY, "count");
+        double served = metricDelta(begin, end, Stage.REPLY, "count");
         if (served <= 0) {
             return new StageTimes("replica " + end.id() + ", the primary, did not measure it");
         }
@@ -85,7 +85,7 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
         return List.of(sample.metric("pbft_era"), sample.metric("pbft_view"));
     }
 
-    private static double grown(ReplicaCost.Sample begin, ReplicaCost.Sample end, Stage stage, String what) {
+    private static double metricDelta(ReplicaCost.Sample begin, ReplicaCost.Sample end, Stage stage, String what) {
         String series = "pbft_stage_seconds_" + what + "{stage=\"" + name(stage) + "\"}";
         return end.metric(series) - begin.metric(series);
     }
@@ -97,7 +97,7 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
     /**
      * Returns the latency outside the primary's stages. It is negative if backups replied before the primary finished.
      */
-    private OptionalDouble elsewhereMillis() {
+    private OptionalDouble remainderMillis() {
         return latencyMillis.isEmpty()
                 ? latencyMillis
                 : OptionalDouble.of(latencyMillis.getAsDouble()
@@ -106,29 +106,29 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
 
     ObjectNode document() {
         ObjectNode document = Json.object();
-        if (!notKnown.isEmpty()) {
-            return document.put("notKnown", notKnown);
+        if (!unavailableReason.isEmpty()) {
+            return document.put("notKnown", unavailableReason);
         }
         document.put("primary", primary);
         ObjectNode means = document.putObject("meanMillis");
         millis.forEach((stage, mean) -> means.put(name(stage), mean));
-        elsewhereMillis().ifPresent(rest -> means.put("elsewhere", rest));
+        remainderMillis().ifPresent(rest -> means.put("elsewhere", rest));
         latencyMillis.ifPresent(all -> document.put("meanLatencyMillis", all));
         return document;
     }
 
     void table(PrintWriter out) {
-        if (!notKnown.isEmpty()) {
-            out.println("No latency breakdown is available: " + notKnown + ".");
+        if (!unavailableReason.isEmpty()) {
+            out.println("No latency breakdown is available: " + unavailableReason + ".");
             return;
         }
         row(out, "", "mean ms", "waiting for (measured by the primary, replica " + primary + ")");
-        millis.forEach((stage, mean) -> row(out, name(stage), Numbers.format(mean, 3), what(stage)));
+        millis.forEach((stage, mean) -> row(out, name(stage), Numbers.format(mean, 3), describeStage(stage)));
         if (latencyMillis.isEmpty()) {
             out.println("These means include operations of other clients.");
             return;
         }
-        double rest = elsewhereMillis().getAsDouble();
+        double rest = remainderMillis().getAsDouble();
         row(
                 out,
                 "elsewhere",
@@ -139,7 +139,7 @@ record StageTimes(String notKnown, int primary, Map<Stage, Double> millis, Optio
         row(out, "total", Numbers.format(latencyMillis.getAsDouble(), 3), "the mean latency");
     }
 
-    private static String what(Stage stage) {
+    private static String describeStage(Stage stage) {
         return switch (stage) {
             case QUEUE -> "the proposal of its batch";
             case PREPARE -> "PREPAREs of other replicas";

@@ -1,7 +1,7 @@
 package io.pbft.cli.cluster;
 
 import io.pbft.cli.probe.ClientKey;
-import io.pbft.cli.probe.ClusterLook;
+import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Failures;
 import io.pbft.client.ClientConfig;
@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
 
 /** Options that select the cluster and the client identity for a command. */
 public final class ClientIdentity {
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
     @Mixin
     private ClusterDirOption dir;
@@ -32,13 +32,13 @@ public final class ClientIdentity {
             description = "The client to act as (${DEFAULT-VALUE}).")
     private int client;
 
-    public ClusterFolder folder() {
-        return dir.folder();
+    public ClusterDirectory clusterDirectory() {
+        return dir.clusterDirectory();
     }
 
     /** @throws CliException if the client is not in {@code cluster.json} or its key does not match */
     public ClientConfig config() {
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
         if (!cluster.has(NodeId.client(client))) {
             throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()
@@ -61,10 +61,11 @@ public final class ClientIdentity {
      * Returns a connection problem that affects enough replicas to prevent a quorum, or empty if no single problem
      * does.
      */
-    public Optional<String> silence() {
+    public Optional<String> connectionProblem() {
         ClientConfig config = config();
         Map<String, Long> problems =
-                ClusterLook.by(new ClientKey(client, config.privateKey()), config.cluster(), PATIENCE).stream()
+                ClusterProbe.queryAll(new ClientKey(client, config.privateKey()), config.cluster(), PROBE_TIMEOUT)
+                        .stream()
                         .filter(seen -> seen.news() == null)
                         .collect(Collectors.groupingBy(ProbeResult::problem, TreeMap::new, Collectors.counting()));
         int replicas = config.cluster().replicas().size();

@@ -12,7 +12,7 @@ public final class ClusterDirOption {
             description = "The cluster directory, which contains cluster.json, replica-I/ and client-J/.")
     private Path dir;
 
-    public ClusterFolder folder() {
-        return new ClusterFolder(dir);
+    public ClusterDirectory clusterDirectory() {
+        return new ClusterDirectory(dir);
     }
 }

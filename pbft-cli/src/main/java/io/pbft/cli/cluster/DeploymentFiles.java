@@ -21,7 +21,7 @@ final class DeploymentFiles {
     private DeploymentFiles() {}
 
     /** Creates the cluster and its deployment files, which then contain the only copy of each replica's key. */
-    static ClusterConfig create(ClusterFolder folder, Deployment deployment, ClusterFolder.Plan plan) {
+    static ClusterConfig create(ClusterDirectory folder, Deployment deployment, ClusterDirectory.Plan plan) {
         int replicas = plan.replicas().size();
         Path directory = folder.path().resolve(deployment.directory());
         if (Files.exists(directory)) {
@@ -30,7 +30,7 @@ final class DeploymentFiles {
         List<InetSocketAddress> addresses = IntStream.range(0, replicas)
                 .mapToObj(id -> InetSocketAddress.createUnresolved(deployment.host(id), Deployment.PORT))
                 .toList();
-        return folder.create(ClusterFolder.Plan.of(addresses, plan.clients()).without(plan.disabled()), cluster -> {
+        return folder.create(ClusterDirectory.Plan.of(addresses, plan.clients()).without(plan.disabled()), cluster -> {
             try {
                 write(directory, deployment.files(content(folder, cluster)));
                 for (int id = 0; id < replicas; id++) {
@@ -45,7 +45,7 @@ final class DeploymentFiles {
         });
     }
 
-    private static Deployment.Content content(ClusterFolder folder, ClusterConfig cluster) throws IOException {
+    private static Deployment.Content content(ClusterDirectory folder, ClusterConfig cluster) throws IOException {
         return new Deployment.Content(
                 cluster.clusterId().toHex(),
                 cluster.toJson(),

@@ -74,8 +74,8 @@ public final class InitCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterFolder folder = dir.folder();
-        ClusterFolder.Plan planned = plan.plan().without(ServiceNames.allExcept("--services", services));
+        ClusterDirectory folder = dir.clusterDirectory();
+        ClusterDirectory.Plan planned = plan.plan().without(ServiceNames.allExcept("--services", services));
         Optional<Deployment> deployment = containers.deployment();
         int replicas = planned.replicas().size();
         requireOneKeyPerReplica(replicas);
@@ -112,7 +112,7 @@ public final class InitCommand implements Callable<Integer> {
         }
     }
 
-    private String next(ClusterConfig config, ClusterFolder folder) {
+    private String next(ClusterConfig config, ClusterDirectory folder) {
         if (!replicaKeys.isEmpty()) {
             return ". Copy each file in " + folder.publicPack(0).getParent() + " to its replica's machine, and start"
                     + " the replica there with: pbft replica --dir D --pack replica-I.pack";

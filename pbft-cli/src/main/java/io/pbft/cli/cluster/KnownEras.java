@@ -27,10 +27,10 @@ import org.slf4j.LoggerFactory;
  * The configurations of a cluster that the user trusts: a {@code cluster.json}, and the configurations of other eras
  * that commands and replicas have stored in the same directory. Signatures are verified with the keys of their era.
  *
- * @param given the content of {@code cluster.json}
+ * @param trustedConfig the content of {@code cluster.json}
  * @param all the configurations that are used to verify signatures
  */
-public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<ReplicaFolder> replicas) {
+public record KnownEras(ClusterConfig trustedConfig, List<ClusterConfig> all, List<ReplicaFolder> replicas) {
     private static final Logger LOG = LoggerFactory.getLogger(KnownEras.class);
     private static final String PREFIX = "cluster.era-";
 
@@ -44,10 +44,10 @@ public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<Repli
     }
 
     public static KnownEras read(Path configFile) {
-        return around(configFile, ClusterConfig.read(configFile, new Ed25519()));
+        return loadBeside(configFile, ClusterConfig.read(configFile, new Ed25519()));
     }
 
-    public static KnownEras around(Path configFile, ClusterConfig given) {
+    public static KnownEras loadBeside(Path configFile, ClusterConfig given) {
         Path directory = configFile.toAbsolutePath().resolveSibling("");
         List<Path> files = list(directory, PREFIX + "*.json");
         List<ReplicaFolder> replicas = list(directory, "replica-*").stream()
@@ -81,7 +81,7 @@ public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<Repli
                 .orElse(0);
         List<ClusterConfig> eligible =
                 all.stream().filter(known -> known.era().number() >= earliest).toList();
-        return new KnownEras(given, eligible, replicas);
+        return new KnownEras(trustedConfig, eligible, replicas);
     }
 
     /**
@@ -89,28 +89,28 @@ public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<Repli
      *
      * @param history untrusted era transition proofs, which are verified before they are used. They are iterated once
      */
-    public Optional<ClusterConfig> find(long era, Iterable<EraProofChain.Answer> history) {
+    public Optional<ClusterConfig> find(long era, Iterable<EraProofChain.ProofResponse> history) {
         List<ClusterConfig> starts = new ArrayList<>();
         for (ClusterConfig known : all.stream()
                 .filter(known -> known.era().number() <= era)
                 .sorted(Comparator.comparingLong(known -> era - known.era().number()))
                 .toList()) {
-            ClusterConfig reached = followLocalLinks(known, era);
+            ClusterConfig reached = followLocalProofs(known, era);
             if (reached.era().number() == era) {
                 return Optional.of(reached);
             }
             starts.add(reached);
         }
-        for (EraProofChain.Answer page : history) {
-            List<Link> links = page.links().stream()
+        for (EraProofChain.ProofResponse page : history) {
+            List<Link> links = page.proofs().stream()
                     .filter(link -> link.plan().plan().era() <= era)
                     .toList();
-            EraProofChain.Answer upToEra = new EraProofChain.Answer(links, page.successions());
+            EraProofChain.ProofResponse upToEra = new EraProofChain.ProofResponse(links, page.successions());
             // Starting points that have converged are followed only once.
             Map<List<Object>, ClusterConfig> distinct = new LinkedHashMap<>();
             for (ClusterConfig start : starts) {
                 ClusterConfig reached =
-                        EraProofChain.follow(start, upToEra, new Ed25519()).proven();
+                        EraProofChain.verifyChain(start, upToEra, new Ed25519()).proven();
                 if (reached.era().number() == era) {
                     return Optional.of(reached);
                 }
@@ -121,7 +121,7 @@ public record KnownEras(ClusterConfig given, List<ClusterConfig> all, List<Repli
         return Optional.empty();
     }
 
-    private ClusterConfig followLocalLinks(ClusterConfig from, long era) {
+    private ClusterConfig followLocalProofs(ClusterConfig from, long era) {
         ClusterConfig reached = from;
         for (ReplicaFolder replica : replicas) {
             ClusterConfig before = reached;

@@ -41,7 +41,7 @@ public final class PackCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
         if (Files.exists(folder.publicPack(id)) && !Files.exists(folder.replica(id))) {
             throw CliException.usage("replica " + id + " generated its key on its own machine, so its pack already"
@@ -52,7 +52,7 @@ public final class PackCommand implements Callable<Integer> {
                 .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(ReplicaPack::address));
         if (address.isEmpty()) {
             throw CliException.usage("--id: there is no replica " + id + " in " + folder.configFile() + "; expected "
-                    + ClusterFolder.numbers(cluster));
+                    + ClusterDirectory.formatReplicaIds(cluster));
         }
         Path target = file.orElse(Path.of("replica-" + id + ".pack"));
         ReplicaPack.write(target, folder, cluster, id);

@@ -49,9 +49,9 @@ public final class PlanOptions {
     private int basePort;
 
     /** @throws CliException if the options are invalid or conflict */
-    public ClusterFolder.Plan plan() {
+    public ClusterDirectory.Plan plan() {
         if (addresses.isEmpty()) {
-            return ClusterFolder.Plan.of(replicas, clients, host, basePort);
+            return ClusterDirectory.Plan.of(replicas, clients, host, basePort);
         }
         for (String other : List.of("--replicas", "--host", "--base-port")) {
             if (spec.commandLine().getParseResult().hasMatchedOption(other)) {
@@ -59,7 +59,7 @@ public final class PlanOptions {
                         other + " cannot be combined with --replica, which sets each replica's address");
             }
         }
-        return ClusterFolder.Plan.of(
+        return ClusterDirectory.Plan.of(
                 addresses.stream()
                         .map(text -> HostPort.parse("--replica", text, DEFAULT_PORT))
                         .toList(),

@@ -52,7 +52,7 @@ public final class ProvisionCommand implements Callable<Integer> {
         if (firstStart == rejoin) {
             throw new ParameterException(spec.commandLine(), "specify either --first-start or --rejoin");
         }
-        int id = ReplicaPack.provision(pack, dir.folder(), firstStart);
+        int id = ReplicaPack.provision(pack, dir.clusterDirectory(), firstStart);
         spec.commandLine()
                 .getOut()
                 .println(

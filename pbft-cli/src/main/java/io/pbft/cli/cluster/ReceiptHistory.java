@@ -54,23 +54,24 @@ public final class ReceiptHistory {
     }
 
     /** Passes the proofs that accompany a receipt to {@code reader}, which must verify them, and returns its result. */
-    public static <T> T read(InputFile receipt, PrintWriter err, Function<Iterable<EraProofChain.Answer>, T> reader) {
+    public static <T> T read(
+            InputFile receipt, PrintWriter err, Function<Iterable<EraProofChain.ProofResponse>, T> reader) {
         if (!receipt.isRegularFile() || !Files.exists(file(receipt.path()))) {
             return reader.apply(List.of());
         }
         Path file = file(receipt.path());
         try (BufferedInputStream in = new BufferedInputStream(Files.newInputStream(file))) {
             return reader.apply(
-                    EraProofChain.isAnswer(InputFile.peek(in, 1))
-                            ? List.of(EraProofChain.readAnswer(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX))))
-                            : EraHistory.once(() -> readPage(in)));
+                    EraProofChain.isResponse(InputFile.peek(in, 1))
+                            ? List.of(EraProofChain.decodeResponse(Bytes.wrap(in.readNBytes(Limits.FRAME_BYTES_MAX))))
+                            : EraHistory.singleUseIterable(() -> readPage(in)));
         } catch (IOException | UncheckedIOException | MalformedMessage e) {
             err.println("pbft: warning: ignoring " + file + ", which is unreadable or corrupt: " + e.getMessage());
             return reader.apply(List.of());
         }
     }
 
-    private static Optional<EraProofChain.Answer> readPage(InputStream in) {
+    private static Optional<EraProofChain.ProofResponse> readPage(InputStream in) {
         try {
             return EraHistory.read(new DataInputStream(in));
         } catch (EOFException e) {

@@ -10,7 +10,7 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.disk.RejoinMark;
+import io.pbft.replica.server.disk.RejoinMarker;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -38,7 +38,7 @@ public final class ReplicaPack {
     private ReplicaPack() {}
 
     /** Writes the pack of a replica that has never run. */
-    static void write(Path file, ClusterFolder folder, ClusterConfig cluster, int id) {
+    static void write(Path file, ClusterDirectory folder, ClusterConfig cluster, int id) {
         ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
         if (!Files.exists(own.path().resolve("never-started"))) {
             throw CliException.usage("replica " + id + " has already run in " + own.path()
@@ -55,7 +55,7 @@ public final class ReplicaPack {
     }
 
     /** Returns a pack that is already marked as used, and therefore safe to mount read-only at every start. */
-    static String reusable(ClusterFolder folder, ClusterConfig cluster, int id) {
+    static String reusable(ClusterDirectory folder, ClusterConfig cluster, int id) {
         return content(ReplicaFolder.of(folder.path(), id), cluster, id).toString();
     }
 
@@ -78,7 +78,7 @@ public final class ReplicaPack {
     }
 
     /** Unpacks the replica into the cluster directory unless it already exists there, and returns its ID. */
-    public static int take(Path file, ClusterFolder folder) {
+    public static int unpackIfAbsent(Path file, ClusterDirectory folder) {
         if (!Files.exists(file)) {
             throw CliException.usage("--pack: there is no " + file + " and no cluster in " + folder.path()
                     + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
@@ -98,7 +98,7 @@ public final class ReplicaPack {
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
             if (PublicPack.isPublic(pack)) {
                 PublicPack.requireGeneratedHere(file, pack, folder.path());
-                lay(folder, cluster, id, pack, ReplicaFolder::markNew, first);
+                writeReplicaFiles(folder, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
             boolean fresh = pack.path("neverStarted").asBoolean();
@@ -107,7 +107,7 @@ public final class ReplicaPack {
                 save(next, ((ObjectNode) pack).put("neverStarted", false), StandardOpenOption.CREATE);
                 Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
             }
-            lay(folder, cluster, id, pack, fresh ? ReplicaFolder::markNew : own -> {}, first);
+            writeReplicaFiles(folder, cluster, id, pack, fresh ? ReplicaFolder::markNew : own -> {}, first);
             return id;
         } catch (IOException e) {
             throw CliException.usage(
@@ -123,7 +123,7 @@ public final class ReplicaPack {
      *
      * @param firstStart whether the replica has never run. Otherwise it rejoins
      */
-    static int provision(Path file, ClusterFolder folder, boolean firstStart) {
+    static int provision(Path file, ClusterDirectory folder, boolean firstStart) {
         try {
             JsonNode pack = read(file);
             int id = pack.get("replica").intValue();
@@ -137,12 +137,12 @@ public final class ReplicaPack {
             }
             ClusterConfig cluster = cluster(file, pack, "cluster");
             ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
-            lay(
+            writeReplicaFiles(
                     folder,
                     cluster,
                     id,
                     pack,
-                    firstStart ? ReplicaFolder::markNew : own -> new RejoinMark(own).set(),
+                    firstStart ? ReplicaFolder::markNew : own -> new RejoinMarker(own).set(),
                     first);
             return id;
         } catch (IOException e) {
@@ -161,7 +161,7 @@ public final class ReplicaPack {
     }
 
     /** Replicas in one directory share its {@code cluster.json}, which a later pack must not replace. */
-    private static void requireCompatible(Path file, ClusterConfig packed, ClusterFolder folder) {
+    private static void requireCompatible(Path file, ClusterConfig packed, ClusterDirectory folder) {
         ClusterConfig present = folder.read();
         if (!present.clusterId().equals(packed.clusterId())) {
             throw CliException.usage("Cannot unpack " + file + ": it belongs to a different cluster than "
@@ -180,8 +180,8 @@ public final class ReplicaPack {
         return ClusterConfig.parse(file + " (" + field + ")", json, new Ed25519());
     }
 
-    private static void lay(
-            ClusterFolder folder,
+    private static void writeReplicaFiles(
+            ClusterDirectory folder,
             ClusterConfig cluster,
             int id,
             JsonNode pack,

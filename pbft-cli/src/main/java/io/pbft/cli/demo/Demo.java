@@ -1,7 +1,7 @@
 package io.pbft.cli.demo;
 
 import com.google.errorprone.annotations.FormatMethod;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
@@ -44,7 +44,7 @@ final class Demo {
     private final long operations;
     private final Timeouts timeouts;
     private final Consumer<String> progress;
-    private final long begun = System.nanoTime();
+    private final long startNanos = System.nanoTime();
     private final List<DemoReport.Check> checks = new ArrayList<>();
 
     /**
@@ -72,14 +72,14 @@ final class Demo {
 
     DemoReport run() throws InterruptedException {
         ClusterConfig config = cluster.config();
-        say(
+        printProgress(
                 "created a cluster of %d replicas, of which %d may be faulty, in %s",
                 config.replicas().size(),
                 config.quorum().faulty(),
-                cluster.folder().path());
+                cluster.clusterDirectory().path());
         config.replicas().forEach(replica -> cluster.start(replica.id()));
         awaitAllReplicas();
-        say("%d replica processes are up", config.replicas().size());
+        printProgress("%d replica processes are up", config.replicas().size());
         try (DemoWorkload load = new DemoWorkload(identities(), workersPerClient)) {
             return run(load);
         }
@@ -88,29 +88,29 @@ final class Demo {
     private DemoReport run(DemoWorkload load) throws InterruptedException {
         load.start();
         long loadBegun = System.nanoTime();
-        say("started %d clients with %d operations in flight each", clients, workersPerClient);
-        awaitAnswered(load, operations / 6);
+        printProgress("started %d clients with %d operations in flight each", clients, workersPerClient);
+        awaitCompleted(load, operations / 6);
         DemoReport.Kill backup = kill(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
-        awaitAnswered(load, load.answered() + operations / 6);
+        awaitCompleted(load, load.completedCount() + operations / 6);
         DemoReport.Kill primary = kill(load, "the primary", primary(awaitAllReplicas()));
-        awaitAnswered(load, Math.max(operations, load.answered() + operations / 6));
+        awaitCompleted(load, Math.max(operations, load.completedCount() + operations / 6));
         double seconds = (System.nanoTime() - loadBegun) / 1e9;
         load.stop();
-        say("%,d operations completed; checking the results", load.answered());
+        printProgress("%,d operations completed; checking the results", load.completedCount());
         check("answered", "every operation was answered", load.unanswered());
-        check("results", "every result is the one that the model predicts", load.mistakes());
+        check("results", "every result is the one that the model predicts", load.incorrectResults());
         boolean usable = !load.hasFailed();
         check("counter", "the shared counter counted every increment once", usable ? load.checkCounter() : skipped());
         check("state", "the service holds exactly what was written", usable ? load.checkState() : skipped());
         if (usable) {
             checkReceipt(load.receipt());
         }
-        DemoReport.Agreement agreement = agree();
+        DemoReport.Agreement agreement = awaitAgreement();
         return new DemoReport(
                 cluster.config().replicas().size(),
                 cluster.config().quorum().faulty(),
                 clients,
-                DemoReport.Load.of(load.answered(), seconds, load.latencyMicros()),
+                DemoReport.Load.of(load.completedCount(), seconds, load.latencyMicros()),
                 backup,
                 primary,
                 agreement,
@@ -121,7 +121,9 @@ final class Demo {
         List<ClientConfig> identities = new ArrayList<>();
         for (int i = 0; i < clients; i++) {
             identities.add(ClientConfig.of(
-                            cluster.config(), i, cluster.folder().client(i).resolve("key.pem"))
+                            cluster.config(),
+                            i,
+                            cluster.clusterDirectory().client(i).resolve("key.pem"))
                     .withDeadline(OPERATION_DEADLINE));
         }
         return identities;
@@ -130,26 +132,30 @@ final class Demo {
     /** Kills a replica, continues the load without it, restarts it, and waits until it has caught up. */
     private DemoReport.Kill kill(DemoWorkload load, String what, int id) {
         long viewBefore = view(awaitAllReplicas());
-        long after = load.answered();
+        long after = load.completedCount();
         load.pauses().reset();
         cluster.kill(id);
-        say("%,d operations; killed replica %d, %s (SIGKILL)", after, id, what);
-        awaitAnswered(load, after + operations / 6);
+        printProgress("%,d operations; killed replica %d, %s (SIGKILL)", after, id, what);
+        awaitCompleted(load, after + operations / 6);
         double pause = load.pauses().longestMillis();
-        say("%,d operations without it; longest client wait %.0f ms; restarting it", load.answered() - after, pause);
-        long goal = furthest(awaitReplicas(cluster.config().quorum().quorum()));
+        printProgress(
+                "%,d operations without it; longest client wait %.0f ms; restarting it",
+                load.completedCount() - after, pause);
+        long goal = highestExecuted(awaitReplicas(cluster.config().quorum().quorum()));
         long restarted = System.nanoTime();
         long pid = cluster.start(id).pid();
         await(
                 "replica " + id + " to catch up",
                 () -> {
                     requireNoFailure(load);
-                    return ReplicaRow.ask(cluster.folder(), id);
+                    return StatusResult.query(cluster.clusterDirectory(), id);
                 },
-                row -> row.works() && row.answer().pid() == pid && row.answer().lastExecuted() >= goal,
+                row -> row.isRunning()
+                        && row.requireStatus().pid() == pid
+                        && row.requireStatus().lastExecuted() >= goal,
                 this::progressOf);
         long catchUpMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - restarted);
-        say("replica %d restarted and caught up in %.1f s", id, catchUpMillis / 1e3);
+        printProgress("replica %d restarted and caught up in %.1f s", id, catchUpMillis / 1e3);
         return new DemoReport.Kill(id, after, viewBefore, view(awaitAllReplicas()), pause, catchUpMillis);
     }
 
@@ -168,20 +174,20 @@ final class Demo {
     }
 
     /** Waits until all replicas of the idle cluster, including the restarted ones, report the same state. */
-    private DemoReport.Agreement agree() {
-        List<ReplicaRow> rows;
+    private DemoReport.Agreement awaitAgreement() {
+        List<StatusResult> rows;
         try {
-            rows = await("all replicas to agree", cluster::ask, Demo::agrees, this::progressOf);
+            rows = await("all replicas to agree", cluster::queryStatus, Demo::allAgree, this::progressOf);
         } catch (CliException e) {
-            rows = cluster.ask();
+            rows = cluster.queryStatus();
             // Only replicas that respond and have stopped converging show a disagreement.
-            if (isPastTotalTimeout() || !rows.stream().allMatch(ReplicaRow::works)) {
+            if (isPastTotalTimeout() || !rows.stream().allMatch(StatusResult::isRunning)) {
                 throw e;
             }
         }
-        boolean all = agrees(rows);
+        boolean all = allAgree(rows);
         List<String> standings = new ArrayList<>();
-        for (ReplicaRow row : rows) {
+        for (StatusResult row : rows) {
             ReplicaStatus status = row.status();
             standings.add("replica " + row.id()
                     + (status == null
@@ -190,43 +196,43 @@ final class Demo {
         }
         check("agreement", "all replicas ended in the same state", all ? List.of() : standings);
         String root = rows.stream()
-                .filter(ReplicaRow::works)
+                .filter(StatusResult::isRunning)
                 .findFirst()
-                .map(row -> row.answer().stateRoot())
+                .map(row -> row.requireStatus().stateRoot())
                 .orElse("");
-        return new DemoReport.Agreement(view(rows), furthest(rows), root, all);
+        return new DemoReport.Agreement(view(rows), highestExecuted(rows), root, all);
     }
 
-    private static boolean agrees(List<ReplicaRow> rows) {
-        if (!rows.stream().allMatch(ReplicaRow::works)) {
+    private static boolean allAgree(List<StatusResult> rows) {
+        if (!rows.stream().allMatch(StatusResult::isRunning)) {
             return false;
         }
-        ReplicaStatus first = rows.get(0).answer();
+        ReplicaStatus first = rows.get(0).requireStatus();
         return rows.stream()
-                .map(ReplicaRow::answer)
+                .map(StatusResult::requireStatus)
                 .allMatch(status -> status.lastExecuted() == first.lastExecuted()
                         && status.stateRoot().equals(first.stateRoot()));
     }
 
-    private static int primary(List<ReplicaRow> rows) {
+    private static int primary(List<StatusResult> rows) {
         long view = view(rows);
         return (int) (view % rows.size());
     }
 
     /** Returns the median view of the working replicas. While the service runs, a quorum shares that view. */
-    private static long view(List<ReplicaRow> rows) {
+    private static long view(List<StatusResult> rows) {
         List<Long> views = new ArrayList<>();
         rows.stream()
-                .filter(ReplicaRow::works)
-                .forEach(row -> views.add(row.answer().view()));
+                .filter(StatusResult::isRunning)
+                .forEach(row -> views.add(row.requireStatus().view()));
         views.sort(null);
         return views.isEmpty() ? 0 : views.get(views.size() / 2);
     }
 
-    private static long furthest(List<ReplicaRow> rows) {
+    private static long highestExecuted(List<StatusResult> rows) {
         return rows.stream()
-                .filter(ReplicaRow::works)
-                .mapToLong(row -> row.answer().lastExecuted())
+                .filter(StatusResult::isRunning)
+                .mapToLong(row -> row.requireStatus().lastExecuted())
                 .max()
                 .orElse(0);
     }
@@ -248,14 +254,14 @@ final class Demo {
     }
 
     /** Waits for one stage of the load. On a slow machine, the stage ends early to keep the demo short. */
-    private void awaitAnswered(DemoWorkload load, long count) {
-        long first = load.answered();
+    private void awaitCompleted(DemoWorkload load, long count) {
+        long first = load.completedCount();
         long begunNanos = System.nanoTime();
         await(
                 count + " answered operations",
                 () -> {
                     requireNoFailure(load);
-                    return load.answered();
+                    return load.completedCount();
                 },
                 answered -> answered >= count
                         || (System.nanoTime() - begunNanos > STAGE_NANOS_MAX
@@ -264,34 +270,35 @@ final class Demo {
     }
 
     private static void requireNoFailure(DemoWorkload load) {
-        if (!load.mistakes().isEmpty()) {
-            throw CliException.failed("The service returned incorrect results: " + String.join("; ", load.mistakes()));
+        if (!load.incorrectResults().isEmpty()) {
+            throw CliException.failed(
+                    "The service returned incorrect results: " + String.join("; ", load.incorrectResults()));
         }
         if (!load.unanswered().isEmpty()) {
             throw CliException.unreachable("Operations received no reply: " + String.join("; ", load.unanswered()));
         }
     }
 
-    private List<ReplicaRow> awaitAllReplicas() {
+    private List<StatusResult> awaitAllReplicas() {
         return awaitReplicas(cluster.config().replicas().size());
     }
 
-    private List<ReplicaRow> awaitReplicas(int count) {
+    private List<StatusResult> awaitReplicas(int count) {
         return await(
                 count + " replicas to respond",
-                cluster::ask,
-                rows -> rows.stream().filter(ReplicaRow::works).count() >= count,
+                cluster::queryStatus,
+                rows -> rows.stream().filter(StatusResult::isRunning).count() >= count,
                 rows -> rows.stream()
                         .mapToLong(row -> startupProgress(row.id()))
                         .sum());
     }
 
-    private long progressOf(List<ReplicaRow> rows) {
+    private long progressOf(List<StatusResult> rows) {
         return rows.stream().mapToLong(this::progressOf).sum();
     }
 
     /** Returns a counter that grows while the replica starts, fetches the state or executes operations. */
-    private long progressOf(ReplicaRow row) {
+    private long progressOf(StatusResult row) {
         ReplicaStatus status = row.status();
         if (status == null) {
             return startupProgress(row.id());
@@ -331,7 +338,7 @@ final class Demo {
 
     private boolean isPastTotalTimeout() {
         return timeouts.total()
-                .filter(total -> System.nanoTime() - begun > total.toNanos())
+                .filter(total -> System.nanoTime() - startNanos > total.toNanos())
                 .isPresent();
     }
 
@@ -344,8 +351,8 @@ final class Demo {
     }
 
     @FormatMethod
-    private void say(String format, Object... values) {
-        double seconds = (System.nanoTime() - begun) / 1e9;
+    private void printProgress(String format, Object... values) {
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
         progress.accept(String.format(Locale.ROOT, "%5.1f s  ", seconds) + String.format(Locale.ROOT, format, values));
     }
 }

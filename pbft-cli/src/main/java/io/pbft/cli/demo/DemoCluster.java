@@ -1,8 +1,8 @@
 package io.pbft.cli.demo;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
 import io.pbft.cli.support.CliException;
 import io.pbft.protocol.ClusterConfig;
@@ -27,15 +27,15 @@ import java.util.TreeMap;
  * temporary directory. Thread-safe.
  */
 public final class DemoCluster implements AutoCloseable {
-    private static final int LINES_KEPT = 12;
+    private static final int LAST_LINES_MAX = 12;
 
     /**
      * Disables the optimizing compiler, which would use half of the CPU time without benefiting such short-lived
      * processes.
      */
-    static final List<String> SHORT_LIVED = List.of("-XX:TieredStopAtLevel=1");
+    static final List<String> SHORT_LIVED_JVM_OPTIONS = List.of("-XX:TieredStopAtLevel=1");
 
-    private final ClusterFolder folder;
+    private final ClusterDirectory clusterDirectory;
     private final List<String> jvmOptions;
     private final boolean temporary;
     private final ClusterConfig config;
@@ -50,15 +50,17 @@ public final class DemoCluster implements AutoCloseable {
     @GuardedBy("this")
     private boolean closed;
 
-    private DemoCluster(ClusterFolder folder, boolean temporary, int replicas, int clients, List<String> jvmOptions) {
-        this.folder = folder;
+    private DemoCluster(
+            ClusterDirectory clusterDirectory, boolean temporary, int replicas, int clients, List<String> jvmOptions) {
+        this.clusterDirectory = clusterDirectory;
         this.jvmOptions = List.copyOf(jvmOptions);
         this.temporary = temporary;
         this.atExit = new Thread(this::destroy, "demo-end");
         Runtime.getRuntime().addShutdownHook(atExit);
         try {
             String host = "127.0.0.1";
-            this.config = folder.create(new ClusterFolder.Plan(host, FreePorts.on(host, replicas), clients));
+            this.config = clusterDirectory.create(
+                    new ClusterDirectory.Plan(host, FreePorts.reserveOn(host, replicas), clients));
         } catch (RuntimeException e) {
             close();
             throw e;
@@ -69,7 +71,7 @@ public final class DemoCluster implements AutoCloseable {
     public static DemoCluster temporary(int replicas, int clients, List<String> jvmOptions) {
         try {
             return new DemoCluster(
-                    new ClusterFolder(Files.createTempDirectory("pbft-demo-")), true, replicas, clients, jvmOptions);
+                    new ClusterDirectory(Files.createTempDirectory("pbft-demo-")), true, replicas, clients, jvmOptions);
         } catch (IOException e) {
             throw CliException.usage(
                     "cannot create a temporary directory: " + e + ". Choose a directory with --dir", e);
@@ -78,11 +80,11 @@ public final class DemoCluster implements AutoCloseable {
 
     /** Creates a cluster in a directory that is retained. */
     static DemoCluster in(Path directory, int clients, List<String> jvmOptions) {
-        return new DemoCluster(new ClusterFolder(directory), false, Limits.REPLICAS_MIN, clients, jvmOptions);
+        return new DemoCluster(new ClusterDirectory(directory), false, Limits.REPLICAS_MIN, clients, jvmOptions);
     }
 
-    public ClusterFolder folder() {
-        return folder;
+    public ClusterDirectory clusterDirectory() {
+        return clusterDirectory;
     }
 
     ClusterConfig config() {
@@ -95,17 +97,18 @@ public final class DemoCluster implements AutoCloseable {
         }
         Deque<String> lines = lastLines.computeIfAbsent(id, any -> new ArrayDeque<>());
         ReplicaProcess replica = ReplicaProcess.start(
-                folder.path(),
+                clusterDirectory.path(),
                 id,
                 jvmOptions,
-                line -> keep(lines, line),
-                ended -> keep(lines, ReplicaProcess.describeExit(ended.ended().join())));
+                line -> recordLine(lines, line),
+                ended -> recordLine(
+                        lines, ReplicaProcess.describeExit(ended.ended().join())));
         running.put(id, replica);
         return replica;
     }
 
-    private synchronized void keep(Deque<String> lines, String line) {
-        if (lines.size() == LINES_KEPT) {
+    private synchronized void recordLine(Deque<String> lines, String line) {
+        if (lines.size() == LAST_LINES_MAX) {
             lines.removeFirst();
         }
         lines.addLast(line);
@@ -125,8 +128,8 @@ public final class DemoCluster implements AutoCloseable {
         return replica;
     }
 
-    public List<ReplicaRow> ask() {
-        return ReplicaRow.askHere(folder, config);
+    public List<StatusResult> queryStatus() {
+        return StatusResult.queryLocal(clusterDirectory, config);
     }
 
     /** Returns the last log lines of all replicas, for diagnosing a failure. */
@@ -162,7 +165,7 @@ public final class DemoCluster implements AutoCloseable {
         ReplicaProcess.killAll(all);
         all.forEach(ReplicaProcess::kill);
         if (temporary) {
-            delete(folder.path());
+            delete(clusterDirectory.path());
         }
     }
 

@@ -66,8 +66,8 @@ public final class DemoCommand implements Callable<Integer> {
         Demo.Timeouts timeouts = new Demo.Timeouts(STALL_TIMEOUT, secondsMax.map(Duration::ofSeconds));
         DemoReport report;
         try (DemoCluster cluster = dir == null
-                ? DemoCluster.temporary(Limits.REPLICAS_MIN, clients, DemoCluster.SHORT_LIVED)
-                : DemoCluster.in(dir, clients, DemoCluster.SHORT_LIVED)) {
+                ? DemoCluster.temporary(Limits.REPLICAS_MIN, clients, DemoCluster.SHORT_LIVED_JVM_OPTIONS)
+                : DemoCluster.in(dir, clients, DemoCluster.SHORT_LIVED_JVM_OPTIONS)) {
             try {
                 report = new Demo(cluster, clients, outstanding, operations, timeouts, line -> {
                             err.println(line);

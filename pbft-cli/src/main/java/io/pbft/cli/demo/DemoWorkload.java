@@ -41,8 +41,8 @@ final class DemoWorkload implements AutoCloseable {
     private final List<PbftClient> clients = new ArrayList<>();
     private final List<Worker> workers = new ArrayList<>();
     private final Queue<String> unanswered = new ConcurrentLinkedQueue<>();
-    private final Queue<String> mistakes = new ConcurrentLinkedQueue<>();
-    private final AtomicLong answered = new AtomicLong();
+    private final Queue<String> incorrectResults = new ConcurrentLinkedQueue<>();
+    private final AtomicLong completedCount = new AtomicLong();
     private final Histogram latencyMicros = new ConcurrentHistogram(LATENCY_MICROS_MAX, 3);
     private final PauseMeter pauses = new PauseMeter();
     private volatile boolean stopping;
@@ -76,8 +76,8 @@ final class DemoWorkload implements AutoCloseable {
         clients.forEach(PbftClient::close);
     }
 
-    long answered() {
-        return answered.get();
+    long completedCount() {
+        return completedCount.get();
     }
 
     PauseMeter pauses() {
@@ -94,12 +94,12 @@ final class DemoWorkload implements AutoCloseable {
     }
 
     /** Returns the results that differed from the model. */
-    List<String> mistakes() {
-        return List.copyOf(mistakes);
+    List<String> incorrectResults() {
+        return List.copyOf(incorrectResults);
     }
 
     boolean hasFailed() {
-        return !unanswered.isEmpty() || !mistakes.isEmpty();
+        return !unanswered.isEmpty() || !incorrectResults.isEmpty();
     }
 
     /** Checks the shared counter after the load has stopped. Returns the problem, if any. */
@@ -115,7 +115,7 @@ final class DemoWorkload implements AutoCloseable {
                 increments++;
             }
         }
-        long value = number(clients.get(0).query(new KvOperation.Get(COUNTER).encode(), ReadMode.ORDERED));
+        long value = decodeNumber(clients.get(0).query(new KvOperation.Get(COUNTER).encode(), ReadMode.ORDERED));
         if (value != increments || seen.length() - 1 != Math.max(increments, 0)) {
             return Optional.of("the counter is " + value + " after " + increments
                     + " increments, and the highest result was " + (seen.length() - 1));
@@ -145,12 +145,12 @@ final class DemoWorkload implements AutoCloseable {
                 .orElseThrow(() -> new IllegalStateException("an ordered operation came back without a receipt"));
     }
 
-    private static long number(Reply reply) {
+    private static long decodeNumber(Reply reply) {
         KvResult.Value found = (KvResult.Value) KvResult.decode(reply.result());
         return found.value().map(bytes -> Long.parseLong(bytes.toUtf8())).orElse(0L);
     }
 
-    private static void note(Queue<String> problems, String problem) {
+    private static void recordProblem(Queue<String> problems, String problem) {
         if (problems.size() < PROBLEMS_MAX) {
             problems.add(problem);
         }
@@ -182,11 +182,11 @@ final class DemoWorkload implements AutoCloseable {
             while (!stopping && !hasFailed()) {
                 try {
                     step();
-                    answered.incrementAndGet();
+                    completedCount.incrementAndGet();
                 } catch (PbftException e) {
-                    note(unanswered, prefix + ": " + e.getMessage());
+                    recordProblem(unanswered, prefix + ": " + e.getMessage());
                 } catch (RuntimeException e) {
-                    note(mistakes, prefix + ": " + e);
+                    recordProblem(incorrectResults, prefix + ": " + e);
                 }
             }
         }
@@ -220,7 +220,8 @@ final class DemoWorkload implements AutoCloseable {
             long result = ((KvResult.Incremented) write(new KvOperation.Increment(COUNTER, 1))).value();
             counted.add(result);
             if (result <= countedLast) {
-                note(mistakes, prefix + ": the shared counter went from " + countedLast + " to " + result);
+                recordProblem(
+                        incorrectResults, prefix + ": the shared counter went from " + countedLast + " to " + result);
             }
             countedLast = result;
         }
@@ -261,7 +262,7 @@ final class DemoWorkload implements AutoCloseable {
 
         private KvResult write(KvOperation operation) {
             KvResult result = timed(() -> client.call(operation.encode()));
-            pauses.answered();
+            pauses.recordReply();
             return result;
         }
 
@@ -278,7 +279,7 @@ final class DemoWorkload implements AutoCloseable {
 
         private void expect(String what, @Nullable Object predicted, @Nullable Object found) {
             if (predicted == null || !predicted.equals(found)) {
-                note(mistakes, what + " should give " + predicted + " and gave " + found);
+                recordProblem(incorrectResults, what + " should give " + predicted + " and gave " + found);
             }
         }
     }

@@ -2,7 +2,7 @@ package io.pbft.cli.demo;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Json;
 import io.pbft.client.ClientConfig;
@@ -39,7 +39,7 @@ final class Failover implements AutoCloseable {
     private final DemoCluster cluster;
     private final List<PbftClient> clients = new ArrayList<>();
     private final PauseMeter pauses = new PauseMeter();
-    private final AtomicLong answered = new AtomicLong();
+    private final AtomicLong completedCount = new AtomicLong();
     private final AtomicLong failed = new AtomicLong();
     private final Consumer<String> progress;
     private final int secondsBetween;
@@ -54,10 +54,10 @@ final class Failover implements AutoCloseable {
     /** @param atOnce the number of consecutive primaries to kill together */
     List<Kill> run(int identities, int kills, int atOnce) throws InterruptedException {
         cluster.config().replicas().forEach(replica -> cluster.start(replica.id()));
-        await("all replicas to be up", () -> cluster.ask().stream().allMatch(ReplicaRow::works));
+        await("all replicas to be up", () -> cluster.queryStatus().stream().allMatch(StatusResult::isRunning));
         for (int i = 0; i < identities; i++) {
             PbftClient client = PbftClient.connect(ClientConfig.of(
-                    cluster.config(), i, cluster.folder().client(i).resolve("key.pem")));
+                    cluster.config(), i, cluster.clusterDirectory().client(i).resolve("key.pem")));
             clients.add(client);
         }
         for (int i = 0; i < identities; i++) {
@@ -91,8 +91,8 @@ final class Failover implements AutoCloseable {
                 failed.incrementAndGet();
                 return;
             }
-            pauses.answered();
-            answered.incrementAndGet();
+            pauses.recordReply();
+            completedCount.incrementAndGet();
             if (!stopping) {
                 submit(client, operation);
             }
@@ -100,11 +100,11 @@ final class Failover implements AutoCloseable {
     }
 
     private Kill kill(int atOnce) throws InterruptedException {
-        List<ReplicaRow> rows = cluster.ask();
+        List<StatusResult> rows = cluster.queryStatus();
         int n = rows.size();
         long view = rows.stream()
-                .filter(ReplicaRow::works)
-                .mapToLong(row -> row.answer().view())
+                .filter(StatusResult::isRunning)
+                .mapToLong(row -> row.requireStatus().view())
                 .max()
                 .orElseThrow();
         double before = perSecond();
@@ -115,20 +115,20 @@ final class Failover implements AutoCloseable {
             victims.add(victim);
             cluster.kill(victim);
         }
-        long seen = answered.get();
-        await("an answer after the kill", () -> answered.get() > seen + clients.size());
+        long seen = completedCount.get();
+        await("an answer after the kill", () -> completedCount.get() > seen + clients.size());
         double after = perSecond();
         double pause = pauses.longestMillis();
         List<ReplicaStatus> now = new ArrayList<>();
-        cluster.ask().stream().filter(ReplicaRow::works).forEach(row -> now.add(row.answer()));
+        cluster.queryStatus().stream().filter(StatusResult::isRunning).forEach(row -> now.add(row.requireStatus()));
         long viewAfter = now.stream().mapToLong(ReplicaStatus::view).max().orElse(-1);
         long goal = now.stream().mapToLong(ReplicaStatus::lastExecuted).max().orElse(0);
         victims.forEach(cluster::start);
         await(
                 "replicas " + victims + " to catch up",
                 () -> victims.stream().allMatch(victim -> {
-                    ReplicaRow row = ReplicaRow.ask(cluster.folder(), victim);
-                    return row.works() && row.answer().lastExecuted() >= goal;
+                    StatusResult row = StatusResult.query(cluster.clusterDirectory(), victim);
+                    return row.isRunning() && row.requireStatus().lastExecuted() >= goal;
                 }));
         TimeUnit.SECONDS.sleep(secondsBetween);
         return new Kill(victims, view, viewAfter, pause, before, after);
@@ -136,9 +136,9 @@ final class Failover implements AutoCloseable {
 
     private double perSecond() throws InterruptedException {
         long begun = System.nanoTime();
-        long count = answered.get();
+        long count = completedCount.get();
         TimeUnit.SECONDS.sleep(secondsBetween);
-        return (answered.get() - count) / ((System.nanoTime() - begun) / 1e9);
+        return (completedCount.get() - count) / ((System.nanoTime() - begun) / 1e9);
     }
 
     private void await(String what, BooleanSupplier condition) {

@@ -67,7 +67,7 @@ public final class FailoverCommand implements Callable<Integer> {
             paramLabel = "F",
             defaultValue = "1",
             description = "Successive primaries to kill together, at most f (${DEFAULT-VALUE}).")
-    private int atOnce;
+    private int simultaneousKills;
 
     @Option(
             names = "--seconds",
@@ -93,9 +93,9 @@ public final class FailoverCommand implements Callable<Integer> {
                     + ", found " + replicas);
         }
         int faulty = new Quorum(replicas).faulty();
-        if (atOnce < 1 || atOnce > faulty) {
-            throw CliException.usage(
-                    "--at-once: with " + replicas + " replicas, expected 1 to " + faulty + ", found " + atOnce);
+        if (simultaneousKills < 1 || simultaneousKills > faulty) {
+            throw CliException.usage("--at-once: with " + replicas + " replicas, expected 1 to " + faulty + ", found "
+                    + simultaneousKills);
         }
         if (clients < 1 || kills < 1 || seconds < 1) {
             throw CliException.usage("--clients, --kills and --seconds: expected at least 1");
@@ -109,7 +109,7 @@ public final class FailoverCommand implements Callable<Integer> {
         return changes ? change() : kill();
     }
 
-    private void say(String line) {
+    private void printProgress(String line) {
         PrintWriter err = spec.commandLine().getErr();
         err.println(line);
         err.flush();
@@ -120,9 +120,9 @@ public final class FailoverCommand implements Callable<Integer> {
         List<ReconfigurationBenchmark.Step> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
             try {
-                done = new ReconfigurationBenchmark(cluster, commands, seconds, this::say).run(clients, 1);
+                done = new ReconfigurationBenchmark(cluster, commands, seconds, this::printProgress).run(clients, 1);
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(this::say);
+                cluster.lastLines().forEach(this::printProgress);
                 throw e;
             }
         }
@@ -147,9 +147,9 @@ public final class FailoverCommand implements Callable<Integer> {
         List<RollingRestart.Restart> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
             try {
-                done = new RollingRestart(cluster, seconds, this::say).run(clients, restarts);
+                done = new RollingRestart(cluster, seconds, this::printProgress).run(clients, restarts);
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(this::say);
+                cluster.lastLines().forEach(this::printProgress);
                 throw e;
             }
         }
@@ -170,11 +170,11 @@ public final class FailoverCommand implements Callable<Integer> {
     private int kill() throws InterruptedException {
         List<Failover.Kill> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of());
-                Failover failover = new Failover(cluster, seconds, this::say)) {
+                Failover failover = new Failover(cluster, seconds, this::printProgress)) {
             try {
-                done = failover.run(clients, kills, atOnce);
+                done = failover.run(clients, kills, simultaneousKills);
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(this::say);
+                cluster.lastLines().forEach(this::printProgress);
                 throw e;
             }
         }

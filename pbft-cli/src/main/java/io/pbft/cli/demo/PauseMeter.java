@@ -19,7 +19,7 @@ final class PauseMeter {
         longestNanos = 0;
     }
 
-    synchronized void answered() {
+    synchronized void recordReply() {
         long now = System.nanoTime();
         longestNanos = Math.max(longestNanos, now - lastNanos);
         lastNanos = now;

@@ -2,7 +2,7 @@ package io.pbft.cli.demo;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandRunner;
 import io.pbft.cli.support.Exit;
@@ -26,7 +26,7 @@ import java.util.function.Consumer;
  * downtime of each step and checks that no operation was lost or executed twice.
  */
 final class ReconfigurationBenchmark {
-    private static final int GROWN = 7;
+    private static final int GROWN_REPLICA_COUNT = 7;
 
     /** One command, and the longest downtime from its start until the replicas caught up. */
     record Step(String command, double pauseMillis, double seconds) {}
@@ -49,18 +49,18 @@ final class ReconfigurationBenchmark {
     List<Step> run(int clients, int workersPerClient) throws InterruptedException {
         ClusterConfig first = cluster.config();
         first.replicas().forEach(replica -> cluster.start(replica.id()));
-        await("all replicas to be up", () -> cluster.ask().stream().allMatch(ReplicaRow::serves));
-        Trial.run(cluster, clients, workersPerClient, 3 * secondsBetween, this::changeAll, progress);
+        await("all replicas to be up", () -> cluster.queryStatus().stream().allMatch(StatusResult::isServing));
+        LoadTrial.run(cluster, clients, workersPerClient, 3 * secondsBetween, this::changeAll, progress);
         return steps;
     }
 
     private void changeAll(DemoWorkload load) throws InterruptedException {
         List<Integer> joined = new ArrayList<>();
-        while (members().replicas().size() < GROWN) {
-            joined.add(bring(load, "member", "add", "--host", "127.0.0.1", "--port", port()));
+        while (members().replicas().size() < GROWN_REPLICA_COUNT) {
+            joined.add(addReplica(load, "member", "add", "--host", "127.0.0.1", "--port", port()));
         }
         int replaced = joined.remove(0);
-        joined.add(bring(load, "member", "replace", Integer.toString(replaced), "--port", port()));
+        joined.add(addReplica(load, "member", "replace", Integer.toString(replaced), "--port", port()));
         cluster.kill(replaced);
         change(load, "key", "rotate", "replica-1");
         change(load, "params", "set", "checkpointInterval=32", "window=128");
@@ -71,15 +71,15 @@ final class ReconfigurationBenchmark {
     }
 
     private static String port() {
-        return Integer.toString(FreePorts.on("127.0.0.1", 1).get(0));
+        return Integer.toString(FreePorts.reserveOn("127.0.0.1", 1).get(0));
     }
 
     private ClusterConfig members() {
-        return cluster.folder().read();
+        return cluster.clusterDirectory().read();
     }
 
     /** Runs a command that prints the ID of a new replica, and starts that replica. */
-    private int bring(DemoWorkload load, String... command) throws InterruptedException {
+    private int addReplica(DemoWorkload load, String... command) throws InterruptedException {
         return step(load, true, command);
     }
 
@@ -90,19 +90,20 @@ final class ReconfigurationBenchmark {
     private int step(DemoWorkload load, boolean joins, String... command) throws InterruptedException {
         load.pauses().reset();
         long begun = System.nanoTime();
-        String printed = type(command);
+        String printed = runCommand(command);
         int made = joins ? Integer.parseInt(printed.strip()) : -1;
         if (joins) {
             cluster.start(made);
             await("replica " + made + " to join", () -> {
-                Trial.requireSound(load);
+                LoadTrial.requireCorrectResults(load);
                 return members().replica(made).isPresent();
             });
         }
         ClusterConfig now = members();
         await("all replicas to be in era " + now.era().number(), () -> {
-            Trial.requireSound(load);
-            return ReplicaRow.askHere(cluster.folder(), now).stream().allMatch(row -> isIn(row, now));
+            LoadTrial.requireCorrectResults(load);
+            return StatusResult.queryLocal(cluster.clusterDirectory(), now).stream()
+                    .allMatch(row -> isActiveMember(row, now));
         });
         double seconds = (System.nanoTime() - begun) / 1e9;
         TimeUnit.SECONDS.sleep(secondsBetween);
@@ -117,18 +118,18 @@ final class ReconfigurationBenchmark {
         return made;
     }
 
-    private static boolean isIn(ReplicaRow row, ClusterConfig now) {
-        return row.serves()
-                && row.answer().era() == now.era().number()
-                && row.answer().state().equals("NORMAL");
+    private static boolean isActiveMember(StatusResult row, ClusterConfig now) {
+        return row.isServing()
+                && row.requireStatus().era() == now.era().number()
+                && row.requireStatus().state().equals("NORMAL");
     }
 
     /** Runs a command and returns its output. */
-    private String type(String... command) {
+    private String runCommand(String... command) {
         StringWriter out = new StringWriter();
         StringWriter err = new StringWriter();
         List<String> words = new ArrayList<>(List.of(command));
-        words.addAll(List.of("--dir", cluster.folder().path().toString()));
+        words.addAll(List.of("--dir", cluster.clusterDirectory().path().toString()));
         int code = commands.run(new PrintWriter(out, true), new PrintWriter(err, true), words.toArray(new String[0]));
         if (code != Exit.OK) {
             throw CliException.failed("pbft " + String.join(" ", command) + " ended with " + code + ": "
@@ -138,19 +139,19 @@ final class ReconfigurationBenchmark {
     }
 
     private void await(String what, BooleanSupplier condition) {
-        Trial.await(what, condition, () -> standings().toString());
+        LoadTrial.await(what, condition, () -> describeReplicas().toString());
     }
 
-    private List<String> standings() {
-        return ReplicaRow.askHere(cluster.folder(), members()).stream()
+    private List<String> describeReplicas() {
+        return StatusResult.queryLocal(cluster.clusterDirectory(), members()).stream()
                 .map(row -> "replica " + row.id() + " "
                         + Optional.ofNullable(row.status())
-                                .map(ReconfigurationBenchmark::standing)
+                                .map(ReconfigurationBenchmark::describeReplica)
                                 .orElse(row.problem()))
                 .toList();
     }
 
-    private static String standing(ReplicaStatus status) {
+    private static String describeReplica(ReplicaStatus status) {
         return status.state() + " in era " + status.era() + " at " + status.lastExecuted();
     }
 

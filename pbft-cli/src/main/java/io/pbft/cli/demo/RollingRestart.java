@@ -2,8 +2,8 @@ package io.pbft.cli.demo;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.Loopback;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.LocalAdminClient;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.run.ReplicaProcess;
 import io.pbft.cli.support.Json;
 import io.pbft.protocol.ClusterConfig;
@@ -22,7 +22,7 @@ import java.util.function.Consumer;
  * /health/ready}. It measures the effect on clients and checks that no operation was lost or executed twice.
  */
 final class RollingRestart {
-    private static final Duration PATIENCE = Duration.ofSeconds(2);
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * Measurements from the signal until shortly after the replica was ready again.
@@ -51,7 +51,7 @@ final class RollingRestart {
         config.replicas().forEach(replica -> cluster.start(replica.id()));
         config.replicas().forEach(replica -> awaitReady(replica.id()));
         List<Restart> done = new ArrayList<>();
-        Trial.run(
+        LoadTrial.run(
                 cluster,
                 clients,
                 1,
@@ -68,16 +68,19 @@ final class RollingRestart {
     }
 
     private Restart restart(DemoWorkload load, int id) throws InterruptedException {
-        boolean primary = ReplicaRow.ask(cluster.folder(), id).answer().role().equals("primary");
+        boolean primary = StatusResult.query(cluster.clusterDirectory(), id)
+                .requireStatus()
+                .role()
+                .equals("primary");
         load.latencyMicros().reset();
         load.pauses().reset();
         long begun = System.nanoTime();
-        ReplicaProcess.stopAll(List.of(cluster.process(id)), PATIENCE.multipliedBy(10));
+        ReplicaProcess.stopAll(List.of(cluster.process(id)), TIMEOUT.multipliedBy(10));
         cluster.start(id);
         awaitReady(id);
         double seconds = (System.nanoTime() - begun) / 1e9;
         TimeUnit.SECONDS.sleep(secondsBetween);
-        Trial.requireSound(load);
+        LoadTrial.requireCorrectResults(load);
         Restart done = new Restart(
                 id,
                 primary,
@@ -96,15 +99,17 @@ final class RollingRestart {
     }
 
     private void awaitReady(int id) {
-        Trial.await("replica " + id + " to be ready", () -> isReady(id), () -> String.join("; ", cluster.lastLines()));
+        LoadTrial.await(
+                "replica " + id + " to be ready", () -> isReady(id), () -> String.join("; ", cluster.lastLines()));
     }
 
     private boolean isReady(int id) {
         try {
-            int port = AdminEndpoint.locate(
-                            ReplicaFolder.of(cluster.folder().path(), id).admin())
+            int port = AdminEndpoint.readAddress(
+                            ReplicaFolder.of(cluster.clusterDirectory().path(), id)
+                                    .admin())
                     .port();
-            return Loopback.isWell(port, "/health/ready", PATIENCE);
+            return LocalAdminClient.isHealthy(port, "/health/ready", TIMEOUT);
         } catch (IOException e) {
             // The replica has not opened its admin endpoint yet.
             return false;

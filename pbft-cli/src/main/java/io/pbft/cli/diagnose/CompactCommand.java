@@ -40,8 +40,8 @@ public final class CompactCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        StateCompaction.Result result =
-                StateCompaction.run(ReplicaFolder.of(dir.folder().path(), id).path());
+        StateCompaction.Result result = StateCompaction.run(
+                ReplicaFolder.of(dir.clusterDirectory().path(), id).path());
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             Json.print(

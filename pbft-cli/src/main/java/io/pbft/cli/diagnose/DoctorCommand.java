@@ -4,16 +4,16 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.ClusterSight;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusCollector;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.disk.FolderInspection;
-import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.disk.DirectoryInspection;
+import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.doctor.Diagnosis;
 import io.pbft.replica.server.doctor.Finding;
 import io.pbft.replica.server.status.ProbeResult;
@@ -58,21 +58,21 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
-        ClusterPicture picture = look(folder, cluster);
+        ClusterHealth picture = collectStatus(folder, cluster);
         long era = cluster.era().number();
         if (picture.replicas().stream().anyMatch(seen -> seen.isOfLaterEra(era))) {
-            cluster = ClusterSight.follow(folder, cluster);
-            picture = ClusterSight.of(folder, cluster);
+            cluster = StatusCollector.discoverConfig(folder, cluster);
+            picture = StatusCollector.collect(folder, cluster);
         }
         List<Finding> findings = new ArrayList<>(picture.findings());
         List<Integer> amnesiac = new ArrayList<>();
         for (ProbeResult seen : picture.replicas()) {
             if (seen.news() == null && !seen.silent()) {
-                Diagnosis.room(seen.id(), freeBytes(ReplicaFolder.of(folder.path(), seen.id())))
+                Diagnosis.checkDiskSpace(seen.id(), freeBytes(ReplicaFolder.of(folder.path(), seen.id())))
                         .ifPresent(findings::add);
-                findings.addAll(folderOf(folder, cluster, seen.id(), amnesiac));
+                findings.addAll(directoryOf(folder, cluster, seen.id(), amnesiac));
             }
         }
         if (!amnesiac.isEmpty()) {
@@ -91,40 +91,40 @@ public final class DoctorCommand implements Callable<Integer> {
         return findings.isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 
-    private static ClusterPicture look(ClusterFolder folder, ClusterConfig cluster) {
-        return ClusterSight.look(folder, cluster)
-                .or(() -> stoppedHere(folder, cluster))
-                .orElseThrow(() -> ClusterSight.nobodyAsks(folder));
+    private static ClusterHealth collectStatus(ClusterDirectory folder, ClusterConfig cluster) {
+        return StatusCollector.tryCollect(folder, cluster)
+                .or(() -> stoppedLocalReplicas(folder, cluster))
+                .orElseThrow(() -> StatusCollector.noQuerySourceError(folder));
     }
 
     /**
      * Reports the stopped local replicas. This is the fallback if there is no key or running replica to query the
      * cluster with.
      */
-    private static Optional<ClusterPicture> stoppedHere(ClusterFolder folder, ClusterConfig cluster) {
+    private static Optional<ClusterHealth> stoppedLocalReplicas(ClusterDirectory folder, ClusterConfig cluster) {
         List<ProbeResult> here = cluster.replicas().stream()
                 .filter(replica -> Files.isDirectory(
                         ReplicaFolder.of(folder.path(), replica.id()).path()))
-                .map(replica -> ProbeResult.none(replica.id(), replica.address(), "it does not run"))
+                .map(replica -> ProbeResult.unreachable(replica.id(), replica.address(), "it does not run"))
                 .toList();
         List<Finding> findings = here.stream()
                 .map(seen -> new Finding(
                         false,
-                        Finding.Kind.REPLICA_UNREACHABLE.about(seen.id()),
+                        Finding.Kind.REPLICA_UNREACHABLE.summary(seen.id()),
                         "It does not run on this machine.",
                         "Look at the last lines of its log; start it with: pbft replica --dir D --id " + seen.id()))
                 .toList();
         String headline =
                 "It is unknown whether the cluster serves: there is no client's key here to ask the others with.";
-        return here.isEmpty() ? Optional.empty() : Optional.of(new ClusterPicture(-1, headline, findings, here));
+        return here.isEmpty() ? Optional.empty() : Optional.of(new ClusterHealth(-1, headline, findings, here));
     }
 
     /** Up to f replicas that lost their journals can rejoin from their peers. With more than f, rejoining is unsafe. */
-    private static Finding promisesLost(ClusterFolder folder, ClusterConfig cluster, List<Integer> replicas) {
+    private static Finding promisesLost(ClusterDirectory folder, ClusterConfig cluster, List<Integer> replicas) {
         if (replicas.size() > cluster.quorum().faulty()) {
             return new Finding(
                     true,
-                    Finding.Kind.TOO_MANY_JOURNALS_LOST.about(),
+                    Finding.Kind.TOO_MANY_JOURNALS_LOST.summary(),
                     "The journals of replicas " + replicas + " are gone or damaged, and the cluster bears "
                             + cluster.quorum().faulty() + ".",
                     "Start none of them with --rejoin: what was answered could be undone. Put their journals back if"
@@ -132,7 +132,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         return new Finding(
                 false,
-                Finding.Kind.JOURNAL_LOST.about(replicas),
+                Finding.Kind.JOURNAL_LOST.summary(replicas),
                 "Their journals are gone or damaged.",
                 "While all others work, start them once, one after the other: "
                         + replicas.stream()
@@ -154,15 +154,16 @@ public final class DoctorCommand implements Callable<Integer> {
      *
      * @param amnesiac receives the replica's ID if it has lost journaled votes
      */
-    private static List<Finding> folderOf(ClusterFolder folder, ClusterConfig cluster, int id, List<Integer> amnesiac) {
+    private static List<Finding> directoryOf(
+            ClusterDirectory folder, ClusterConfig cluster, int id, List<Integer> amnesiac) {
         ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
         if (!Files.isDirectory(own.path())) {
             return List.of();
         }
         try {
-            FolderInspection.requireKey(cluster, id, own);
-            FolderInspection found = FolderInspection.of(cluster, id, own);
-            if (found.damages().isEmpty()) {
+            DirectoryInspection.requireKey(cluster, id, own);
+            DirectoryInspection found = DirectoryInspection.of(cluster, id, own);
+            if (found.corruptions().isEmpty()) {
                 return List.of();
             }
             if (found.promisesLost()) {
@@ -170,8 +171,8 @@ public final class DoctorCommand implements Callable<Integer> {
             }
             return List.of(new Finding(
                     false,
-                    Finding.Kind.DATA_CORRUPT.about(id),
-                    String.join("; ", found.damages()) + ".",
+                    Finding.Kind.DATA_CORRUPT.summary(id),
+                    String.join("; ", found.corruptions()) + ".",
                     found.promisesLost()
                             ? "Check the disk's health; what to do about its promises is said below."
                             : "Start it as usual: it gets what is damaged from the others."));
@@ -182,13 +183,13 @@ public final class DoctorCommand implements Callable<Integer> {
             }
             return List.of(new Finding(
                     false,
-                    Finding.Kind.DATA_DIRECTORY_UNUSABLE.about(id),
+                    Finding.Kind.DATA_DIRECTORY_UNUSABLE.summary(id),
                     e.getMessage() + ".",
                     "Correct what it names, then try again."));
         }
     }
 
-    private static ObjectNode document(ClusterPicture picture, List<Finding> findings) {
+    private static ObjectNode document(ClusterHealth picture, List<Finding> findings) {
         ObjectNode document = Json.object();
         document.put("ok", findings.isEmpty());
         document.put("headline", picture.headline());
@@ -204,7 +205,7 @@ public final class DoctorCommand implements Callable<Integer> {
         return document;
     }
 
-    private static void print(PrintWriter out, ClusterFolder folder, ClusterPicture picture, List<Finding> findings) {
+    private static void print(PrintWriter out, ClusterDirectory folder, ClusterHealth picture, List<Finding> findings) {
         out.println(picture.headline());
         for (Finding finding : findings) {
             out.println();

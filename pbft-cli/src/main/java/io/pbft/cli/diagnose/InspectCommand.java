@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.errorprone.annotations.FormatMethod;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
@@ -13,7 +13,7 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.replica.server.ReplicaFolder;
-import io.pbft.replica.server.disk.FolderInspection;
+import io.pbft.replica.server.disk.DirectoryInspection;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Locale;
@@ -48,14 +48,14 @@ public final class InspectCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterFolder clusterFolder = dir.folder();
+        ClusterDirectory clusterFolder = dir.clusterDirectory();
         ClusterConfig cluster = clusterFolder.read();
         if (!cluster.has(NodeId.replica(id))) {
             throw CliException.usage("--id: there is no replica " + id + " in " + clusterFolder.configFile()
-                    + "; expected " + ClusterFolder.numbers(cluster));
+                    + "; expected " + ClusterDirectory.formatReplicaIds(cluster));
         }
         ReplicaFolder folder = ReplicaFolder.of(clusterFolder.path(), id);
-        FolderInspection found = FolderInspection.of(cluster, id, folder);
+        DirectoryInspection found = DirectoryInspection.of(cluster, id, folder);
         long high = found.stable().seq() + cluster.parameters().window();
         // The journal records no view until the first view change of an era.
         long view = Math.max(found.view(), cluster.era().firstView());
@@ -66,21 +66,21 @@ public final class InspectCommand implements Callable<Integer> {
             print(out, folder, found, high, view);
         }
         out.flush();
-        return found.damages().isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return found.corruptions().isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 
-    private static List<Integer> signers(FolderInspection found) {
+    private static List<Integer> signers(DirectoryInspection found) {
         return found.stable().proof().stream()
                 .map(signed -> signed.statement().replica())
                 .sorted()
                 .toList();
     }
 
-    private ObjectNode document(ReplicaFolder folder, FolderInspection found, long high, long view) {
+    private ObjectNode document(ReplicaFolder folder, DirectoryInspection found, long high, long view) {
         ObjectNode document = Json.object();
         document.put("id", id).put("folder", folder.path().toString());
         document.put("neverStarted", found.neverStarted()).put("rejoining", found.rejoining());
-        document.put("view", found.view()).put("viewLeftFor", found.viewLeftFor());
+        document.put("view", found.view()).put("viewLeftFor", found.requestedView());
         document.put("era", Era.of(view)).put("viewInEra", Era.within(view));
         document.putObject("window").put("low", found.stable().seq()).put("high", high);
         ObjectNode stable = document.putObject("stable");
@@ -110,18 +110,18 @@ public final class InspectCommand implements Callable<Integer> {
                 .put("seq", found.state().seq())
                 .put("root", found.state().root().toHex())
                 .put("entries", found.state().entries());
-        found.damages().forEach(document.putArray("damages")::add);
+        found.corruptions().forEach(document.putArray("damages")::add);
         document.put("promisesLost", found.promisesLost());
         return document;
     }
 
-    private void print(PrintWriter out, ReplicaFolder folder, FolderInspection found, long high, long view) {
+    private void print(PrintWriter out, ReplicaFolder folder, DirectoryInspection found, long high, long view) {
         line(out, "replica %d in %s%s", id, folder.path(), note(found));
         line(
                 out,
                 "view      %s%s",
                 Era.text(view),
-                found.viewLeftFor() > view ? ", left for view " + Era.text(found.viewLeftFor()) : "");
+                found.requestedView() > view ? ", left for view " + Era.text(found.requestedView()) : "");
         line(
                 out,
                 "stable    %d, state root %s, signed by replicas %s",
@@ -154,15 +154,15 @@ public final class InspectCommand implements Callable<Integer> {
                 found.state().seq(),
                 found.state().root().toHex(),
                 found.state().entries());
-        found.damages().forEach(damage -> line(out, "DAMAGE    %s", damage));
+        found.corruptions().forEach(damage -> line(out, "DAMAGE    %s", damage));
         if (found.promisesLost()) {
             line(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
-        } else if (!found.damages().isEmpty()) {
+        } else if (!found.corruptions().isEmpty()) {
             line(out, "No journaled vote is lost. The replica can start and will repair its data from its" + " peers.");
         }
     }
 
-    private static String note(FolderInspection found) {
+    private static String note(DirectoryInspection found) {
         if (found.neverStarted()) {
             return ", which never ran";
         }

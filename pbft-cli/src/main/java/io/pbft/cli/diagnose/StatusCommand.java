@@ -3,9 +3,9 @@ package io.pbft.cli.diagnose;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.cluster.ClusterSight;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.cluster.StatusCollector;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -58,21 +58,22 @@ public final class StatusCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
-        List<ReplicaRow> rows = ReplicaRow.askAll(folder, cluster);
+        List<StatusResult> rows = StatusResult.queryAll(folder, cluster);
         long era = cluster.era().number();
         // After a round of proactive recovery, no replica has the key that an old cluster.json lists.
         boolean mayBeRenewed =
                 cluster.era().recovery().isEnabled() && rows.stream().anyMatch(row -> row.status() == null);
         if (mayBeRenewed
                 || rows.stream()
-                        .anyMatch(row -> row.status() != null && row.answer().era() > era)) {
-            cluster = ClusterSight.follow(folder, cluster);
-            rows = ReplicaRow.askAll(folder, cluster);
+                        .anyMatch(row ->
+                                row.status() != null && row.requireStatus().era() > era)) {
+            cluster = StatusCollector.discoverConfig(folder, cluster);
+            rows = StatusResult.queryAll(folder, cluster);
         }
         Quorum quorum = cluster.quorum();
-        long work = rows.stream().filter(ReplicaRow::serves).count();
+        long work = rows.stream().filter(StatusResult::isServing).count();
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             Json.print(out, document(quorum, rows));
@@ -87,15 +88,15 @@ public final class StatusCommand implements Callable<Integer> {
                 + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + folder.path());
     }
 
-    private static ObjectNode document(Quorum quorum, List<ReplicaRow> rows) {
+    private static ObjectNode document(Quorum quorum, List<StatusResult> rows) {
         ObjectNode document = Json.object();
         document.put("quorum", quorum.quorum());
         document.put("f", quorum.faulty());
         document.put(
                 "reachable", rows.stream().filter(row -> row.status() != null).count());
-        long furthest = furthest(rows);
+        long furthest = highestExecuted(rows);
         ArrayNode replicas = document.putArray("replicas");
-        for (ReplicaRow row : rows) {
+        for (StatusResult row : rows) {
             ObjectNode node = replicas.addObject();
             node.put("id", row.id());
             ReplicaStatus status = row.status();
@@ -164,14 +165,15 @@ public final class StatusCommand implements Callable<Integer> {
 
     /** Formats the progress of a state transfer for display below the replica's row. */
     private static String text(TransferReport transfer) {
-        return "         " + PlainText.words(transfer.phase()) + " the state of checkpoint " + transfer.seq() + ": "
-                + PlainText.megabytes(transfer.bytesReceived()) + " of about "
-                + PlainText.megabytes(transfer.bytesExpected()) + ", "
+        return "         " + PlainText.toLowerCaseWords(transfer.phase()) + " the state of checkpoint " + transfer.seq()
+                + ": "
+                + PlainText.formatMegabytes(transfer.bytesReceived()) + " of about "
+                + PlainText.formatMegabytes(transfer.bytesExpected()) + ", "
                 + transfer.entriesMissing() + " of " + transfer.entries() + " entries missing" + transfer.timeInWords()
                 + System.lineSeparator() + "         from " + transfer.sourcesInWords();
     }
 
-    private static void table(ClusterConfig cluster, List<ReplicaRow> rows, PrintWriter out) {
+    private static void table(ClusterConfig cluster, List<StatusResult> rows, PrintWriter out) {
         out.println(String.format(
                 Locale.ROOT,
                 ROW,
@@ -186,8 +188,8 @@ public final class StatusCommand implements Callable<Integer> {
                 "state root",
                 "pid",
                 "address"));
-        long furthest = furthest(rows);
-        for (ReplicaRow row : rows) {
+        long furthest = highestExecuted(rows);
+        for (StatusResult row : rows) {
             String address = cluster.replica(row.id()).orElseThrow().address();
             ReplicaStatus status = row.status();
             if (status == null) {
@@ -199,7 +201,7 @@ public final class StatusCommand implements Callable<Integer> {
                     ROW,
                     row.id(),
                     status.role(),
-                    PlainText.words(status.state()),
+                    PlainText.toLowerCaseWords(status.state()),
                     status.view(),
                     status.lastExecuted(),
                     status.stableCheckpoint(),
@@ -228,9 +230,9 @@ public final class StatusCommand implements Callable<Integer> {
         }
     }
 
-    private static long furthest(List<ReplicaRow> rows) {
+    private static long highestExecuted(List<StatusResult> rows) {
         long furthest = 0;
-        for (ReplicaRow row : rows) {
+        for (StatusResult row : rows) {
             ReplicaStatus status = row.status();
             furthest = status == null ? furthest : Math.max(furthest, status.lastExecuted());
         }

@@ -2,8 +2,8 @@ package io.pbft.cli.guest;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.text.Screen;
-import io.pbft.cli.text.Words;
+import io.pbft.cli.text.ArgumentBytes;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.guest.front.GuestClient;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
@@ -26,8 +26,8 @@ final class GuestCatCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) {
-        if (!guests.readFile(checked(name), Words.shown(path), part -> out.print(Words.of(part)))) {
-            throw CliException.failed("The guest " + name + " has no regular file " + Screen.line(path));
+        if (!guests.readFile(checked(name), ArgumentBytes.shown(path), part -> out.print(ArgumentBytes.of(part)))) {
+            throw CliException.failed("The guest " + name + " has no regular file " + TerminalText.line(path));
         }
         return Exit.OK;
     }

@@ -56,7 +56,8 @@ abstract class GuestClientCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         PrintWriter out = out();
         ClientConfig config = identity.config().withCloseTimeout(CLOSE_TIMEOUT);
-        String activate = "pbft upgrade activate --dir " + identity.folder().path();
+        String activate =
+                "pbft upgrade activate --dir " + identity.clusterDirectory().path();
         if (!config.cluster().administrators().exist()) {
             // Replicas of release 0.1.0 may remain. They would reject the request differently, and so diverge.
             throw CliException.usage("Guests need protocol version 2, and cluster.json shows that it is not active."
@@ -75,8 +76,10 @@ abstract class GuestClientCommand implements Callable<Integer> {
         } catch (NotSentException | OutcomeUnknownException e) {
             throw CliException.unreachable(
                     "The cluster did not respond in time, so the command may or may not have taken effect."
-                            + identity.silence().map(why -> " " + why + ".").orElse("") + " See: pbft status --dir "
-                            + identity.folder().path(),
+                            + identity.connectionProblem()
+                                    .map(why -> " " + why + ".")
+                                    .orElse("") + " See: pbft status --dir "
+                            + identity.clusterDirectory().path(),
                     e);
         } finally {
             out.flush();

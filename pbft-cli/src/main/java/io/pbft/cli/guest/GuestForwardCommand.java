@@ -1,9 +1,9 @@
 package io.pbft.cli.guest;
 
 import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.guest.front.Forwarder;
 import io.pbft.guest.front.GuestClient;
@@ -72,7 +72,7 @@ final class GuestForwardCommand extends GuestClientCommand {
 
     private int forward(String host, InetSocketAddress address) throws Exception {
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return EndSignal.during(
+        return ShutdownSignal.during(
                 () -> {
                     try (Forwarder forwarder = start(address)) {
                         out().println("forwarding "

@@ -1,7 +1,7 @@
 package io.pbft.cli.guest;
 
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.text.Words;
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.guest.front.GuestClient;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
@@ -18,7 +18,7 @@ final class GuestLogCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) {
-        out.print(Words.of(guests.log(checked(name))));
+        out.print(ArgumentBytes.of(guests.log(checked(name))));
         return Exit.OK;
     }
 }

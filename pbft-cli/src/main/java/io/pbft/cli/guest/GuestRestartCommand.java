@@ -4,7 +4,7 @@ import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Optional;
@@ -31,7 +31,7 @@ final class GuestRestartCommand extends GuestClientCommand {
     @Override
     int run(GuestClient guests, PrintWriter out) throws InterruptedException {
         String name = options.name();
-        Launch changes = options.upload(guests, guests.status(name).launch().argv());
+        LaunchSpec changes = options.upload(guests, guests.status(name).launch().argv());
         if (!force) {
             stop(guests, name);
         }

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.wire.GuestStatus;
 import java.io.PrintWriter;
@@ -87,7 +87,7 @@ final class GuestStatusCommand extends GuestClientCommand {
     /** Omits an empty value. */
     private static void line(PrintWriter out, String label, Object value) {
         if (!value.toString().isEmpty()) {
-            out.printf(Locale.ROOT, "  %-18s %s%n", label, Screen.line(value.toString()));
+            out.printf(Locale.ROOT, "  %-18s %s%n", label, TerminalText.line(value.toString()));
         }
     }
 }

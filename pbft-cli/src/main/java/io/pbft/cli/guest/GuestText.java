@@ -1,6 +1,6 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.guest.wire.GuestStatus;
 import io.pbft.guest.wire.GuestStatus.CallCount;
 import java.util.List;
@@ -15,7 +15,7 @@ final class GuestText {
 
     /** Returns the reason for the last exit as a sentence, or an empty string if the program has not ended. */
     static String exitReason(GuestStatus status) {
-        String reason = Screen.line(status.lastExit().replaceFirst("^status \\d+: ", ""));
+        String reason = TerminalText.line(status.lastExit().replaceFirst("^status \\d+: ", ""));
         if (reason.isEmpty() || reason.endsWith(".")) {
             return reason;
         }

@@ -2,14 +2,14 @@ package io.pbft.cli.guest;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.InputFile;
-import io.pbft.cli.text.Words;
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.image.TarReader;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -69,16 +69,16 @@ final class LaunchOptions {
      *
      * @param previous the command that stays in effect if none is given
      */
-    Launch upload(GuestClient guests, List<String> previous) {
+    LaunchSpec upload(GuestClient guests, List<String> previous) {
         CliException.checkRange("--wait", waitSeconds, 0, WAIT_SECONDS_MAX);
         memory.ifPresent(
                 size -> CliException.checkRange("--memory", size, 1, (int) (GuestLimits.MEMORY_BYTES_MAX >> 20)));
         if (env.stream().anyMatch(variable -> variable.indexOf('=') < 1)) {
             throw CliException.usage("--env: expected NAME=VALUE");
         }
-        Launch launch;
+        LaunchSpec launch;
         try {
-            launch = new Launch(Digest.ZERO, words(command), words(env), (long) memory.orElse(0) << 20);
+            launch = new LaunchSpec(Digest.ZERO, words(command), words(env), (long) memory.orElse(0) << 20);
         } catch (IllegalArgumentException e) {
             throw CliException.usage(String.valueOf(e.getMessage()), e);
         }
@@ -89,7 +89,7 @@ final class LaunchOptions {
         try (InputStream in = file.open()) {
             RootFileSystem files = TarReader.read(in);
             files.requireExecutable((command.isEmpty() ? previous : launch.argv()).get(0));
-            return new Launch(guests.upload(files), launch.argv(), launch.env(), launch.memoryBytes());
+            return new LaunchSpec(guests.upload(files), launch.argv(), launch.env(), launch.memoryBytes());
         } catch (IOException e) {
             throw file.unreadable(e);
         } catch (IllegalArgumentException e) {
@@ -98,10 +98,10 @@ final class LaunchOptions {
     }
 
     private static List<String> words(List<String> typed) {
-        List<String> words = typed.stream().map(Words::shown).toList();
+        List<String> words = typed.stream().map(ArgumentBytes::shown).toList();
         for (String word : words) {
             if (!StandardCharsets.UTF_8.newEncoder().canEncode(word)
-                    || Words.bytes(word).size() > GuestLimits.WORD_BYTES_MAX) {
+                    || ArgumentBytes.bytes(word).size() > GuestLimits.WORD_BYTES_MAX) {
                 throw new IllegalArgumentException(
                         "Each argument and variable of a guest must be UTF-8 text of at most "
                                 + GuestLimits.WORD_BYTES_MAX + " bytes");
@@ -120,7 +120,7 @@ final class LaunchOptions {
         GuestStatus status = guests.awaitListening(name, Duration.ofSeconds(waitSeconds));
         if (!status.lastExit().isEmpty()) {
             String reason = GuestText.exitReason(status);
-            String log = Words.of(guests.log(name));
+            String log = ArgumentBytes.of(guests.log(name));
             // The kernel also logs why it cannot load a program.
             err.print(log.endsWith(reason + "\n") ? log.substring(0, log.length() - reason.length() - 1) : log);
             err.flush();

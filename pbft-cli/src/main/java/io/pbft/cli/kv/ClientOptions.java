@@ -61,7 +61,7 @@ final class ClientOptions {
     }
 
     String directory() {
-        return identity.folder().path().toString();
+        return identity.clusterDirectory().path().toString();
     }
 
     Duration timeout() {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.ReadOption;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
@@ -76,7 +76,7 @@ public final class GetCommand extends KvCommand {
         }
         data().put(document, "value", value);
         String words = data().encoding().write(value);
-        out.println(Screen.isTerminal() ? Screen.text(words) : words);
+        out.println(TerminalText.isTerminal() ? TerminalText.text(words) : words);
         return Exit.OK;
     }
 

@@ -2,7 +2,7 @@ package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.text.Words;
+import io.pbft.cli.text.ArgumentBytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
 import java.io.PrintWriter;
@@ -33,7 +33,7 @@ public final class IncrCommand extends KvCommand {
             return new KvOperation.Increment(data().read("KEY", key), Long.parseLong(by));
         } catch (NumberFormatException e) {
             throw new ParameterException(
-                    spec().commandLine(), "BY: expected a 64-bit integer, found '" + Words.shown(by) + "'", e);
+                    spec().commandLine(), "BY: expected a 64-bit integer, found '" + ArgumentBytes.shown(by) + "'", e);
         }
     }
 

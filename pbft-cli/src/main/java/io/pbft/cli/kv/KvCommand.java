@@ -92,12 +92,12 @@ public abstract class KvCommand implements Callable<Integer> {
             }
             throw e;
         } catch (NotSentException e) {
-            throw CliException.unreachable(notReached("The request was not sent and will not be executed"), e);
+            throw CliException.unreachable(unreachableMessage("The request was not sent and will not be executed"), e);
         } catch (ReadTimeoutException e) {
-            throw CliException.unreachable(notReached("Reads have no side effects, so it is safe to retry"), e);
+            throw CliException.unreachable(unreachableMessage("Reads have no side effects, so it is safe to retry"), e);
         } catch (OutcomeUnknownException e) {
             throw CliException.unreachable(
-                    notReached("The outcome is unknown. The operation may have been executed or may still be"
+                    unreachableMessage("The outcome is unknown. The operation may have been executed or may still be"
                             + " executed, at most once"),
                     e);
         }
@@ -128,11 +128,14 @@ public abstract class KvCommand implements Callable<Integer> {
                 + ". Nothing was changed. Synchronize the clock (check with timedatectl) and retry";
     }
 
-    private String notReached(String certain) {
+    private String unreachableMessage(String certain) {
         return "too few replicas sent matching replies within "
                 + options.timeout().toMillis() / 1000.0
                 + " s. " + certain + "."
-                + options.identity().silence().map(why -> " " + why + ".").orElse("") + " See: pbft status --dir "
+                + options.identity()
+                        .connectionProblem()
+                        .map(why -> " " + why + ".")
+                        .orElse("") + " See: pbft status --dir "
                 + options.directory();
     }
 

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.ReadOption;
 import io.pbft.cli.text.Encoding;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
@@ -102,13 +102,13 @@ public final class ScanCommand extends KvCommand {
     }
 
     private String line(Bytes bytes) {
-        return Screen.line(data().encoding().write(bytes));
+        return TerminalText.line(data().encoding().write(bytes));
     }
 
     /** Returns the shell-quoted option that continues the scan after {@code last}. */
     private String optionFor(Bytes last) {
         String words = data().encoding().write(last);
-        boolean plain = !words.startsWith("-") && words.equals(Screen.line(words));
+        boolean plain = !words.startsWith("-") && words.equals(TerminalText.line(words));
         return plain ? "--after '" + words.replace("'", "'\\''") + "'" : "--after-hex " + last.toHex();
     }
 }

@@ -2,10 +2,10 @@ package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.support.ShutdownSignal;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.client.EventsEndedException;
 import io.pbft.client.Follower;
 import io.pbft.client.PbftClient;
@@ -88,7 +88,7 @@ public final class WatchCommand implements Callable<Integer> {
         Bytes watched = usage("", () -> data.read("PREFIX", prefix));
         Place from = usage("--after: ", () -> Place.parse(after));
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return EndSignal.during(() -> watch(watched, from, end), () -> end.complete(Exit.OK));
+        return ShutdownSignal.during(() -> watch(watched, from, end), () -> end.complete(Exit.OK));
     }
 
     private static <T> T usage(String option, Supplier<T> reading) {
@@ -103,7 +103,7 @@ public final class WatchCommand implements Callable<Integer> {
         try (PbftClient client = PbftClient.connect(options.config())) {
             Printer printer = new Printer(new KvClient(client), watched, from, end);
             printer.follow(from);
-            CompletableFuture<Place> begun = printer.begun;
+            CompletableFuture<Place> begun = printer.startPosition;
             CompletableFuture.anyOf(begun, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
             if (!end.isDone()) {
                 String keys = watched.isEmpty() ? "" : " keys that begin with " + data.show(watched);
@@ -127,7 +127,7 @@ public final class WatchCommand implements Callable<Integer> {
     private static RuntimeException failure(ExecutionException e, Place from) {
         if (e.getCause() instanceof EventsEndedException ended) {
             return switch (ended.reason()) {
-                case GONE -> CliException.failed(gone(ended, from));
+                case GONE -> CliException.failed(eventsGoneMessage(ended, from));
                 case NOT_KEPT -> CliException.usage(String.valueOf(ended.getMessage()));
                 case NOT_ALLOWED -> CliException.failed(String.valueOf(ended.getMessage()));
             };
@@ -135,7 +135,7 @@ public final class WatchCommand implements Callable<Integer> {
         return e.getCause() instanceof RuntimeException why ? why : new IllegalStateException("the watch failed", e);
     }
 
-    private static String gone(EventsEndedException ended, Place from) {
+    private static String eventsGoneMessage(EventsEndedException ended, Place from) {
         boolean aheadOfCluster = !from.equals(Place.NOW) && ended.place().compareTo(from) < 0;
         if (aheadOfCluster) {
             return String.valueOf(ended.getMessage());
@@ -154,7 +154,7 @@ public final class WatchCommand implements Callable<Integer> {
         /** Whether the watch starts at the oldest retained change, wherever that is. */
         private final boolean fromOldest;
 
-        private final CompletableFuture<Place> begun = new CompletableFuture<>();
+        private final CompletableFuture<Place> startPosition = new CompletableFuture<>();
         private long printed;
 
         Printer(KvClient client, Bytes watched, Place from, CompletableFuture<Integer> end) {
@@ -166,7 +166,7 @@ public final class WatchCommand implements Callable<Integer> {
 
         void follow(Place from) {
             // If the subscription fails, onEnd reports the cause.
-            var unused = client.watch(watched, from, this).sync().thenAccept(begun::complete);
+            var unused = client.watch(watched, from, this).sync().thenAccept(startPosition::complete);
         }
 
         @Override
@@ -210,7 +210,7 @@ public final class WatchCommand implements Callable<Integer> {
         public void onEnd(PbftException why) {
             if (fromOldest
                     && printed == 0
-                    && !begun.isDone()
+                    && !startPosition.isDone()
                     && why instanceof EventsEndedException ended
                     && ended.reason() == EventsEndedException.Reason.GONE) {
                 follow(ended.place());
@@ -221,6 +221,6 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     private String line(Bytes bytes) {
-        return Screen.line(data.encoding().write(bytes));
+        return TerminalText.line(data.encoding().write(bytes));
     }
 }

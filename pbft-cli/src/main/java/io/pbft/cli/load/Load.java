@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Only operations that succeed within the interval are measured. Failures are counted by exception class. A
  * closed-loop worker continues after a failure unless the load is stopping or too many operations have failed.
  *
- * <p>One thread must start, measure and stop the load. Any thread may call {@link #answered}.
+ * <p>One thread must start, measure and stop the load. Any thread may call {@link #completedCount}.
  */
 public final class Load implements AutoCloseable {
     public static final int OPEN_OUTSTANDING_MAX = 16_384;
@@ -40,7 +40,7 @@ public final class Load implements AutoCloseable {
     /** Starts operations. It is called from many threads, but never concurrently for the same worker. */
     @FunctionalInterface
     public interface Source {
-        Started begin(int worker);
+        PendingOperation begin(int worker);
     }
 
     /**
@@ -48,7 +48,7 @@ public final class Load implements AutoCloseable {
      *
      * @param kind a zero-based category; each category is measured separately
      */
-    public record Started(int kind, CompletableFuture<?> answer) {}
+    public record PendingOperation(int kind, CompletableFuture<?> response) {}
 
     /**
      * The results of a measured interval.
@@ -56,8 +56,8 @@ public final class Load implements AutoCloseable {
      * @param latencyMicros one histogram per kind of operation
      * @param errors the number of failed operations by exception class
      */
-    public record Measured(double seconds, List<Histogram> latencyMicros, Map<String, Long> errors) {
-        public Measured {
+    public record IntervalResult(double seconds, List<Histogram> latencyMicros, Map<String, Long> errors) {
+        public IntervalResult {
             latencyMicros = List.copyOf(latencyMicros);
         }
 
@@ -80,9 +80,9 @@ public final class Load implements AutoCloseable {
     private final Source source;
     private final List<Histogram> latencyMicros = new ArrayList<>();
     private final Map<String, LongAdder> errors = new ConcurrentSkipListMap<>();
-    private final LongAdder answered = new LongAdder();
+    private final LongAdder completedCount = new LongAdder();
     private final LongAdder failed = new LongAdder();
-    private final List<CompletableFuture<Void>> ends = new ArrayList<>();
+    private final List<CompletableFuture<Void>> loopCompletions = new ArrayList<>();
     private final AtomicLong remaining = new AtomicLong(Long.MAX_VALUE);
     private volatile boolean measuring;
     private volatile boolean stopping;
@@ -100,7 +100,7 @@ public final class Load implements AutoCloseable {
     public void startClosed(int workers) {
         for (int i = 0; i < workers; i++) {
             ClosedLoop loop = new ClosedLoop(i);
-            ends.add(loop.ended);
+            loopCompletions.add(loop.ended);
             loop.next();
         }
     }
@@ -113,7 +113,7 @@ public final class Load implements AutoCloseable {
 
     /** Returns a future that completes when the started loops have ended and no operation is in flight. */
     public CompletableFuture<Void> ended() {
-        return CompletableFuture.allOf(ends.toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(loopCompletions.toArray(CompletableFuture<?>[]::new));
     }
 
     /**
@@ -124,15 +124,15 @@ public final class Load implements AutoCloseable {
      */
     public void startOpen(double perSecond, int workers) {
         CompletableFuture<Void> ended = new CompletableFuture<>();
-        ends.add(ended);
+        loopCompletions.add(ended);
         Thread thread = new Thread(() -> openLoop(perSecond, workers, ended), "load");
         thread.setDaemon(true);
         thread.start();
     }
 
     /** Returns the number of successful operations so far, including those outside the measured interval. */
-    public long answered() {
-        return answered.sum();
+    public long completedCount() {
+        return completedCount.sum();
     }
 
     /** Starts the measured interval. */
@@ -142,12 +142,13 @@ public final class Load implements AutoCloseable {
         measuring = true;
     }
 
-    public Measured endMeasuring() {
+    public IntervalResult endMeasuring() {
         measuring = false;
         double seconds = (System.nanoTime() - measuredFromNanos) / 1e9;
         Map<String, Long> counts = new TreeMap<>();
         errors.forEach((error, count) -> counts.put(error, count.sum()));
-        return new Measured(seconds, latencyMicros.stream().map(Histogram::copy).toList(), counts);
+        return new IntervalResult(
+                seconds, latencyMicros.stream().map(Histogram::copy).toList(), counts);
     }
 
     /** Stops starting operations and waits for those in flight. Idempotent. */
@@ -182,15 +183,15 @@ public final class Load implements AutoCloseable {
     }
 
     /** Receives an operation's failure, or null on success. */
-    private interface Ended {
+    private interface CompletionCallback {
         void accept(@Nullable Throwable failure);
     }
 
-    private void begin(int worker, long intendedNanos, Ended then) {
-        Started started = source.begin(worker);
-        var unused = started.answer().whenComplete((reply, failure) -> {
+    private void begin(int worker, long intendedNanos, CompletionCallback then) {
+        PendingOperation started = source.begin(worker);
+        var unused = started.response().whenComplete((reply, failure) -> {
             if (failure == null) {
-                answered.increment();
+                completedCount.increment();
                 if (measuring) {
                     long micros = TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - intendedNanos);
                     latencyMicros.get(started.kind()).recordValue(Math.min(LATENCY_MICROS_MAX, Math.max(0, micros)));

@@ -60,8 +60,9 @@ public final class HistoryQuery implements FrameHandler {
         this.timeout = timeout;
         NodeId self = NodeId.client(client.id());
         // Proactive recovery may have replaced every key in the known configuration.
-        ClusterConfig current =
-                known.era().number() < toEra ? EraDiscovery.newest(known, client.id(), client.privateKey()) : known;
+        ClusterConfig current = known.era().number() < toEra
+                ? EraDiscovery.newestConfig(known, client.id(), client.privateKey())
+                : known;
         this.transport = new Transport(
                 TransportConfig.client(current, self, known.key(self), client.privateKey()), this, threads);
     }
@@ -112,12 +113,12 @@ public final class HistoryQuery implements FrameHandler {
             if (frame == null) {
                 return false;
             }
-            EraProofChain.Answer page = EraProofChain.readAnswer(frame);
+            EraProofChain.ProofResponse page = EraProofChain.decodeResponse(frame);
             long before = era;
-            for (Link link : page.links()) {
+            for (Link link : page.proofs()) {
                 era += link.plan().plan().era() == era + 1 ? 1 : 0;
             }
-            proven = EraProofChain.follow(proven, page, new Ed25519()).proven();
+            proven = EraProofChain.verifyChain(proven, page, new Ed25519()).proven();
             if (era == before || proven.era().number() < Math.min(era, toEra)) {
                 return false;
             }
@@ -127,7 +128,7 @@ public final class HistoryQuery implements FrameHandler {
                 return true;
             }
             EraHistory.write(out, page);
-            ask(replica, era);
+            query(replica, era);
         }
         EraHistory.writeEnd(out);
         return true;
@@ -144,20 +145,20 @@ public final class HistoryQuery implements FrameHandler {
         });
     }
 
-    private void ask(NodeId replica, long era) {
-        transport.send(replica, Lane.BULK, EraProofChain.question(new EraProofChain.Known(era, 0)));
+    private void query(NodeId replica, long era) {
+        transport.send(replica, Lane.BULK, EraProofChain.encodeRequest(new EraProofChain.KnownEra(era, 0)));
     }
 
     @Override
     public void onPeer(NodeId peer, boolean up) {
         if (up) {
-            ask(peer, fromEra);
+            query(peer, fromEra);
         }
     }
 
     @Override
     public void onFrame(Inbound from, Bytes frame) {
-        if (EraProofChain.isAnswer(frame)) {
+        if (EraProofChain.isResponse(frame)) {
             responses(from.peer()).offer(frame);
         }
     }

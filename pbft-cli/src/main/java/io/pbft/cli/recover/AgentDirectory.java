@@ -50,8 +50,8 @@ record AgentDirectory(Path path) {
             // Decode the files instead of copying them, because the agent can read more than the replica's user.
             ProofFiles stored = new ProofFiles(replica.path());
             long era = cluster.era().number();
-            EraHistory.pages(stored.after(stored.earliestEra(era), era), List.of())
-                    .forEach(page -> proofs().add(page.links()));
+            EraHistory.pages(stored.proofsAfter(stored.earliestEra(era), era), List.of())
+                    .forEach(page -> proofs().add(page.proofs()));
             write("cluster.json", cluster);
             KeyFiles.writePrivate(keyFile(), Ed25519.newPrivateKey(new SecureRandom()));
         }
@@ -118,7 +118,7 @@ record AgentDirectory(Path path) {
     }
 
     /** Stores the next key, unless one is stored. */
-    void keepNextKey(Bytes key) {
+    void storeNextKey(Bytes key) {
         if (nextKey().isEmpty()) {
             KeyFiles.writePrivate(nextKeyFile(), key);
         }
@@ -143,7 +143,7 @@ record AgentDirectory(Path path) {
 
     void setStopped(boolean stopped) {
         if (stopped) {
-            DurableFile.make(path.resolve("stopped"));
+            DurableFile.createMarker(path.resolve("stopped"));
         } else {
             DurableFile.delete(path.resolve("stopped"));
         }

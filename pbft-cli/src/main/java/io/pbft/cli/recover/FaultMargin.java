@@ -2,9 +2,9 @@ package io.pbft.cli.recover;
 
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -21,7 +21,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
     private static final Set<String> VOTING = Set.of("NORMAL", "VIEW_CHANGE");
 
     /** The failures that the peer's machine reports, and that the local replica therefore cannot cause. */
-    private static final Set<String> REJECTED = Set.of(ProbeResult.NOBODY_LISTENS, ProbeResult.STRANGER);
+    private static final Set<String> REJECTED = Set.of(ProbeResult.CONNECTION_REFUSED, ProbeResult.CLIENT_KEY_REJECTED);
 
     static FaultMargin without(int replica, ClusterConfig cluster, List<ProbeResult> members) {
         return new FaultMargin(
@@ -68,7 +68,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
     private static boolean hasResponded(ProbeResult peer) {
         return peer.news() != null
                 || REJECTED.contains(peer.problem())
-                || peer.problem().equals(ProbeResult.OTHER_KEY);
+                || peer.problem().equals(ProbeResult.KEY_MISMATCH);
     }
 
     private boolean mayBeHidden(ProbeResult peer) {
@@ -90,7 +90,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
      */
     private Optional<ReplicaStatus> report(ProbeResult peer) {
         return Optional.ofNullable(peer.news())
-                .map(ReplicaNews::status)
+                .map(HealthReport::status)
                 .filter(status -> status.era() <= cluster.era().number()
                         && !status.state().equals(Readiness.REMOVED));
     }

@@ -1,7 +1,7 @@
 package io.pbft.cli.recover;
 
 import io.pbft.cli.probe.ClientKey;
-import io.pbft.cli.probe.ClusterLook;
+import io.pbft.cli.probe.ClusterProbe;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
 import io.pbft.client.PbftException;
@@ -21,10 +21,10 @@ import java.util.Optional;
 /** The agent's access to the other replicas. */
 interface Peers {
     /** Returns the newest configuration that the replicas can prove. */
-    EraDiscovery.Found discover(ClusterConfig known);
+    EraDiscovery.ProvenConfig discover(ClusterConfig known);
 
     /** Like {@link #discover}, but waits up to {@code timeout} for the next era to begin. */
-    EraDiscovery.Found awaitNextEra(ClusterConfig known, Duration timeout);
+    EraDiscovery.ProvenConfig awaitNextEra(ClusterConfig known, Duration timeout);
 
     /** Returns the status of every member, or the reason for its absence. */
     List<ProbeResult> probe(ClusterConfig cluster);
@@ -38,30 +38,31 @@ interface Peers {
         private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
         @Override
-        public EraDiscovery.Found discover(ClusterConfig known) {
-            return EraDiscovery.find(known, RecoveryAgents.client(replica), recoveryKey);
+        public EraDiscovery.ProvenConfig discover(ClusterConfig known) {
+            return EraDiscovery.find(known, RecoveryAgents.clientId(replica), recoveryKey);
         }
 
         @Override
-        public EraDiscovery.Found awaitNextEra(ClusterConfig known, Duration timeout) {
-            return EraDiscovery.awaitNext(known, RecoveryAgents.client(replica), recoveryKey, timeout);
+        public EraDiscovery.ProvenConfig awaitNextEra(ClusterConfig known, Duration timeout) {
+            return EraDiscovery.awaitNext(known, RecoveryAgents.clientId(replica), recoveryKey, timeout);
         }
 
         @Override
         public List<ProbeResult> probe(ClusterConfig cluster) {
-            return ClusterLook.by(new ClientKey(RecoveryAgents.client(replica), recoveryKey), cluster, PROBE_TIMEOUT);
+            return ClusterProbe.queryAll(
+                    new ClientKey(RecoveryAgents.clientId(replica), recoveryKey), cluster, PROBE_TIMEOUT);
         }
 
         @Override
         public Optional<AdminResult.Verdict> renew(ClusterConfig cluster, Plan plan, Duration timeout) {
             Plan.Approved signed = plan.approve(cluster.clusterId(), List.of(new Ed25519().signer(recoveryKey)));
-            ClientConfig config = ClientConfig.of(cluster, RecoveryAgents.client(replica), recoveryKey)
+            ClientConfig config = ClientConfig.of(cluster, RecoveryAgents.clientId(replica), recoveryKey)
                     .withDeadline(timeout)
                     .withCloseTimeout(CLOSE_TIMEOUT);
             try (PbftClient client = PbftClient.connect(config)) {
-                Bytes result =
-                        client.call(new AdminOperation.Adopt(signed).encode()).result();
-                return Optional.of(((AdminResult.Made) AdminResult.decode(result)).verdict());
+                Bytes result = client.call(new AdminOperation.AdoptPlan(signed).encode())
+                        .result();
+                return Optional.of(((AdminResult.ChangeResult) AdminResult.decode(result)).verdict());
             } catch (PbftException e) {
                 return Optional.empty();
             }

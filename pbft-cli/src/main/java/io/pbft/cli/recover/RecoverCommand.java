@@ -3,7 +3,7 @@ package io.pbft.cli.recover;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.cli.admin.RecoveryPolicyCommand;
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -13,7 +13,7 @@ import io.pbft.cli.support.Log;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.FolderMarkers;
+import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -66,7 +66,7 @@ public final class RecoverCommand extends CommandGroup {
         }
 
         ReplicaDirectory data() {
-            return new ReplicaDirectory(dir.folder().path(), id);
+            return new ReplicaDirectory(dir.clusterDirectory().path(), id);
         }
     }
 
@@ -92,9 +92,9 @@ public final class RecoverCommand extends CommandGroup {
         @Override
         public Integer call() {
             ReplicaDirectory data = target.data();
-            ClusterConfig cluster = new ClusterFolder(data.path()).read();
+            ClusterConfig cluster = new ClusterDirectory(data.path()).read();
             ReplicaFolder replica = ReplicaFolder.of(data.path(), data.id());
-            FolderMarkers.requireFolder(replica);
+            DirectoryMarkers.requireDirectory(replica);
             if (!cluster.administrators().exist()) {
                 throw CliException.usage("proactive recovery needs protocol version 2. Run: pbft upgrade activate");
             }

@@ -51,15 +51,15 @@ final class RecoveryAgent {
     private static final Duration UNREGISTERED_STOP_INTERVAL = Duration.ofHours(1);
 
     private final int id;
-    private final AgentDirectory own;
-    private final ReplicaDirectory data;
+    private final AgentDirectory agentDirectory;
+    private final ReplicaDirectory replicaDirectory;
     private final Peers peers;
     private final ReplicaControl replica;
     private final LongSupplier clock;
-    private final Duration patience;
+    private final Duration waitTimeout;
 
     /** Read at startup, so that an unreadable file is reported before the replica's key is retired. */
-    private final ClusterConfig first;
+    private final ClusterConfig firstConfig;
 
     /** When this process last stopped the replica. It does so once per slot, which bounds the harm of lying peers. */
     private long lastStopMillis = Long.MIN_VALUE;
@@ -67,39 +67,39 @@ final class RecoveryAgent {
     private long nextUnregisteredStopMillis = Long.MIN_VALUE;
 
     /** The verified configuration, and the proofs that lead to it from the stored one. */
-    private EraDiscovery.Found known;
+    private EraDiscovery.ProvenConfig verifiedEra;
 
     /** The replica's next key until it is installed. It is reused, because an earlier request may still commit. */
     private Optional<Bytes> nextKey;
 
-    /** @param patience how long the replica may stay down for a renewal that does not take effect */
+    /** @param waitTimeout how long the replica may stay down for a renewal that does not take effect */
     RecoveryAgent(
-            AgentDirectory own,
-            ReplicaDirectory data,
+            AgentDirectory agentDirectory,
+            ReplicaDirectory replicaDirectory,
             Peers peers,
             ReplicaControl replica,
             LongSupplier clock,
-            Duration patience) {
-        this.id = data.id();
-        this.own = own;
-        this.data = data;
+            Duration waitTimeout) {
+        this.id = replicaDirectory.id();
+        this.agentDirectory = agentDirectory;
+        this.replicaDirectory = replicaDirectory;
         this.peers = peers;
         this.replica = replica;
         this.clock = clock;
-        this.patience = patience;
-        this.first = own.firstConfig();
-        this.known = new EraDiscovery.Found(own.config(), List.of());
-        this.nextKey = own.nextKey();
+        this.waitTimeout = waitTimeout;
+        this.firstConfig = agentDirectory.firstConfig();
+        this.verifiedEra = new EraDiscovery.ProvenConfig(agentDirectory.config(), List.of());
+        this.nextKey = agentDirectory.nextKey();
     }
 
     /** Does whatever is due, and returns the number of milliseconds until the next call. */
     long step() throws IOException, InterruptedException {
         long began = clock.getAsLong();
         resume();
-        if (findRegistration(known.config()).isEmpty()) {
+        if (findRegistration(verifiedEra.config()).isEmpty()) {
             discoverIfCutOff();
         }
-        ClusterConfig cluster = known.config();
+        ClusterConfig cluster = verifiedEra.config();
         RecoveryPolicy.Agent agent = registration(cluster);
         RecoverySlot slot = RecoverySlot.of(cluster, id);
         long now = clock.getAsLong();
@@ -125,7 +125,7 @@ final class RecoveryAgent {
         try {
             stop();
             awaitPeers(FaultMargin::isCutOff);
-            follow(peers.discover(known.config()));
+            follow(peers.discover(verifiedEra.config()));
         } finally {
             start();
         }
@@ -136,14 +136,14 @@ final class RecoveryAgent {
         if (resume()) {
             return;
         }
-        ClusterConfig cluster = known.config();
+        ClusterConfig cluster = verifiedEra.config();
         long earliest = cluster.era().recovery().nextRenewalMillis(registration(cluster));
         if (clock.getAsLong() < earliest) {
             throw CliException.failed("the cluster accepts no new key for replica " + id + " before "
                     + Instant.ofEpochMilli(earliest) + ". To replace it earlier, run: pbft key rotate");
         }
         // The process exits after a failure, so it cannot keep the key in memory until the disk has space.
-        own.keepNextKey(chooseNextKey());
+        agentDirectory.storeNextKey(chooseNextKey());
         recover();
     }
 
@@ -160,37 +160,38 @@ final class RecoveryAgent {
         if (next.isPresent()) {
             stop();
             install(cluster, next.get());
-        } else if (own.isStopped()) {
+        } else if (agentDirectory.isStopped()) {
             start();
         }
         return next.isPresent();
     }
 
     private ClusterConfig discover() {
-        EraDiscovery.Found found;
+        EraDiscovery.ProvenConfig found;
         do {
-            found = peers.discover(known.config());
+            found = peers.discover(verifiedEra.config());
             follow(found);
         } while (found.isPartial());
-        return known.config();
+        return verifiedEra.config();
     }
 
     /**
      * Adopts verified transition proofs. The agent retains its first administrators, because a faulty replica can omit a key
      * change from a valid proof, and no replica would send that change to an agent that has accepted a later one.
      */
-    private ClusterConfig follow(EraDiscovery.Found found) {
-        known = new EraDiscovery.Found(
-                found.config().with(known.config().administrators()),
-                Stream.concat(known.links().stream(), found.links().stream()).toList());
-        tryToStore(this::storeKnown);
-        return known.config();
+    private ClusterConfig follow(EraDiscovery.ProvenConfig found) {
+        verifiedEra = new EraDiscovery.ProvenConfig(
+                found.config().with(verifiedEra.config().administrators()),
+                Stream.concat(verifiedEra.proofs().stream(), found.proofs().stream())
+                        .toList());
+        tryToStore(this::storeVerifiedEra);
+        return verifiedEra.config();
     }
 
-    private void storeKnown() {
-        if (!known.links().isEmpty()) {
-            own.advance(known.config(), known.links());
-            known = new EraDiscovery.Found(known.config(), List.of());
+    private void storeVerifiedEra() {
+        if (!verifiedEra.proofs().isEmpty()) {
+            agentDirectory.advance(verifiedEra.config(), verifiedEra.proofs());
+            verifiedEra = new EraDiscovery.ProvenConfig(verifiedEra.config(), List.of());
         }
     }
 
@@ -210,7 +211,7 @@ final class RecoveryAgent {
     }
 
     private Optional<RecoveryPolicy.Agent> findRegistration(ClusterConfig cluster) {
-        PublicKey key = AgentDirectory.publicKey(own.recoveryKey());
+        PublicKey key = AgentDirectory.publicKey(agentDirectory.recoveryKey());
         return cluster.era().recovery().agent(id).filter(agent -> agent.key().equals(key));
     }
 
@@ -219,7 +220,7 @@ final class RecoveryAgent {
                 .orElseThrow(() -> CliException.failed("the recovery key of replica " + id
                         + " is not registered, or no replica is reachable. To register it, run: pbft "
                         + "recover enable --agent "
-                        + id + "=" + AgentDirectory.publicKey(own.recoveryKey())));
+                        + id + "=" + AgentDirectory.publicKey(agentDirectory.recoveryKey())));
     }
 
     private void recover() throws IOException, InterruptedException {
@@ -228,10 +229,10 @@ final class RecoveryAgent {
             throw noMargin(margin);
         }
         // The key is retired only if the replica can be started again.
-        new ProgramDigests(own.digests()).verify();
+        new ProgramDigests(agentDirectory.digests()).verify();
         replica.checkStart();
         Bytes next = chooseNextKey();
-        tryToStore(() -> own.keepNextKey(next));
+        tryToStore(() -> agentDirectory.storeNextKey(next));
         lastStopMillis = clock.getAsLong();
         LOG.info("Stopping replica {} for its recovery. Replicas {} report that they vote", id, margin.voting());
         boolean stopped = tryToStop();
@@ -245,7 +246,7 @@ final class RecoveryAgent {
         if (!stopped) {
             stop();
         }
-        install(known.config(), next);
+        install(verifiedEra.config(), next);
     }
 
     private boolean tryToStop() throws ReplicaControl.NotRunException, InterruptedException {
@@ -262,7 +263,7 @@ final class RecoveryAgent {
     }
 
     private FaultMargin margin() {
-        return FaultMargin.without(id, known.config(), peers.probe(known.config()));
+        return FaultMargin.without(id, verifiedEra.config(), peers.probe(verifiedEra.config()));
     }
 
     private FaultMargin awaitMargin() throws InterruptedException {
@@ -277,9 +278,9 @@ final class RecoveryAgent {
     private FaultMargin awaitPeers(Predicate<FaultMargin> inconclusive) throws InterruptedException {
         long began = System.nanoTime();
         while (true) {
-            follow(peers.discover(known.config()));
+            follow(peers.discover(verifiedEra.config()));
             FaultMargin margin = margin();
-            Duration limit = margin.lacksLocalPorts() ? patience.plus(PORT_WAIT) : patience;
+            Duration limit = margin.lacksLocalPorts() ? waitTimeout.plus(PORT_WAIT) : waitTimeout;
             if (!inconclusive.test(margin) || System.nanoTime() - began >= limit.toNanos()) {
                 return margin;
             }
@@ -297,7 +298,7 @@ final class RecoveryAgent {
     private void retireKey(Bytes next, FaultMargin margin) throws InterruptedException {
         if (!renew(next, margin) && !(margin().lacksLocalPorts() && renew(next, awaitMargin()))) {
             throw CliException.unreachable(
-                    "the new key of replica " + id + " did not take effect within " + patience.toSeconds()
+                    "the new key of replica " + id + " did not take effect within " + waitTimeout.toSeconds()
                             + " s, so the replica was restarted with its old data. If the key takes effect "
                             + "later, the agent completes the recovery. Check the other replicas with: pbft "
                             + "doctor");
@@ -316,13 +317,13 @@ final class RecoveryAgent {
 
     /** Submits a renewal, and returns whether {@code next} became the replica's key in time. */
     private boolean renew(Bytes next, FaultMargin margin) throws InterruptedException {
-        ClusterConfig cluster = known.config();
+        ClusterConfig cluster = verifiedEra.config();
         if (isInEffect(cluster, next)) {
             return true;
         }
         var unused = registration(cluster);
         int leader = leader(cluster, margin.voting());
-        long deadline = System.nanoTime() + patience.toNanos();
+        long deadline = System.nanoTime() + waitTimeout.toNanos();
         Plan current = new Plan(
                 cluster.era().number(),
                 cluster.replicas(),
@@ -331,7 +332,7 @@ final class RecoveryAgent {
                 0,
                 cluster.era().recovery());
         Plan plan = Renewal.plan(current, id, AgentDirectory.publicKey(next), leader, clock.getAsLong());
-        Optional<AdminResult.Verdict> verdict = peers.renew(cluster, plan, patience);
+        Optional<AdminResult.Verdict> verdict = peers.renew(cluster, plan, waitTimeout);
         if (verdict.isPresent() && verdict.get() != AdminResult.Verdict.DONE) {
             if (verdict.get() == AdminResult.Verdict.KEY_IN_USE) {
                 discardNextKey();
@@ -342,7 +343,7 @@ final class RecoveryAgent {
         while (true) {
             // The last attempt also needs time to connect.
             long waitNanos = Math.max(deadline - System.nanoTime(), ERA_WAIT_MIN.toNanos());
-            ClusterConfig now = follow(peers.awaitNextEra(known.config(), Duration.ofNanos(waitNanos)));
+            ClusterConfig now = follow(peers.awaitNextEra(verifiedEra.config(), Duration.ofNanos(waitNanos)));
             if (isInEffect(now, next)) {
                 return true;
             }
@@ -363,17 +364,17 @@ final class RecoveryAgent {
 
     /** The directory is rebuilt once per key. Doing it again could erase votes that the replica has cast with that key. */
     private void install(ClusterConfig cluster, Bytes next) throws IOException, InterruptedException {
-        new ProgramDigests(own.digests()).verify();
+        new ProgramDigests(agentDirectory.digests()).verify();
         PublicKey key = AgentDirectory.publicKey(next);
-        if (!own.isPreparedFor(key)) {
-            data.deleteQuarantined();
-            storeKnown();
-            own.keepNextKey(next);
-            own.setStopped(true);
-            data.rebuild(first, cluster, own.proofs());
-            own.setPreparedFor(key);
+        if (!agentDirectory.isPreparedFor(key)) {
+            replicaDirectory.deleteQuarantined();
+            storeVerifiedEra();
+            agentDirectory.storeNextKey(next);
+            agentDirectory.setStopped(true);
+            replicaDirectory.rebuild(firstConfig, cluster, agentDirectory.proofs());
+            agentDirectory.setPreparedFor(key);
         }
-        data.installKey(next);
+        replicaDirectory.installKey(next);
         discardNextKey();
         start();
         LOG.info(
@@ -385,17 +386,17 @@ final class RecoveryAgent {
     }
 
     private void discardNextKey() {
-        own.deleteNextKey();
+        agentDirectory.deleteNextKey();
         nextKey = Optional.empty();
     }
 
     private void stop() throws IOException, InterruptedException {
-        tryToStore(() -> own.setStopped(true));
+        tryToStore(() -> agentDirectory.setStopped(true));
         replica.stop();
     }
 
     private void start() throws IOException, InterruptedException {
         replica.start();
-        own.setStopped(false);
+        agentDirectory.setStopped(false);
     }
 }

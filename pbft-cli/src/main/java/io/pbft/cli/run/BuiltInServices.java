@@ -43,7 +43,7 @@ public final class BuiltInServices {
      */
     private static Releases guestVersions(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
         KernelVersion initial = ClusterIds.generation(cluster.clusterId()) >= 2 ? KernelVersion.V3 : KernelVersion.V2;
-        return added(cluster, 1, GuestRequest.SERVICE, guests.apply(initial))
+        return addedByUpgrade(cluster, 1, GuestRequest.SERVICE, guests.apply(initial))
                 .with(3, guests.apply(KernelVersion.V3), state -> {});
     }
 
@@ -51,7 +51,7 @@ public final class BuiltInServices {
     private static Releases etcd(ClusterConfig cluster) {
         return ClusterIds.generation(cluster.clusterId()) >= 2
                 ? Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine())
-                : added(cluster, 1, EtcdMachine.SERVICE, EtcdMachine.version2())
+                : addedByUpgrade(cluster, 1, EtcdMachine.SERVICE, EtcdMachine.version2())
                         .with(3, new EtcdMachine(), state -> {});
     }
 
@@ -72,10 +72,10 @@ public final class BuiltInServices {
      *
      * @param generation the first {@link ClusterIds generation} of clusters that start at version 2
      */
-    static Releases added(ClusterConfig cluster, int generation, String name, StateMachine machine) {
+    static Releases addedByUpgrade(ClusterConfig cluster, int generation, String name, StateMachine machine) {
         return ClusterIds.generation(cluster.clusterId()) >= generation
                 ? Releases.of(name, 2, machine)
-                : Releases.of(name, 1, new Absent()).with(2, machine, state -> {});
+                : Releases.of(name, 1, new AbsentService()).with(2, machine, state -> {});
     }
 
     /** Omits a service that had no versions in release 0.3.0 from the replicated error for an unknown service. */
@@ -98,7 +98,7 @@ public final class BuiltInServices {
     }
 
     /** Fails every operation with exactly the result that release 0.2.0 produces for an unknown service. */
-    private static final class Absent implements StateMachine {
+    private static final class AbsentService implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
             return query(operation, state);

@@ -2,9 +2,9 @@ package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClientIdentity;
 import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.etcd.ClusterEtcd;
@@ -122,7 +122,7 @@ public final class EtcdCommand implements Callable<Integer> {
         ClusterEtcd.Options options = options();
         ClientConfig config = identity.config();
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return EndSignal.during(
+        return ShutdownSignal.during(
                 () -> {
                     try (EtcdServer server = EtcdServer.start(config, options, listenOptions)) {
                         PrintWriter out = spec.commandLine().getOut();

@@ -14,7 +14,7 @@ public final class JavaCommand {
 
     /**
      * An initial heap that fits a busy replica's live data, because each heap expansion requires a full collection.
-     * Untouched pages use no memory, and {@link HeapKeeper} keeps garbage from filling them.
+     * Untouched pages use no memory, and {@link HeapTrimmer} keeps garbage from filling them.
      */
     private static final String FIRST_HEAP = "-Xms176m";
 

@@ -25,7 +25,7 @@ public final class LocalReplicas {
     public static boolean isRunning(Path directory, int id) {
         try {
             AdminEndpoint.Address address =
-                    AdminEndpoint.locate(ReplicaFolder.of(directory, id).admin());
+                    AdminEndpoint.readAddress(ReplicaFolder.of(directory, id).admin());
             if (ProcessHandle.of(address.pid()).isEmpty()) {
                 return false;
             }

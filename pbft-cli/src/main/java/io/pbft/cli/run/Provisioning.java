@@ -1,7 +1,7 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.cluster.ClusterFolder;
-import io.pbft.cli.support.EndSignal;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.support.ShutdownSignal;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -13,12 +13,12 @@ final class Provisioning {
     private Provisioning() {}
 
     /** Waits for {@code cluster.json}, which provisioning writes last. Returns false if the process must stop. */
-    static boolean await(ClusterFolder folder, Logger log) throws Exception {
+    static boolean await(ClusterDirectory folder, Logger log) throws Exception {
         if (folder.hasConfig()) {
             return true;
         }
         CountDownLatch stop = new CountDownLatch(1);
-        return EndSignal.during(
+        return ShutdownSignal.during(
                 () -> {
                     log.warn(
                             "{} is not provisioned, so this replica waits. If it has never run, execute 'pbft provision"

@@ -1,15 +1,15 @@
 package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.sim.SimArguments;
 import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
 import io.pbft.cli.support.Log;
+import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
@@ -19,8 +19,8 @@ import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.simulator.BehaviourSpec;
-import io.pbft.simulator.byzantine.LiveLiar;
-import io.pbft.simulator.model.Recording;
+import io.pbft.simulator.byzantine.LiveByzantineReplica;
+import io.pbft.simulator.model.TraceRecording;
 import io.pbft.transport.TransportException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -152,15 +152,15 @@ public final class ReplicaCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
-        HeapKeeper.start();
-        ClusterFolder folder = dir.folder();
+        HeapTrimmer.start();
+        ClusterDirectory folder = dir.clusterDirectory();
         return awaitProvisioning && !Provisioning.await(folder, LOG) ? Exit.OK : serve(folder);
     }
 
-    private int serve(ClusterFolder folder) throws Exception {
+    private int serve(ClusterDirectory folder) throws Exception {
         // The pack may have been deleted after it was unpacked.
         Integer packed = pack.filter(file -> Files.exists(file) || !folder.hasConfig())
-                .map(file -> ReplicaPack.take(file, folder))
+                .map(file -> ReplicaPack.unpackIfAbsent(file, folder))
                 .orElse(null);
         Integer named = packed == null ? chosenId : packed;
         if (named == null) {
@@ -175,7 +175,7 @@ public final class ReplicaCommand implements Callable<Integer> {
                 .map(ClusterConfig.ReplicaInfo::port)
                 .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(InetSocketAddress::getPort))
                 .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in " + folder.configFile()
-                        + "; expected " + ClusterFolder.numbers(cluster)));
+                        + "; expected " + ClusterDirectory.formatReplicaIds(cluster)));
         StateMachine machine = jars.load(BuiltInServices.of(cluster));
         Optional<Corruption> corruption = trace.isPresent() ? Optional.of(recording(trace.get())) : corruption();
         CompletableFuture<Integer> end = new CompletableFuture<>();
@@ -202,7 +202,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             watchInput(end, closed);
         }
         try {
-            return EndSignal.during(
+            return ShutdownSignal.during(
                     () -> {
                         try (ReplicaServer server =
                                 ReplicaServer.start(cluster, id, folder.replica(id), machine, chosen)) {
@@ -243,7 +243,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             throw CliException.usage(
                     "--trace: cannot write to " + file + ". Specify a writable file in an existing directory");
         }
-        return new Recording(file);
+        return new TraceRecording(file);
     }
 
     /** @throws CliException if the behaviours are invalid or {@code --i-know-this-is-a-test} is missing */
@@ -258,7 +258,7 @@ public final class ReplicaCommand implements Callable<Integer> {
         List<BehaviourSpec> specs = SimArguments.parse(
                 words -> BehaviourSpec.ofReplica("--byzantine", words.get(0)), List.of(byzantine.get()));
         try {
-            return Optional.of(new LiveLiar(
+            return Optional.of(new LiveByzantineReplica(
                     specs, byzantineSeed, () -> Runtime.getRuntime().halt(Exit.DOES_NOT_HOLD)));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--byzantine: " + e.getMessage(), e);

@@ -1,14 +1,14 @@
 package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
-import io.pbft.cli.cluster.ReplicaRow;
+import io.pbft.cli.cluster.StatusResult;
 import io.pbft.cli.service.ServiceOptions;
 import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
+import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.Quorum;
@@ -52,7 +52,7 @@ import picocli.CommandLine.Spec;
             "  pbft status --dir my-cluster"
         })
 public final class UpCommand implements Callable<Integer> {
-    private static final Duration STOP_PATIENCE = Duration.ofSeconds(10);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
     private static final long POLL_MILLIS = 250;
     private static final long WATCH_MILLIS = 1_000;
 
@@ -81,18 +81,18 @@ public final class UpCommand implements Callable<Integer> {
     private ServiceOptions services;
 
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
-    private record News(@Nullable ReplicaProcess ended) {}
+    private record ExitEvent(@Nullable ReplicaProcess exitedReplica) {}
 
-    private final BlockingQueue<News> news = new LinkedBlockingQueue<>();
+    private final BlockingQueue<ExitEvent> events = new LinkedBlockingQueue<>();
 
     @Override
     public Integer call() throws Exception {
         // Report a broken jar once, and before a cluster is created.
         services.requireLoadable();
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = cluster(folder);
         List<ReplicaProcess> running = new ArrayList<>();
-        return EndSignal.during(
+        return ShutdownSignal.during(
                 () -> {
                     try {
                         for (int replica : replicas(folder, cluster)) {
@@ -100,14 +100,14 @@ public final class UpCommand implements Callable<Integer> {
                         }
                         return run(folder, cluster, running);
                     } finally {
-                        ReplicaProcess.stopAll(running, STOP_PATIENCE);
+                        ReplicaProcess.stopAll(running, STOP_TIMEOUT);
                     }
                 },
-                () -> news.add(new News(null)));
+                () -> events.add(new ExitEvent(null)));
     }
 
     /** Returns the IDs of the members and the joining replicas. */
-    private static List<Integer> replicas(ClusterFolder folder, ClusterConfig cluster) {
+    private static List<Integer> replicas(ClusterDirectory folder, ClusterConfig cluster) {
         return IntStream.range(0, Limits.REPLICAS_MAX)
                 .filter(id -> cluster.replica(id).isPresent()
                         || ReplicaFolder.of(folder.path(), id).joinsAt().isPresent())
@@ -115,12 +115,12 @@ public final class UpCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private ClusterConfig cluster(ClusterFolder folder) {
+    private ClusterConfig cluster(ClusterDirectory folder) {
         if (!folder.hasConfig()) {
             int count = replicas == null ? 4 : replicas;
-            ClusterConfig made = folder.create(ClusterFolder.Plan.of(
+            ClusterConfig made = folder.create(ClusterDirectory.Plan.of(
                     count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort));
-            say("created a cluster of " + InitCommand.describe(made.quorum()) + " in " + folder.path());
+            printMessage("created a cluster of " + InitCommand.describe(made.quorum()) + " in " + folder.path());
             return made;
         }
         ClusterConfig cluster = folder.read();
@@ -130,29 +130,29 @@ public final class UpCommand implements Callable<Integer> {
         return cluster;
     }
 
-    private static void differs(String option, @Nullable Integer wanted, int found, ClusterFolder folder) {
+    private static void differs(String option, @Nullable Integer wanted, int found, ClusterDirectory folder) {
         if (wanted != null && wanted != found) {
             throw CliException.usage(option + ": the cluster in " + folder.path() + " has " + found + ", not " + wanted
                     + ". Omit the option or choose another directory");
         }
     }
 
-    private ReplicaProcess start(ClusterFolder folder, int id) {
+    private ReplicaProcess start(ClusterDirectory folder, int id) {
         return ReplicaProcess.start(
                 folder.path(),
                 id,
                 List.of(),
                 services.arguments(),
-                line -> say("replica " + id + " | " + line),
-                ended -> news.add(new News(ended)));
+                line -> printMessage("replica " + id + " | " + line),
+                ended -> events.add(new ExitEvent(ended)));
     }
 
-    private int run(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running)
+    private int run(ClusterDirectory folder, ClusterConfig cluster, List<ReplicaProcess> running)
             throws InterruptedException {
         boolean ready = false;
         Set<Integer> external = Set.of();
         while (true) {
-            News next = news.poll(ready ? WATCH_MILLIS : POLL_MILLIS, TimeUnit.MILLISECONDS);
+            ExitEvent next = events.poll(ready ? WATCH_MILLIS : POLL_MILLIS, TimeUnit.MILLISECONDS);
             Set<Integer> before = external;
             if (next == null) {
                 ready = ready || isReady(folder, cluster, running);
@@ -164,9 +164,9 @@ public final class UpCommand implements Callable<Integer> {
                 }
                 continue;
             }
-            ReplicaProcess gone = next.ended();
+            ReplicaProcess gone = next.exitedReplica();
             if (gone == null) {
-                say("stopping " + Failures.count(running.size(), "replica"));
+                printMessage("stopping " + Failures.count(running.size(), "replica"));
                 return Exit.OK;
             }
             int code = gone.ended().join();
@@ -182,7 +182,7 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     /** Returns the running replicas of this directory that this command did not start. */
-    private static Set<Integer> externalReplicas(ClusterFolder folder, List<ReplicaProcess> children) {
+    private static Set<Integer> externalReplicas(ClusterDirectory folder, List<ReplicaProcess> children) {
         Set<Integer> external = new TreeSet<>();
         for (int id = 0; id < Limits.REPLICAS_MAX; id++) {
             if (!isChild(children, id) && LocalReplicas.isRunning(folder.path(), id)) {
@@ -198,10 +198,10 @@ public final class UpCommand implements Callable<Integer> {
 
     /** Reports that a replica has exited, and fails if the current members that still run are fewer than a quorum. */
     private void reportExit(
-            ClusterFolder folder, ClusterConfig initial, List<ReplicaProcess> children, int id, String how) {
+            ClusterDirectory folder, ClusterConfig initial, List<ReplicaProcess> children, int id, String how) {
         ClusterConfig cluster = LocalReplicas.newestConfig(folder.path(), initial);
         if (cluster.replica(id).isEmpty()) {
-            say("replica " + id + " " + how + "; it is not a member of the cluster");
+            printMessage("replica " + id + " " + how + "; it is not a member of the cluster");
             return;
         }
         Quorum quorum = cluster.quorum();
@@ -214,26 +214,27 @@ public final class UpCommand implements Callable<Integer> {
         if (alive < quorum.quorum()) {
             throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
         }
-        say(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id + services.asTyped());
+        printMessage(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id
+                + services.asTyped());
     }
 
-    private boolean isReady(ClusterFolder folder, ClusterConfig cluster, List<ReplicaProcess> running) {
-        List<ReplicaRow> rows = ReplicaRow.askHere(folder, cluster);
+    private boolean isReady(ClusterDirectory folder, ClusterConfig cluster, List<ReplicaProcess> running) {
+        List<StatusResult> rows = StatusResult.queryLocal(folder, cluster);
         for (ReplicaProcess replica : running) {
-            ReplicaRow row = rows.stream()
+            StatusResult row = rows.stream()
                     .filter(each -> each.id() == replica.id())
                     .findFirst()
-                    .orElseGet(() -> ReplicaRow.ask(folder, replica.id()));
-            if (!row.works() || row.answer().pid() != replica.pid()) {
+                    .orElseGet(() -> StatusResult.query(folder, replica.id()));
+            if (!row.isRunning() || row.requireStatus().pid() != replica.pid()) {
                 return false;
             }
         }
-        say(Failures.count(running.size(), "replica") + " are up. Try: pbft put --dir " + folder.path()
+        printMessage(Failures.count(running.size(), "replica") + " are up. Try: pbft put --dir " + folder.path()
                 + " greeting hello");
         return true;
     }
 
-    private void say(String line) {
+    private void printMessage(String line) {
         PrintWriter err = spec.commandLine().getErr();
         synchronized (err) {
             err.println(line);

@@ -1,12 +1,12 @@
 package io.pbft.cli.run;
 
 import io.pbft.cli.cluster.ClusterDirOption;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
-import io.pbft.cli.support.EndSignal;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.HostPort;
+import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
@@ -73,7 +73,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
         }
         ClientConfig config = config();
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return EndSignal.during(
+        return ShutdownSignal.during(
                 () -> {
                     try (ZookeeperFrontEnd frontEnd = start(config, address)) {
                         PrintWriter out = spec.commandLine().getOut();
@@ -96,7 +96,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
     }
 
     private ClientConfig config() {
-        ClusterFolder folder = dir.folder();
+        ClusterDirectory folder = dir.clusterDirectory();
         ClusterConfig cluster = folder.read();
         if (!cluster.has(NodeId.client(client))) {
             throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()

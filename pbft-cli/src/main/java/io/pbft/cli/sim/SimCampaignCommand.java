@@ -61,6 +61,6 @@ final class SimCampaignCommand implements Callable<Integer> {
         } else {
             spec.commandLine().getOut().println(result.count("ok") + " of " + result.count("seeds") + " seeds passed");
         }
-        return result.ok() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return result.allPassed() ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 }

@@ -127,7 +127,8 @@ public final class SimCommand implements Callable<Integer> {
                 options.output().minimize() || options.output().report().isPresent();
         // A report of a failure shows the minimized run first, because thousands of messages would be unreadable.
         Optional<Minimized> smallest = failed && smaller
-                ? Optional.of(Minimizer.minimize(result, Minimizer.RUNS_MAX, next -> run(next, false), this::tell))
+                ? Optional.of(
+                        Minimizer.minimize(result, Minimizer.RUNS_MAX, next -> run(next, false), this::printMinimized))
                 : Optional.empty();
         options.output().report().ifPresent(file -> write("--report", file, page(result, smallest)));
         PrintWriter out = spec.commandLine().getOut();
@@ -177,13 +178,13 @@ public final class SimCommand implements Callable<Integer> {
                 .orElseGet(() -> HtmlReport.render(result));
     }
 
-    private void tell(Minimized found) {
+    private void printMinimized(Minimized found) {
         PrintWriter err = spec.commandLine().getErr();
         SimOptions options = found.options();
         err.println(found.runs() + " runs: still " + found.check().label() + " with "
                 + options.toArguments().size() / 2
                 + " options, " + options.ops() + " operations, "
-                + found.result().plan().size() + " random faults");
+                + found.result().firedFaults().size() + " random faults");
         err.flush();
     }
 
@@ -204,9 +205,9 @@ public final class SimCommand implements Callable<Integer> {
                 Locale.ROOT,
                 "%s: %d of %d operations answered, %d views, %d messages, %.1f s of virtual time in %.1f s",
                 result.verdict().label(),
-                result.answered(),
+                result.replyCount(),
                 result.options().ops(),
-                result.views(),
+                result.highestView(),
                 result.messages(),
                 result.virtualMillis() / 1e3,
                 result.wallMillis() / 1e3));

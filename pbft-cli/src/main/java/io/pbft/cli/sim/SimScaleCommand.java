@@ -92,8 +92,8 @@ final class SimScaleCommand implements Callable<Integer> {
                 row.operationsPerSecond(),
                 row.medianMillis(),
                 row.p99Millis(),
-                row.agreement(),
-                row.formula(),
+                row.agreementMessages(),
+                row.predictedMessages(),
                 row.messages(),
                 row.bytes()));
         out.flush();
@@ -107,8 +107,8 @@ final class SimScaleCommand implements Callable<Integer> {
                 .put("operationsPerSecond", row.operationsPerSecond())
                 .put("medianMillis", row.medianMillis())
                 .put("p99Millis", row.p99Millis())
-                .put("agreementMessagesPerBatch", row.agreement())
-                .put("formula", row.formula())
+                .put("agreementMessagesPerBatch", row.agreementMessages())
+                .put("formula", row.predictedMessages())
                 .put("messagesPerOperation", row.messages())
                 .put("bytesPerOperation", row.bytes());
     }

@@ -2,8 +2,8 @@ package io.pbft.cli.sim;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
-import io.pbft.simulator.model.Merge;
 import io.pbft.simulator.model.TraceFile;
+import io.pbft.simulator.model.TraceMerge;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.NoSuchFileException;
@@ -34,20 +34,20 @@ public final class TraceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Merge.Result result = check();
+        TraceMerge.Result result = check();
         PrintWriter out = spec.commandLine().getOut();
-        if (result.holds()) {
+        if (result.isValid()) {
             out.println("the model allows all " + result.steps() + " steps");
         } else {
             out.println("the model allows " + result.steps() + " steps, but rejects the following:");
-            result.broken().ifPresent(out::println);
-            result.refused().forEach(out::println);
+            result.violatedInvariant().ifPresent(out::println);
+            result.rejected().forEach(out::println);
         }
         out.flush();
-        return result.holds() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return result.isValid() ? Exit.OK : Exit.DOES_NOT_HOLD;
     }
 
-    private Merge.Result check() {
+    private TraceMerge.Result check() {
         try {
             return TraceFile.check(files);
         } catch (NoSuchFileException e) {

@@ -19,19 +19,19 @@ public final class HostPort {
     public static InetSocketAddress parse(String option, String text, int port) {
         Matcher form = FORM.matcher(text);
         if (!form.matches() || text.isEmpty()) {
-            throw wrong(option, text);
+            throw usageError(option, text);
         }
         String six = form.group("six") != null ? form.group("six") : form.group("bare");
         String typed = form.group("p1") != null ? form.group("p1") : form.group("p2");
         int chosen = typed == null ? port : Integer.parseInt(typed);
         if (chosen < 1 || chosen > PORT_MAX) {
-            throw wrong(option, text);
+            throw usageError(option, text);
         }
         String host = six != null ? six : form.group("host");
         return InetSocketAddress.createUnresolved(host == null || host.isEmpty() ? "0.0.0.0" : host, chosen);
     }
 
-    private static CliException wrong(String option, String text) {
+    private static CliException usageError(String option, String text) {
         return CliException.usage(
                 option + ": expected HOST:PORT, such as 10.0.0.1:7000 or [::1]:7000, found \"" + text + "\"");
     }

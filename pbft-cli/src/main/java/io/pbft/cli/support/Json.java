@@ -3,7 +3,7 @@ package io.pbft.cli.support;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import io.pbft.crypto.Bytes;
 import java.io.PrintWriter;
 import java.nio.ByteBuffer;
@@ -71,7 +71,7 @@ public final class Json {
 
     /** Formats bytes for people: like {@link #quote}, but on one line and with control characters escaped. */
     public static String show(Bytes bytes) {
-        return Screen.line(quote(bytes));
+        return TerminalText.line(quote(bytes));
     }
 
     /** Returns the bytes as quoted text, or in hexadecimal if they are not UTF-8. */

@@ -10,7 +10,7 @@ import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.LayoutBase;
 import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.text.Screen;
+import io.pbft.cli.text.TerminalText;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +24,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class Log {
     /** Third-party loggers, which stay at WARN regardless of the root level. */
-    private static final String[] FOREIGN = {"io.netty", "io.micrometer", "org.lmdbjava", "org.bouncycastle"};
+    private static final String[] THIRD_PARTY_LOGGERS = {"io.netty", "io.micrometer", "org.lmdbjava", "org.bouncycastle"
+    };
 
     /** Logs a harmless warning if the machine has only a loopback interface. */
     private static final String NETTY_ADDRESSES = "io.netty.util.internal.MacAddressUtil";
@@ -67,7 +68,7 @@ public final class Log {
         ch.qos.logback.classic.Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
         root.setLevel(standard);
         root.addAppender(appender);
-        for (String name : FOREIGN) {
+        for (String name : THIRD_PARTY_LOGGERS) {
             context.getLogger(name).setLevel(Level.WARN);
         }
         context.getLogger(NETTY_ADDRESSES).setLevel(Level.ERROR);
@@ -116,7 +117,7 @@ public final class Log {
 
         /** Messages may quote clients and peers, which must not be able to forge lines or control a terminal. */
         private static String oneLine(@Nullable String message) {
-            return Screen.line(String.valueOf(message).replace('\n', ' '));
+            return TerminalText.line(String.valueOf(message).replace('\n', ' '));
         }
     }
 

@@ -12,28 +12,34 @@ public final class ProgressReporter implements BackupFile.Progress {
     private static final long NEXT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final PrintWriter err;
-    private final String doing;
+    private final String activity;
     private final long entries;
     private long dueNanos = System.nanoTime() + FIRST_NANOS;
 
     /**
-     * @param doing a label such as "written"
+     * @param activity a label such as "written"
      * @param entries the expected total, or 0 if it is unknown
      */
-    public ProgressReporter(PrintWriter err, String doing, long entries) {
+    public ProgressReporter(PrintWriter err, String activity, long entries) {
         this.err = err;
-        this.doing = doing;
+        this.activity = activity;
         this.entries = entries;
     }
 
     @Override
-    public void passed(long count, long bytes) {
+    public void onProgress(long count, long bytes) {
         if (count % 256 == 0 && System.nanoTime() - dueNanos >= 0) {
             dueNanos = System.nanoTime() + NEXT_NANOS;
             String of = entries == 0 ? "" : String.format(Locale.ROOT, " of %,d", entries);
             String share = entries == 0 ? "" : " (" + 100 * count / entries + " %)";
             err.println(String.format(
-                    Locale.ROOT, "%s: %,d%s entries%s, %s", doing, count, of, share, PlainText.megabytes(bytes)));
+                    Locale.ROOT,
+                    "%s: %,d%s entries%s, %s",
+                    activity,
+                    count,
+                    of,
+                    share,
+                    PlainText.formatMegabytes(bytes)));
             err.flush();
         }
     }

@@ -16,16 +16,16 @@ public enum Encoding {
      */
     public Bytes read(String word) {
         return switch (this) {
-            case TEXT -> Words.bytes(word);
-            case HEX -> hex(Words.shown(word));
-            case BASE64 -> base64(Words.shown(word));
+            case TEXT -> ArgumentBytes.bytes(word);
+            case HEX -> hex(ArgumentBytes.shown(word));
+            case BASE64 -> base64(ArgumentBytes.shown(word));
         };
     }
 
     /** Encodes {@code bytes}. This is the inverse of {@link #read}. */
     public String write(Bytes bytes) {
         return switch (this) {
-            case TEXT -> Words.of(bytes);
+            case TEXT -> ArgumentBytes.of(bytes);
             case HEX -> bytes.toHex();
             case BASE64 -> Base64.getEncoder().encodeToString(bytes.toByteArray());
         };

@@ -5,7 +5,7 @@ import java.io.OutputStream;
 import java.io.Writer;
 
 /**
- * Writes strings in the format of {@link Words}: text as UTF-8, and escaped bytes as their original values. Not
+ * Writes strings in the format of {@link ArgumentBytes}: text as UTF-8, and escaped bytes as their original values. Not
  * thread-safe.
  */
 public final class ExactWriter extends Writer {
@@ -20,7 +20,7 @@ public final class ExactWriter extends Writer {
         this.out = out;
     }
 
-    /** Escapes control characters from now on, except for line breaks and tabs. See {@link Screen#text}. */
+    /** Escapes control characters from now on, except for line breaks and tabs. See {@link TerminalText#text}. */
     public void escapeControlCharacters() {
         escapes = true;
     }
@@ -34,7 +34,8 @@ public final class ExactWriter extends Writer {
             half = words.charAt(--end);
         }
         String complete = words.substring(0, end);
-        out.write(Words.bytes(escapes ? Screen.text(complete) : complete).toByteArray());
+        out.write(ArgumentBytes.bytes(escapes ? TerminalText.text(complete) : complete)
+                .toByteArray());
     }
 
     @Override

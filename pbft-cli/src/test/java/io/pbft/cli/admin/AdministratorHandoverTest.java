@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
@@ -34,15 +34,15 @@ class AdministratorHandoverTest {
     @TempDir
     private static Path temp;
 
-    private static ClusterFolder folder;
+    private static ClusterDirectory folder;
     private static int sparePort;
 
     @BeforeAll
     static void startCluster() {
-        List<Integer> ports = FreePorts.on("127.0.0.1", 5);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 5);
         sparePort = ports.get(4);
-        folder = new ClusterFolder(temp.resolve("cluster"));
-        folder.create(new ClusterFolder.Plan("127.0.0.1", ports.subList(0, 4), 1));
+        folder = new ClusterDirectory(temp.resolve("cluster"));
+        folder.create(new ClusterDirectory.Plan("127.0.0.1", ports.subList(0, 4), 1));
         for (int id = 0; id < 4; id++) {
             SERVERS.add(ReplicaServer.fromDirectory(folder.path(), id, new KvStateMachine()));
         }

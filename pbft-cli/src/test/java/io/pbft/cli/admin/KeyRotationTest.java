@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.support.CliException;
-import io.pbft.client.admin.internal.Configuration;
+import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -46,7 +46,7 @@ class KeyRotationTest {
     }
 
     /** A fake cluster with one registration, whose primary can withhold changes and execute them later. */
-    private static final class Cluster implements KeyRotation.Replicas {
+    private static final class Cluster implements KeyRotation.Session {
         private final List<Registration> kept = new ArrayList<>();
         private Registration registered;
         private PublicKey inFile;
@@ -59,40 +59,40 @@ class KeyRotationTest {
         }
 
         @Override
-        public Configuration configuration() {
-            return new Configuration(registered.number(), 1, List.of(registered));
+        public RegistrySnapshot configuration() {
+            return new RegistrySnapshot(registered.configuration(), 1, List.of(registered));
         }
 
         @Override
-        public AdminResult.Made make(Registration wanted) {
+        public AdminResult.ChangeResult submitRegistration(Registration wanted) {
             if (keeps) {
                 kept.add(wanted);
                 throw CliException.unreachable("no answer", new IllegalStateException("kept"));
             }
             if (refusal != Verdict.DONE) {
-                return new AdminResult.Made(refusal, registered.number());
+                return new AdminResult.ChangeResult(refusal, registered.configuration());
             }
             kept.forEach(this::execute);
             kept.clear();
-            return new AdminResult.Made(execute(wanted), registered.number());
+            return new AdminResult.ChangeResult(execute(wanted), registered.configuration());
         }
 
         private Verdict execute(Registration wanted) {
-            if (wanted.number() != registered.number()) {
+            if (wanted.configuration() != registered.configuration()) {
                 return Verdict.OUTDATED;
             }
-            registered = new Registration(ADMIN, wanted.key(), "", Rights.ALL, true, registered.number() + 1);
+            registered = new Registration(ADMIN, wanted.key(), "", Rights.ALL, true, registered.configuration() + 1);
             return Verdict.DONE;
         }
 
         @Override
-        public CliException refused(Verdict verdict, Configuration now) {
+        public CliException rejectionException(Verdict verdict, RegistrySnapshot now) {
             return CliException.failed(verdict.toString());
         }
 
         @Override
-        public void updateFile(Configuration now) {
-            inFile = now.registered().get(0).key();
+        public void updateFile(RegistrySnapshot now) {
+            inFile = now.registrations().get(0).key();
         }
 
         @Override
@@ -100,7 +100,7 @@ class KeyRotationTest {
     }
 
     private long rotate() {
-        Configuration now = cluster.configuration();
+        RegistrySnapshot now = cluster.configuration();
         return new KeyRotation(file, () -> cluster)
                 .rotate(cluster, now, now.find(ADMIN).orElseThrow());
     }
@@ -134,7 +134,7 @@ class KeyRotationTest {
 
     @Test
     void concurrentRotationIsReportedAsAConflict() {
-        Configuration old = cluster.configuration();
+        RegistrySnapshot old = cluster.configuration();
         cluster.execute(new Registration(
                 ADMIN,
                 new Ed25519().signer(Digest.of(Bytes.utf8("another")).toBytes()).publicKey(),

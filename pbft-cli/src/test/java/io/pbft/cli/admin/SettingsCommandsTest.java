@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.run.BuiltInServices;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
@@ -56,7 +56,7 @@ class SettingsCommandsTest {
         stop();
         dir = temp.resolve(command);
         List<Object> words = new ArrayList<>(List.of(options));
-        FreePorts.on("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
+        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> words.add("--replica=127.0.0.1:" + port));
         succeed(command, words.toArray());
         for (int id = 0; id < 4; id++) {
             start(id, ServerOptions.DEFAULT);
@@ -65,7 +65,8 @@ class SettingsCommandsTest {
 
     private void start(int id, ServerOptions options) {
         running.put(
-                id, ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(new ClusterFolder(dir).read()), options));
+                id,
+                ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(new ClusterDirectory(dir).read()), options));
     }
 
     private CommandRun run(String command, Object... arguments) {

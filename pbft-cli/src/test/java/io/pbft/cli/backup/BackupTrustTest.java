@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -38,13 +38,13 @@ class BackupTrustTest {
     @TempDir
     private Path temp;
 
-    private ClusterFolder folder;
+    private ClusterDirectory folder;
     private ClusterConfig first;
 
     @BeforeEach
     void createCluster() {
-        folder = new ClusterFolder(temp.resolve("cluster"));
-        first = folder.create(new ClusterFolder.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        folder = new ClusterDirectory(temp.resolve("cluster"));
+        first = folder.create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
     }
 
     @Test
@@ -93,12 +93,12 @@ class BackupTrustTest {
             replicas.set(id, new ReplicaInfo(id, "127.0.0.1", 7001 + id, key));
         }
         Plan plan = new Plan(1, replicas, first.parameters(), 0, Long.MAX_VALUE);
-        CheckpointCertificate border = new CheckpointCertificate(BORDER, Digest.of(Bytes.utf8("border")), List.of());
-        return first.next(new Link(new Plan.Approved(plan, List.of()), border));
+        CheckpointCertificate boundary = new CheckpointCertificate(BORDER, Digest.of(Bytes.utf8("border")), List.of());
+        return first.next(new Link(new Plan.Approved(plan, List.of()), boundary));
     }
 
     /** Returns the head of a backup that replicas 0 to 2 signed with their keys of era 0. */
-    private BackupFile.Head signed(ClusterConfig named, long seq) {
+    private BackupFile.Header signed(ClusterConfig named, long seq) {
         long era = named.era().number();
         List<Signed<Checkpoint>> proof = new ArrayList<>();
         for (int id = 0; id < 3; id++) {
@@ -107,6 +107,6 @@ class BackupTrustTest {
             Checkpoint vote = new Checkpoint(seq, STATE, id, era, Optional.empty());
             proof.add(sealer.seal(vote).message());
         }
-        return new BackupFile.Head(named, new CheckpointCertificate(seq, STATE, proof), 0, List.of());
+        return new BackupFile.Header(named, new CheckpointCertificate(seq, STATE, proof), 0, List.of());
     }
 }

@@ -25,13 +25,13 @@ class RestoredEtcdTest {
     private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
     /** Sends a heartbeat to a build that contains only one version. */
-    private Result.Store beat(int version) {
+    private Result.StoreStatus beat(int version) {
         EtcdMachine machine = version == 2 ? EtcdMachine.version2() : new EtcdMachine();
-        Bytes command = Command.batch(List.of(CallCodec.encode(new Call.Beat(1, 0))));
+        Bytes command = Command.batch(List.of(CallCodec.encode(new Call.Heartbeat(1, 0))));
         Bytes result = Services.of(new KvStateMachine())
                 .with(EtcdMachine.SERVICE, Releases.of(EtcdMachine.SERVICE, version, machine))
                 .apply(Operation.of(Service.prefix(EtcdMachine.SERVICE).concat(command)), state);
-        return (Result.Store) ResultCodec.decode(result).get(0);
+        return (Result.StoreStatus) ResultCodec.decode(result).get(0);
     }
 
     @ParameterizedTest

@@ -106,13 +106,16 @@ class StageTimesTest {
         Map<String, Double> later = Map.of("pbft_primary", 1.0, "pbft_era", 0.0, "pbft_view", 5.0);
         Map<String, Double> nextEra = Map.of("pbft_primary", 1.0, "pbft_era", 1.0, "pbft_view", 4.0);
         String replaced = "the primary was replaced or restarted meanwhile";
-        assertThat(between(primary, sample(2, 9, later, 100)).notKnown()).isEqualTo(replaced);
-        assertThat(between(primary, sample(1, 9, PRIMARY, 100)).notKnown()).isEqualTo(replaced);
-        assertThat(between(primary, sample(1, 8, nextEra, 100)).notKnown()).isEqualTo(replaced);
-        assertThat(between(primary, sample(0, 7, BACKUP, 100)).notKnown())
+        assertThat(between(primary, sample(2, 9, later, 100)).unavailableReason())
+                .isEqualTo(replaced);
+        assertThat(between(primary, sample(1, 9, PRIMARY, 100)).unavailableReason())
+                .isEqualTo(replaced);
+        assertThat(between(primary, sample(1, 8, nextEra, 100)).unavailableReason())
+                .isEqualTo(replaced);
+        assertThat(between(primary, sample(0, 7, BACKUP, 100)).unavailableReason())
                 .isEqualTo("the primary does not run on this machine");
         ReplicaCost.Sample older = new ReplicaCost.Sample(1, 8, new ProcessUsage(0, 0, 0, 0, 0), PRIMARY);
-        assertThat(between(older, older).notKnown()).isEqualTo("replica 1, the primary, did not measure it");
+        assertThat(between(older, older).unavailableReason()).isEqualTo("replica 1, the primary, did not measure it");
         StageTimes none = StageTimes.between(List.of(primary), List.of(primary), latency(0, 1), 0);
         assertThat(table(none)).isEqualTo("No latency breakdown is available: no operation was ordered.\n");
         assertThat(none.document().path("notKnown").asText()).isEqualTo("no operation was ordered");
@@ -134,8 +137,8 @@ class StageTimesTest {
     /** The stage table comes last, so that the lines printed by earlier releases keep their positions. */
     @Test
     void reportEndsWithTheStageTable() {
-        Load.Measured measured =
-                new Load.Measured(10, List.of(latency(100, 30_000), latency(0, 1)), Map.<String, Long>of());
+        Load.IntervalResult measured =
+                new Load.IntervalResult(10, List.of(latency(100, 30_000), latency(0, 1)), Map.<String, Long>of());
         StageTimes times = between(sample(1, 8, PRIMARY, 0), sample(1, 8, PRIMARY, 100));
         ReplicaCost cost = new ReplicaCost(1, 0.5, 100 << 20, 200, 300_000, 400_000, 50, 100);
         BenchReport report = new BenchReport(

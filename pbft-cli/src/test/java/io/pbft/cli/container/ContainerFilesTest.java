@@ -3,12 +3,12 @@ package io.pbft.cli.container;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import io.pbft.crypto.Ed25519;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.replica.server.FolderMarkers;
+import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +30,7 @@ class ContainerFilesTest {
     @Test
     void eachKubernetesSecretProvisionsOnlyItsOwnReplica() throws IOException {
         Path dir = init("--kubernetes", "bank", "--replicas", "7");
-        ClusterConfig cluster = new ClusterFolder(dir).read();
+        ClusterConfig cluster = new ClusterDirectory(dir).read();
         Path manifests = dir.resolve("kubernetes");
         assertThat(manifests.resolve("cluster.yaml")).content().contains("minAvailable: 5");
         assertThat(Files.getPosixFilePermissions(manifests)).isEqualTo(PosixFilePermissions.fromString("rwx------"));
@@ -51,7 +51,7 @@ class ContainerFilesTest {
             Path volume = temp.resolve("volume-" + id);
             assertThat(provision(volume, pack, "--first-start").exit()).isZero();
             ReplicaFolder folder = ReplicaFolder.of(volume, id);
-            assertThat(FolderMarkers.isNew(folder)).isTrue();
+            assertThat(DirectoryMarkers.isNew(folder)).isTrue();
             assertThat(new Ed25519().signer(KeyFiles.readPrivate(folder.key())).publicKey())
                     .isEqualTo(replica.publicKey());
             assertThat(pack).hasBinaryContent(content);
@@ -85,7 +85,7 @@ class ContainerFilesTest {
 
         assertThat(provision(volume, pack, "--first-start").err()).contains("already contains data");
         ReplicaFolder folder = ReplicaFolder.of(volume, 1);
-        assertThat(FolderMarkers.isNew(folder)).isFalse();
+        assertThat(DirectoryMarkers.isNew(folder)).isFalse();
         assertThat(folder.rejoining()).exists();
     }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.durable.LmdbStateStore;
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,7 +21,7 @@ class CompactCommandTest {
     @BeforeEach
     void create() {
         dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir).create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
     }
 
     @Test

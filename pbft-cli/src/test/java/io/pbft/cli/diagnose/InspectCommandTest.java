@@ -3,7 +3,7 @@ package io.pbft.cli.diagnose;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.CommandRun;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.membership.Plan;
@@ -26,7 +26,7 @@ class InspectCommandTest {
     @BeforeEach
     void create() {
         dir = temp.resolve("cluster");
-        new ClusterFolder(dir).create(new ClusterFolder.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir).create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
     }
 
     private CommandRun inspect(Object... more) {
@@ -54,11 +54,11 @@ class InspectCommandTest {
 
     @Test
     void viewIsShownWithinItsEra() {
-        ClusterFolder folder = new ClusterFolder(dir);
+        ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig first = folder.read();
         Plan plan = new Plan(1, first.replicas(), first.parameters(), 1, Long.MAX_VALUE);
-        CheckpointCertificate border = new CheckpointCertificate(256, first.clusterId(), List.of());
-        folder.replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), border)));
+        CheckpointCertificate boundary = new CheckpointCertificate(256, first.clusterId(), List.of());
+        folder.replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), boundary)));
         assertThat(inspect("--id", 2).out()).contains("view      1 of era 1");
         assertThat(inspect("--id", 2, "--json").out()).contains("\"era\":1,\"viewInEra\":1");
     }

@@ -49,7 +49,7 @@ class GuestCommandsTest {
     void startCluster(@TempDir Path temp) throws IOException {
         dir = temp.resolve("cluster");
         image = Files.write(temp.resolve("image.tar"), image());
-        List<String> addresses = FreePorts.on("127.0.0.1", 4).stream()
+        List<String> addresses = FreePorts.reserveOn("127.0.0.1", 4).stream()
                 .map(port -> "127.0.0.1:" + port)
                 .toList();
         ClusterConfig created = NewCluster.at(addresses).withClients(2).in(dir);

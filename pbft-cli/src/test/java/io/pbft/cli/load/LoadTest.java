@@ -20,15 +20,15 @@ class LoadTest {
             begun.add(worker);
             CompletableFuture<Void> answer = new CompletableFuture<>();
             inFlight.add(answer);
-            return new Load.Started(0, answer);
+            return new Load.PendingOperation(0, answer);
         });
         load.startClosed(2);
         assertThat(begun).containsExactly(0, 1);
         load.beginMeasuring();
         inFlight.remove().complete(null);
         assertThat(begun).containsExactly(0, 1, 0);
-        assertThat(load.answered()).isEqualTo(1);
-        Load.Measured measured = load.endMeasuring();
+        assertThat(load.completedCount()).isEqualTo(1);
+        Load.IntervalResult measured = load.endMeasuring();
         assertThat(measured.operations()).isEqualTo(1);
         inFlight.remove().complete(null);
         assertThat(begun).containsExactly(0, 1, 0, 1);
@@ -51,7 +51,7 @@ class LoadTest {
         Deque<CompletableFuture<Void>> inFlight = new ArrayDeque<>();
         Load load = new Load(1, worker -> {
             inFlight.add(new CompletableFuture<>());
-            return new Load.Started(0, inFlight.getLast());
+            return new Load.PendingOperation(0, inFlight.getLast());
         });
         load.startClosed(2, 5);
         for (int i = 0; i < 5; i++) {
@@ -70,12 +70,12 @@ class LoadTest {
                     ? new CompletableFuture<>()
                     : CompletableFuture.failedFuture(new IllegalStateException("refused"));
             answers.add(answer);
-            return new Load.Started(0, answer);
+            return new Load.PendingOperation(0, answer);
         })) {
             load.startClosed(1);
             load.beginMeasuring();
             answers.get(0).complete(null);
-            Load.Measured measured = load.endMeasuring();
+            Load.IntervalResult measured = load.endMeasuring();
             assertThat(measured.operations()).isEqualTo(1);
             assertThat(measured.errors()).containsOnlyKeys("IllegalStateException");
             assertThat(measured.errors().get("IllegalStateException")).isGreaterThan(1);
@@ -90,7 +90,7 @@ class LoadTest {
         CountDownLatch full = new CountDownLatch(Load.OPEN_OUTSTANDING_MAX);
         try (Load load = new Load(2, worker -> {
             full.countDown();
-            return new Load.Started(stall.isDone() ? 1 : 0, stall);
+            return new Load.PendingOperation(stall.isDone() ? 1 : 0, stall);
         })) {
             load.beginMeasuring();
             load.startOpen(1e6, 1);
@@ -100,7 +100,7 @@ class LoadTest {
                 Thread.onSpinWait();
             }
             stall.complete(null);
-            while (load.answered() <= Load.OPEN_OUTSTANDING_MAX) {
+            while (load.completedCount() <= Load.OPEN_OUTSTANDING_MAX) {
                 Thread.onSpinWait();
             }
             // These operations started after the stall and completed immediately, so their latency is only the delay.

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.PbftClient;
 import io.pbft.client.kv.KvClient;
 import io.pbft.crypto.Bytes;
@@ -48,7 +48,7 @@ class BackupIT {
     }
 
     private static String ask(Path dir, String command, String... words) {
-        List<Object> all = new ArrayList<>(List.of(command, "--dir", dir, "--timeout", PbftProcess.PATIENCE_SECONDS));
+        List<Object> all = new ArrayList<>(List.of(command, "--dir", dir, "--timeout", PbftProcess.TIMEOUT_SECONDS));
         all.addAll(List.of(words));
         CommandRun run = CommandRun.of(all.toArray());
         assertThat(run.exit()).as(run.err()).isZero();
@@ -57,7 +57,7 @@ class BackupIT {
 
     private static void fill(Path dir) {
         try (PbftClient client =
-                PbftClient.connect(new ClusterFolder(dir).read(), 0, dir.resolve("client-0/key.pem"))) {
+                PbftClient.connect(new ClusterDirectory(dir).read(), 0, dir.resolve("client-0/key.pem"))) {
             KvClient service = new KvClient(client);
             for (int i = 0; i < 40; i++) {
                 service.put(Bytes.utf8("n/" + i), Bytes.utf8("-".repeat(100 * i)));
@@ -113,7 +113,7 @@ class BackupIT {
                 .contains("The backup is valid.", "checkpoint 64", "Replicas [", "of the cluster signed");
         assertThat(CommandRun.of("verify", backup()).out()).contains("according to the keys in the backup itself");
         Path other = temp.resolve("other");
-        new ClusterFolder(other).create(new ClusterFolder.Plan("127.0.0.1", List.of(1, 2, 3, 4), 1));
+        new ClusterDirectory(other).create(new ClusterDirectory.Plan("127.0.0.1", List.of(1, 2, 3, 4), 1));
         assertThat(CommandRun.of("verify", "--config", other.resolve("cluster.json"), backup())
                         .out())
                 .contains("cannot be used: it belongs to cluster");
@@ -139,7 +139,7 @@ class BackupIT {
     }
 
     private void restoresTo(Path dir) throws Exception {
-        List<Integer> ports = FreePorts.on("127.0.0.1", 4);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
         List<Object> words = new ArrayList<>(List.of("restore", "--dir", dir, backup()));
         ports.forEach(port -> words.addAll(List.of("--replica", "127.0.0.1:" + port)));
         CommandRun restored = CommandRun.of(words.toArray());

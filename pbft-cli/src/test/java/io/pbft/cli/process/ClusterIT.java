@@ -210,7 +210,7 @@ class ClusterIT {
 
     private static void assertGone(List<ProcessHandle> processes) throws Exception {
         for (ProcessHandle process : processes) {
-            process.onExit().get(PbftProcess.PATIENCE_SECONDS, TimeUnit.SECONDS);
+            process.onExit().get(PbftProcess.TIMEOUT_SECONDS, TimeUnit.SECONDS);
         }
         assertThat(processes).noneMatch(ProcessHandle::isAlive);
     }

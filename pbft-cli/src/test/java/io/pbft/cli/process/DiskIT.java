@@ -88,7 +88,7 @@ class DiskIT {
         }
 
         void awaitEnough() throws InterruptedException {
-            assertThat(enough.await(PbftProcess.PATIENCE_SECONDS, TimeUnit.SECONDS))
+            assertThat(enough.await(PbftProcess.TIMEOUT_SECONDS, TimeUnit.SECONDS))
                     .isTrue();
         }
 
@@ -100,7 +100,7 @@ class DiskIT {
         long finish() throws Exception {
             long sum = 0;
             for (CompletableFuture<Long> each : increments) {
-                sum += each.get(PbftProcess.PATIENCE_SECONDS, TimeUnit.SECONDS);
+                sum += each.get(PbftProcess.TIMEOUT_SECONDS, TimeUnit.SECONDS);
             }
             return sum;
         }
@@ -160,7 +160,7 @@ class DiskIT {
                 puts.add(service.putAsync(Bytes.utf8("large " + j), value(j)));
             }
             for (CompletableFuture<?> put : puts) {
-                put.get(PbftProcess.PATIENCE_SECONDS, TimeUnit.SECONDS);
+                put.get(PbftProcess.TIMEOUT_SECONDS, TimeUnit.SECONDS);
             }
         }
         // Advance past the log window, so that the stopped replica needs a state transfer.
@@ -194,7 +194,7 @@ class DiskIT {
             assertThat(running.err()).contains("in use");
 
             cluster.stop(3);
-            Path data = cluster.folder(3).resolve("state/data.mdb");
+            Path data = cluster.clusterDirectory(3).resolve("state/data.mdb");
             flipIn(data, value(7).toUtf8().substring(0, 1_000));
             JsonNode found = cluster.inspect(3, 1);
             assertThat(found.get("promisesLost").asBoolean()).isFalse();
@@ -240,7 +240,7 @@ class DiskIT {
             service.increment(COUNTER, 1);
             cluster.awaitStatus(3, status -> status.get("lastExecuted").asLong() > 0);
             cluster.kill(3);
-            Path folder = cluster.folder(3);
+            Path folder = cluster.clusterDirectory(3);
             delete(folder.resolve("journal"));
             assertThat(cluster.refused(3).err()).contains("is gone", "--rejoin");
             assertThat(cluster.inspect(3, 1).get("promisesLost").asBoolean()).isTrue();
@@ -280,7 +280,7 @@ class DiskIT {
             new KvClient(client).increment(COUNTER, 1);
         }
         cluster.stop(1);
-        Path segment = cluster.folder(1).resolve("journal/segment-000000000001");
+        Path segment = cluster.clusterDirectory(1).resolve("journal/segment-000000000001");
         byte[] bytes = Files.readAllBytes(segment);
         bytes[4096 + 32 + 29 + 3] ^= 1;
         Files.write(segment, bytes);
@@ -294,7 +294,7 @@ class DiskIT {
         CommandRun one = CommandRun.of("doctor", "--dir", cluster.dir);
         assertThat(one.out()).contains("Replicas [1] have lost journal entries", "--id 1 --rejoin");
         cluster.stop(2);
-        delete(cluster.folder(2).resolve("journal"));
+        delete(cluster.clusterDirectory(2).resolve("journal"));
         CommandRun more = CommandRun.of("doctor", "--dir", cluster.dir);
         assertThat(more.out())
                 .contains(

@@ -70,7 +70,7 @@ class FullDiskIT {
     private static boolean run(List<String> command) throws Exception {
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.waitFor(PbftProcess.PATIENCE_SECONDS, TimeUnit.SECONDS))
+        assertThat(process.waitFor(PbftProcess.TIMEOUT_SECONDS, TimeUnit.SECONDS))
                 .isTrue();
         if (process.exitValue() != 0) {
             LOG.warn("{}: {}", command, said);
@@ -98,7 +98,7 @@ class FullDiskIT {
 
     /** Moves the replica's directory onto a separate file system. */
     private void mountUnderReplica(int id, String... how) throws Exception {
-        Path folder = cluster.folder(id);
+        Path folder = cluster.clusterDirectory(id);
         Path away = temp.resolve("away-" + id);
         Files.move(folder, away);
         mount(folder, how);
@@ -147,7 +147,7 @@ class FullDiskIT {
 
     @Test
     void replicaHaltsOnAFullOrReadOnlyDiskAndRecovers() throws Exception {
-        Path folder = cluster.folder(ID);
+        Path folder = cluster.clusterDirectory(ID);
         mountUnderReplica(ID, "-t", "tmpfs", "-o", "size=8m", "tmpfs");
         cluster.start(0, 1, 2, ID);
         write(VALUES);
@@ -176,7 +176,7 @@ class FullDiskIT {
         write(2 * VALUES);
         cluster.kill(0, 1, 2, ID);
         for (int id = 0; id <= ID; id++) {
-            fill(cluster.folder(id));
+            fill(cluster.clusterDirectory(id));
         }
 
         cluster.start(0, 1, 2, ID);
@@ -191,7 +191,7 @@ class FullDiskIT {
         }
 
         cluster.stop(ID);
-        Path state = cluster.folder(ID).resolve("state/data.mdb");
+        Path state = cluster.clusterDirectory(ID).resolve("state/data.mdb");
         long before = Files.size(state);
         CommandRun compact = CommandRun.of("compact", "--dir", temp.resolve("cluster"), "--id", ID);
         assertThat(compact.exit()).as(compact.err()).isZero();

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class MembersIT extends ClusterUnderLoad {
     /** Some replicas enter the new era shortly after the command has returned. */
     private void awaitAllIn(long era) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.TIMEOUT_SECONDS);
         JsonNode replicas;
         do {
             assertThat(System.nanoTime()).as("reaching era " + era).isLessThan(deadline);
@@ -32,7 +32,7 @@ class MembersIT extends ClusterUnderLoad {
         Path before = temp.resolve("before.receipt");
         run("put", "--dir", dir, "--client", 2, "--receipt", before, "k", "from before");
         byte[] firstConfig = Files.readAllBytes(dir.resolve("cluster.json"));
-        int port = FreePorts.on("127.0.0.1", 1).get(0);
+        int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
         assertThat(run("member", "replace", "--dir", dir, 2, "--port", port)).isEqualTo("4");
         try (PbftProcess joined = PbftProcess.start("replica", "--dir", dir, "--id", 4)) {
             joined.awaitErr(line -> line.contains("replica 4 serves"));
@@ -47,7 +47,7 @@ class MembersIT extends ClusterUnderLoad {
                     "--host",
                     "127.0.0.1",
                     "--port",
-                    FreePorts.on("127.0.0.1", 1).get(0));
+                    FreePorts.reserveOn("127.0.0.1", 1).get(0));
             try (PbftProcess more = PbftProcess.start("replica", "--dir", dir, "--id", fifth)) {
                 more.awaitErr(line -> line.contains("NORMAL"));
                 // Remove the replica while it is connected to its peers.

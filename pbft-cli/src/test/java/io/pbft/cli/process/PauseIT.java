@@ -28,11 +28,11 @@ class PauseIT extends ClusterUnderLoad {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private ReplicaStatus status(int replica) throws IOException {
-        int port = AdminEndpoint.locate(dir.resolve("replica-" + replica).resolve("admin.json"))
+        int port = AdminEndpoint.readAddress(dir.resolve("replica-" + replica).resolve("admin.json"))
                 .port();
         HttpURLConnection connection = (HttpURLConnection)
                 URI.create("http://127.0.0.1:" + port + "/status").toURL().openConnection();
-        connection.setReadTimeout((int) TimeUnit.SECONDS.toMillis(PbftProcess.PATIENCE_SECONDS));
+        connection.setReadTimeout((int) TimeUnit.SECONDS.toMillis(PbftProcess.TIMEOUT_SECONDS));
         try (InputStream in = connection.getInputStream()) {
             return JSON.readValue(in, ReplicaStatus.class);
         } finally {

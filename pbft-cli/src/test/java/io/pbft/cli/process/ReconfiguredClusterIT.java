@@ -9,7 +9,7 @@ import io.pbft.cli.Eventually;
 import io.pbft.cli.Main;
 import io.pbft.cli.PbftProcess;
 import io.pbft.cli.backup.BackupTrust;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.support.Json;
 import io.pbft.cli.support.StandardOutput;
@@ -45,7 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Backups, receipts, exports and imports of a cluster whose administrator and three replicas have new keys. */
 @Tag("slow")
-@Timeout(PbftProcess.PATIENCE_SECONDS)
+@Timeout(PbftProcess.TIMEOUT_SECONDS)
 class ReconfiguredClusterIT {
     private static final List<ReplicaServer> SERVERS = new ArrayList<>();
 
@@ -58,8 +58,9 @@ class ReconfiguredClusterIT {
     @BeforeAll
     static void passThroughFourEras() throws Exception {
         dir = temp.resolve("cluster");
-        ClusterFolder folder = new ClusterFolder(dir);
-        ClusterConfig first = folder.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        ClusterDirectory folder = new ClusterDirectory(dir);
+        ClusterConfig first =
+                folder.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         for (int id = 0; id < 4; id++) {
             SERVERS.add(
                     ReplicaServer.start(first, id, folder.replica(id), new KvStateMachine(), ServerOptions.DEFAULT));
@@ -121,9 +122,9 @@ class ReconfiguredClusterIT {
         assertThat(Json.parse(result.out()).get("upToDate").asBoolean()).isTrue();
     }
 
-    private static BackupFile.Head head(int era) throws IOException {
+    private static BackupFile.Header head(int era) throws IOException {
         try (DataInputStream in = new DataInputStream(Files.newInputStream(backup(era)))) {
-            return BackupFile.readHead(in);
+            return BackupFile.readHeader(in);
         }
     }
 
@@ -156,7 +157,7 @@ class ReconfiguredClusterIT {
 
     @Test
     void olderBackupNeedsOneMoreTrustedSignerThanMayBeFaulty() throws IOException {
-        BackupFile.Head head = head(0);
+        BackupFile.Header head = head(0);
         assertThatCode(() -> BackupTrust.require(head, trusting(head, 2, 3))).doesNotThrowAnyException();
         assertThatThrownBy(() -> BackupTrust.require(head, trusting(head, 1, 3)))
                 .hasMessageContaining("too few of the signers");
@@ -164,7 +165,7 @@ class ReconfiguredClusterIT {
 
     @Test
     void newerBackupWithoutHistoryNeedsAQuorumOfTrustedSigners() throws IOException {
-        BackupFile.Head head = withHistory(head(3), EraProofChain.Answer.NONE);
+        BackupFile.Header head = withHistory(head(3), EraProofChain.ProofResponse.NONE);
         assertThatCode(() -> BackupTrust.require(head, trusting(head, 3, 0))).doesNotThrowAnyException();
         assertThatThrownBy(() -> BackupTrust.require(head, trusting(head, 2, 0)))
                 .hasMessageContaining("too few of the signers");
@@ -172,19 +173,20 @@ class ReconfiguredClusterIT {
 
     @Test
     void historyIsRejectedWithoutProofOfTheAdministratorsNewKey() throws IOException {
-        BackupFile.Head head = withHistory(
+        BackupFile.Header head = withHistory(
                 head(3),
-                new EraProofChain.Answer(head(3).history().iterator().next().links(), List.of()));
+                new EraProofChain.ProofResponse(
+                        head(3).history().iterator().next().proofs(), List.of()));
         assertThatThrownBy(() -> BackupTrust.require(head, KnownEras.read(config(0))))
                 .hasMessageContaining("too few of the signers");
     }
 
-    private static BackupFile.Head withHistory(BackupFile.Head head, EraProofChain.Answer history) {
-        return new BackupFile.Head(head.cluster(), head.checkpoint(), head.entries(), List.of(history));
+    private static BackupFile.Header withHistory(BackupFile.Header head, EraProofChain.ProofResponse history) {
+        return new BackupFile.Header(head.cluster(), head.checkpoint(), head.entries(), List.of(history));
     }
 
     /** A configuration of {@code era} that shares the keys of exactly {@code count} of the backup's signers. */
-    private static KnownEras trusting(BackupFile.Head head, int count, int era) {
+    private static KnownEras trusting(BackupFile.Header head, int count, int era) {
         List<Integer> shared = BackupTrust.signers(head).subList(0, count);
         List<ReplicaInfo> replicas = new ArrayList<>();
         for (ReplicaInfo replica : head.cluster().replicas()) {
@@ -197,7 +199,7 @@ class ReconfiguredClusterIT {
             replicas.add(shared.contains(replica.id()) ? replica : other);
         }
         ClusterConfig real = ClusterConfig.read(config(era), new Ed25519());
-        return KnownEras.around(
+        return KnownEras.loadBeside(
                 config(era),
                 new ClusterConfig(
                         real.clusterId(),

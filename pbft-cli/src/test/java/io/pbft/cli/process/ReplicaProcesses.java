@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.pbft.cli.ClusterFixture;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.Exit;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -49,12 +49,12 @@ final class ReplicaProcesses implements AutoCloseable {
 
     ReplicaProcesses(Path dir, UnaryOperator<ClusterConfig> change) throws IOException {
         this.dir = dir;
-        Path file = new ClusterFolder(dir).configFile();
+        Path file = new ClusterDirectory(dir).configFile();
         change.apply(ClusterFixture.create(dir, 2)).write(file);
         this.config = ClusterConfig.read(file, new Ed25519());
     }
 
-    Path folder(int id) {
+    Path clusterDirectory(int id) {
         return dir.resolve("replica-" + id);
     }
 
@@ -80,7 +80,7 @@ final class ReplicaProcesses implements AutoCloseable {
     }
 
     /** @param behaviour the value of {@code --byzantine} */
-    void startLying(int id, String behaviour) throws Exception {
+    void startByzantine(int id, String behaviour) throws Exception {
         running.put(id, PbftProcess.start(words(id, "--byzantine", behaviour, "--i-know-this-is-a-test")));
         awaitServing(id);
     }
@@ -132,7 +132,7 @@ final class ReplicaProcesses implements AutoCloseable {
 
     PbftClient client(int id) {
         Path key = dir.resolve("client-" + id).resolve("key.pem");
-        Duration patience = Duration.ofSeconds(PbftProcess.PATIENCE_SECONDS);
+        Duration patience = Duration.ofSeconds(PbftProcess.TIMEOUT_SECONDS);
         return PbftClient.connect(ClientConfig.of(config, id, key).withDeadline(patience));
     }
 
@@ -145,7 +145,7 @@ final class ReplicaProcesses implements AutoCloseable {
 
     /** Polls the replica's status until it matches {@code wanted}. */
     JsonNode awaitStatus(int id, Predicate<JsonNode> wanted) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.TIMEOUT_SECONDS);
         while (true) {
             JsonNode status = status(id);
             if (status.get("reachable").asBoolean() && wanted.test(status)) {

@@ -33,7 +33,7 @@ class SeparateMachinesIT {
     @TempDir
     private Path temp;
 
-    private final List<Integer> ports = FreePorts.on("127.0.0.1", 6);
+    private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 6);
     private final Map<Integer, PbftProcess> replicas = new TreeMap<>();
 
     @AfterEach
@@ -135,7 +135,7 @@ class SeparateMachinesIT {
 
     /** Waits until the operator's {@code pbft status} shows exactly these replicas working in the given era. */
     private void awaitMembers(long era, Integer... ids) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.TIMEOUT_SECONDS);
         while (true) {
             CommandRun status = CommandRun.of("status", "--dir", temp.resolve("operator"), "--json");
             List<Integer> working = new ArrayList<>();

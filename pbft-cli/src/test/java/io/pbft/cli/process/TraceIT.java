@@ -58,7 +58,7 @@ class TraceIT {
             load();
             start(id);
         }
-        int port = FreePorts.on("127.0.0.1", 1).get(0);
+        int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
         PbftProcess.Result replaced = PbftProcess.run("member", "replace", "--dir", dir, 3, "--port", port);
         assertThat(replaced.exit()).as(replaced.err()).isZero();
         start(4);

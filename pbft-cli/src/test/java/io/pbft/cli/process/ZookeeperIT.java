@@ -54,7 +54,7 @@ class ZookeeperIT {
 
         /** Retries until the front end is listening. */
         private static Socket connect(int port) throws IOException {
-            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.PATIENCE_SECONDS);
+            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PbftProcess.TIMEOUT_SECONDS);
             while (true) {
                 try {
                     return new Socket("127.0.0.1", port);
@@ -105,10 +105,10 @@ class ZookeeperIT {
 
     @Test
     void lockSurvivesTheLossOfItsFrontEnd() throws Exception {
-        List<Integer> ports = FreePorts.on("127.0.0.1", 2);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 2);
         try (ReplicaProcesses cluster = new ReplicaProcesses(temp.resolve("cluster"))) {
             cluster.start(0, 1, 2);
-            cluster.startLying(3, "lie-reply");
+            cluster.startByzantine(3, "lie-reply");
             try (PbftProcess first = frontEnd(cluster, ports.get(0));
                     PbftProcess second = frontEnd(cluster, ports.get(1));
                     Program before = new Program(ports.get(0), 0, NO_PASSWORD)) {

@@ -3,7 +3,7 @@ package io.pbft.cli.recover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.cli.PbftProcess;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.net.FreePorts;
@@ -21,8 +21,9 @@ class JdkUpdateIT {
 
     @Test
     void agentRunsItsCommandsWithoutTheJdkHelper() throws Exception {
-        ClusterFolder folder = new ClusterFolder(temporary.resolve("cluster"));
-        ClusterConfig cluster = folder.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        ClusterDirectory folder = new ClusterDirectory(temporary.resolve("cluster"));
+        ClusterConfig cluster =
+                folder.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         AgentDirectory own = new AgentDirectory(temporary.resolve("agent"));
         own.create(cluster, ReplicaFolder.of(folder.path(), 0));
         own.setStopped(true);

@@ -31,7 +31,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.disk.BackupFile;
-import io.pbft.replica.server.disk.BackupHeads;
+import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
@@ -87,7 +87,7 @@ class LongHistoryTest {
 
     @BeforeAll
     static void signChain() {
-        List<Integer> ports = FreePorts.on("127.0.0.1", 4);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 4);
         first = new ClusterConfig(
                 Digest.of(Bytes.utf8("long")),
                 IntStream.range(0, 4)
@@ -121,15 +121,15 @@ class LongHistoryTest {
         long seq = 320 * plan.era();
         return new Link(
                 plan.approve(before.clusterId(), List.of(signer(approver))),
-                certificate(before, keys, seq, Optional.of(new Checkpoint.Border(seq, plan.digest()))));
+                certificate(before, keys, seq, Optional.of(new Checkpoint.Boundary(seq, plan.digest()))));
     }
 
     private static CheckpointCertificate certificate(
-            ClusterConfig cluster, List<String> keys, long seq, Optional<Checkpoint.Border> border) {
+            ClusterConfig cluster, List<String> keys, long seq, Optional<Checkpoint.Boundary> boundary) {
         List<Signed<Checkpoint>> votes = IntStream.range(0, 3)
                 .mapToObj(id -> new Sealer(cluster.clusterId(), NodeId.replica(id), signer(keys.get(id)))
                         .in(cluster.era())
-                        .seal(new Checkpoint(seq, Digest.ZERO, id, cluster.era().number(), border))
+                        .seal(new Checkpoint(seq, Digest.ZERO, id, cluster.era().number(), boundary))
                         .message())
                 .toList();
         return new CheckpointCertificate(seq, Digest.ZERO, votes);
@@ -151,9 +151,9 @@ class LongHistoryTest {
 
             @Override
             public void onFrame(Inbound from, Bytes frame) {
-                EraProofChain.readQuestion(frame)
-                        .flatMap(known -> EraProofChain.answer(known, links, List.of()))
-                        .ifPresent(answer -> from.answer(Lane.BULK, answer));
+                EraProofChain.decodeRequest(frame)
+                        .flatMap(known -> EraProofChain.respond(known, links, List.of()))
+                        .ifPresent(answer -> from.respond(Lane.BULK, answer));
             }
         });
         servers.add(server);
@@ -204,10 +204,10 @@ class LongHistoryTest {
     void backupCarriesEveryProof() throws IOException {
         byte[] file = backupHead(ERAS);
 
-        BackupFile.Head head = readHead(file);
+        BackupFile.Header head = readHead(file);
         BackupTrust.require(head, firstOnly());
         List<Link> read = new ArrayList<>();
-        readHead(file).history().forEach(page -> read.addAll(page.links()));
+        readHead(file).history().forEach(page -> read.addAll(page.proofs()));
         assertThat(read).isEqualTo(LINKS);
         assertThat(file["PBFTBKUP".length()]).isEqualTo((byte) 3);
         file[file.length - 100] ^= 1;
@@ -220,11 +220,11 @@ class LongHistoryTest {
         byte[] file = backupHead(10);
 
         assertThat(file["PBFTBKUP".length()]).isEqualTo((byte) 2);
-        assertThat(BackupHeads.earliestEra(readHead(file))).isEqualTo(ERAS - 10);
+        assertThat(BackupHeaders.earliestEra(readHead(file))).isEqualTo(ERAS - 10);
     }
 
     private KnownEras firstOnly() {
-        return KnownEras.around(directory.resolve("cluster.json"), first);
+        return KnownEras.loadBeside(directory.resolve("cluster.json"), first);
     }
 
     /** Returns the header of a backup from a replica that has the last {@code count} proofs. */
@@ -234,14 +234,14 @@ class LongHistoryTest {
         long seq = last.era().base().seq() + last.parameters().checkpointInterval();
         CheckpointCertificate stable = certificate(last, List.of(KEYS), seq, Optional.empty());
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-        BackupFile.writeHead(
+        BackupFile.writeHeader(
                 new DataOutputStream(bytes),
-                new BackupFile.Head(last, stable, 0, BackupHeads.history(proofs, ERAS, List.of())));
+                new BackupFile.Header(last, stable, 0, BackupHeaders.history(proofs, ERAS, List.of())));
         return bytes.toByteArray();
     }
 
-    private static BackupFile.Head readHead(byte[] file) throws IOException {
-        return BackupFile.readHead(new DataInputStream(new ByteArrayInputStream(file)));
+    private static BackupFile.Header readHead(byte[] file) throws IOException {
+        return BackupFile.readHeader(new DataInputStream(new ByteArrayInputStream(file)));
     }
 
     @Test
@@ -253,7 +253,7 @@ class LongHistoryTest {
         assertThat(HistoryQuery.save(directory.resolve("receipt.eras"), client, last, 1, ERAS, TIMEOUT))
                 .isTrue();
 
-        KnownEras known = KnownEras.around(directory.resolve("cluster.json"), first.next(LINKS.get(0)));
+        KnownEras known = KnownEras.loadBeside(directory.resolve("cluster.json"), first.next(LINKS.get(0)));
         Optional<ClusterConfig> signers = ReceiptHistory.read(
                 new InputFile(receipt), new PrintWriter(new StringWriter()), history -> known.find(ERAS, history));
         assertThat(signers).contains(last);

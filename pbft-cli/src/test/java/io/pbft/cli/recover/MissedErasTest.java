@@ -74,7 +74,7 @@ class MissedErasTest {
 
         ReplicaFolder folder = ReplicaFolder.of(directory, 3);
         assertThat(folder.newest(first)).isEqualTo(last);
-        assertThat(new ProofFiles(folder.path()).after(0, ERAS)).containsExactlyElementsOf(links);
+        assertThat(new ProofFiles(folder.path()).proofsAfter(0, ERAS)).containsExactlyElementsOf(links);
     }
 
     private Bytes key(String owner) {
@@ -89,11 +89,11 @@ class MissedErasTest {
         long era = before.era().number();
         Plan plan = new Plan(era + 1, before.replicas(), before.parameters(), 0, 1);
         long seq = 8L * before.parameters().checkpointInterval() * plan.era();
-        Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(seq, plan.digest()));
+        Optional<Checkpoint.Boundary> boundary = Optional.of(new Checkpoint.Boundary(seq, plan.digest()));
         List<Signed<Checkpoint>> votes = IntStream.range(0, 3)
                 .mapToObj(id -> new Sealer(before.clusterId(), NodeId.replica(id), signer("replica-" + id))
                         .in(before.era())
-                        .seal(new Checkpoint(seq, Digest.ZERO, id, era, border))
+                        .seal(new Checkpoint(seq, Digest.ZERO, id, era, boundary))
                         .message())
                 .toList();
         return new Link(
@@ -113,9 +113,9 @@ class MissedErasTest {
 
             @Override
             public void onFrame(Inbound from, Bytes frame) {
-                EraProofChain.readQuestion(frame)
-                        .flatMap(known -> EraProofChain.answer(known, links, List.of()))
-                        .ifPresent(answer -> from.answer(Lane.BULK, answer));
+                EraProofChain.decodeRequest(frame)
+                        .flatMap(known -> EraProofChain.respond(known, links, List.of()))
+                        .ifPresent(answer -> from.respond(Lane.BULK, answer));
             }
         });
         peers.add(peer);

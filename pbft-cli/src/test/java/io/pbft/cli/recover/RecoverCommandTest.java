@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Eventually;
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.PbftClient;
@@ -67,8 +67,9 @@ class RecoverCommandTest {
     @Test
     void nodesThatMissedAWholeRoundKeepWorking() throws Exception {
         Path dir = temporary.resolve("operator");
-        ClusterFolder operator = new ClusterFolder(dir);
-        ClusterConfig first = operator.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", 4), 1));
+        ClusterDirectory operator = new ClusterDirectory(dir);
+        ClusterConfig first =
+                operator.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         List<Object> enable = startReplicas(operator, 4);
         run("incr", "--dir", dir, "counter");
         giveReplicaTheFormerAdministratorKey(dir);
@@ -119,7 +120,7 @@ class RecoverCommandTest {
     /** Replica 0 dials none of its peers, and they all dial it with keys that it does not know. */
     @Test
     void replicaCatchesUpAfterAllItsPeersRenewedTheirKeys() throws Exception {
-        ClusterFolder operator = startWithRecovery(6);
+        ClusterDirectory operator = startWithRecovery(6);
         ClusterConfig first = ClusterConfig.read(data(0).resolve("cluster.json"), new Ed25519());
         servers.remove(0).close();
         for (int id = 1; id < 6; id++) {
@@ -129,7 +130,7 @@ class RecoverCommandTest {
         start(0);
 
         awaitVoting(0, 6);
-        assertThat(new ProofFiles(ReplicaFolder.of(data(0), 0).path()).after(0, 6))
+        assertThat(new ProofFiles(ReplicaFolder.of(data(0), 0).path()).proofsAfter(0, 6))
                 .hasSize(6);
         // The administrator's file is from before recovery was enabled.
         Files.writeString(operator.configFile(), first.toJson());
@@ -142,7 +143,7 @@ class RecoverCommandTest {
     @Test
     void movedReplicaKeepsItsAddressThroughRecoveries() throws Exception {
         Path operator = startWithRecovery(4).path();
-        int port = FreePorts.on("127.0.0.1", 1).get(0);
+        int port = FreePorts.reserveOn("127.0.0.1", 1).get(0);
         assertThat(CommandRun.of("member", "move", "--dir", operator, 3).err()).contains("--host, --port or both");
 
         assertThat(run("member", "move", "--dir", operator, 3, "--port", port, "--json"))
@@ -161,9 +162,9 @@ class RecoverCommandTest {
                         && servers.get(id).status().state().equals("NORMAL"));
     }
 
-    private ClusterFolder startWithRecovery(int replicas) throws IOException {
-        ClusterFolder operator = new ClusterFolder(temporary.resolve("operator"));
-        operator.create(new ClusterFolder.Plan("127.0.0.1", FreePorts.on("127.0.0.1", replicas), 1));
+    private ClusterDirectory startWithRecovery(int replicas) throws IOException {
+        ClusterDirectory operator = new ClusterDirectory(temporary.resolve("operator"));
+        operator.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", replicas), 1));
         List<Object> enable = startReplicas(operator, replicas);
         servers.keySet().forEach(id -> awaitVoting(id, 0));
         run(enable.toArray());
@@ -172,7 +173,7 @@ class RecoverCommandTest {
     }
 
     /** Gives each replica its own directory and agent, and returns the command that enables recovery. */
-    private List<Object> startReplicas(ClusterFolder operator, int replicas) throws IOException {
+    private List<Object> startReplicas(ClusterDirectory operator, int replicas) throws IOException {
         List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", operator.path(), "--period", "1s"));
         for (int id = 0; id < replicas; id++) {
             Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
@@ -210,13 +211,13 @@ class RecoverCommandTest {
 
     /** The cluster is idle, so the replica's only checkpoint is the boundary that the previous era signed. */
     private void assertBackupIsSigned(int recovered) throws IOException {
-        long base = new ClusterFolder(data(recovered)).read().era().base().seq();
+        long base = new ClusterDirectory(data(recovered)).read().era().base().seq();
         Eventually.holds(
                 "the state is fetched", () -> servers.get(recovered).status().lastExecuted() >= base);
         Path file = temporary.resolve("boundary");
         run("backup", "--dir", data(recovered), file);
         try (DataInputStream in = new DataInputStream(Files.newInputStream(file))) {
-            BackupFile.Head head = BackupFile.readHead(in);
+            BackupFile.Header head = BackupFile.readHeader(in);
             assertThat(head.checkpoint().seq()).isEqualTo(base);
             assertThat(head.checkpoint().proof()).hasSize(3);
         }

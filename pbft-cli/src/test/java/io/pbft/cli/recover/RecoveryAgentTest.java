@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.pbft.cli.cluster.ClusterFolder;
+import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -34,8 +34,8 @@ import io.pbft.replica.server.DurableFile;
 import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -100,8 +100,8 @@ class RecoveryAgentTest {
     private List<Succession> shown = List.of();
 
     private void create(int replicas) throws IOException {
-        ClusterFolder all = new ClusterFolder(temporary.resolve("all"));
-        cluster = all.create(ClusterFolder.Plan.of(replicas, 1, "127.0.0.1", 7_000))
+        ClusterDirectory all = new ClusterDirectory(temporary.resolve("all"));
+        cluster = all.create(ClusterDirectory.Plan.of(replicas, 1, "127.0.0.1", 7_000))
                 .with(new Administrators(
                         1, List.of(signer("a1").publicKey(), signer("b1").publicKey())));
         for (int id = 1; id < replicas; id++) {
@@ -129,12 +129,12 @@ class RecoveryAgentTest {
 
     private void adopt(Plan plan, Signer approver) {
         long seq = 320 * plan.era();
-        Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(seq, plan.digest()));
+        Optional<Checkpoint.Boundary> boundary = Optional.of(new Checkpoint.Boundary(seq, plan.digest()));
         List<Signed<Checkpoint>> proof = IntStream.rangeClosed(
                         1, cluster.quorum().quorum())
                 .mapToObj(id -> new Sealer(cluster.clusterId(), NodeId.replica(id), peerKeys.get(id - 1))
                         .in(cluster.era())
-                        .seal(new Checkpoint(seq, Digest.ZERO, id, cluster.era().number(), border))
+                        .seal(new Checkpoint(seq, Digest.ZERO, id, cluster.era().number(), boundary))
                         .message())
                 .toList();
         Link link = new Link(
@@ -153,9 +153,9 @@ class RecoveryAgentTest {
     private void assertRecovered() {
         assertThat(AgentDirectory.publicKey(KeyFiles.readPrivate(replica.key())))
                 .isEqualTo(cluster.key(NodeId.replica(0)));
-        assertThat(new ClusterFolder(temporary.resolve("data")).read()).isEqualTo(cluster);
+        assertThat(new ClusterDirectory(temporary.resolve("data")).read()).isEqualTo(cluster);
         assertThat(replica.journal().resolve("votes")).doesNotExist();
-        assertThat(new ProofFiles(replica.path()).after(0, cluster.era().number()))
+        assertThat(new ProofFiles(replica.path()).proofsAfter(0, cluster.era().number()))
                 .containsExactlyElementsOf(links);
         assertThat(own.nextKey()).isEmpty();
         assertThat(running).isTrue();
@@ -332,7 +332,7 @@ class RecoveryAgentTest {
         create(replicas);
         agent().step();
         now += 1_000L * PERIOD_SECONDS;
-        IntStream.rangeClosed(1, count).forEach(id -> hidden.put(id, ProbeResult.NO_REPLICA));
+        IntStream.rangeClosed(1, count).forEach(id -> hidden.put(id, ProbeResult.HANDSHAKE_ABORTED));
         probesUntilVisible = 1;
         patience = Duration.ofMinutes(1);
 
@@ -354,7 +354,7 @@ class RecoveryAgentTest {
             members.add(new ReplicaInfo(4, peer.host(), 8_000, peer.publicKey()));
         }
         adopt(new Plan(3, members, cluster.parameters(), 1, 0, cluster.era().recovery()), signer("a1"));
-        IntStream.rangeClosed(1, 4).forEach(id -> hidden.put(id, ProbeResult.NO_REPLICA));
+        IntStream.rangeClosed(1, 4).forEach(id -> hidden.put(id, ProbeResult.HANDSHAKE_ABORTED));
 
         agent().step();
 
@@ -365,7 +365,7 @@ class RecoveryAgentTest {
     @Test
     void replicaCannotPostponeItsRecoveryByHidingTheRegistration() throws Exception {
         create(4);
-        IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ProbeResult.NO_REPLICA));
+        IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ProbeResult.HANDSHAKE_ABORTED));
 
         agent().step();
 
@@ -376,7 +376,7 @@ class RecoveryAgentTest {
     @Test
     void unregisteredAgentThatIsCutOffRestartsItsReplicaOnlyOnce() throws Exception {
         create(4);
-        IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, ProbeResult.NO_MACHINE));
+        IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, ProbeResult.CONNECT_TIMED_OUT));
         RecoveryAgent agent = agent();
 
         assertThatThrownBy(agent::step).hasMessageContaining("is not registered");
@@ -387,7 +387,7 @@ class RecoveryAgentTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {ProbeResult.STRANGER, ProbeResult.OTHER_KEY, ProbeResult.NOBODY_LISTENS})
+    @ValueSource(strings = {ProbeResult.CLIENT_KEY_REJECTED, ProbeResult.KEY_MISMATCH, ProbeResult.CONNECTION_REFUSED})
     void unregisteredAgentThatReachesThePeersLeavesItsReplicaRunning(String problem) throws Exception {
         create(4);
         IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, problem));
@@ -422,7 +422,7 @@ class RecoveryAgentTest {
     @CsvSource({"4, 1", "4, 2", "7, 2"})
     void replicaIsNotStoppedIfPeersConfirmThatOthersAreDown(int replicas, int count) throws Exception {
         create(replicas);
-        IntStream.rangeClosed(1, count).forEach(id -> down.put(id, ProbeResult.NO_MACHINE));
+        IntStream.rangeClosed(1, count).forEach(id -> down.put(id, ProbeResult.CONNECT_TIMED_OUT));
 
         assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
 
@@ -438,7 +438,8 @@ class RecoveryAgentTest {
         agent.step();
         now += 1;
         IntStream.rangeClosed(1, 3)
-                .forEach(id -> down.put(id, keyRejected ? ProbeResult.STRANGER : ProbeResult.NO_MACHINE));
+                .forEach(id ->
+                        down.put(id, keyRejected ? ProbeResult.CLIENT_KEY_REJECTED : ProbeResult.CONNECT_TIMED_OUT));
 
         assertThatThrownBy(agent::step).hasMessageContaining("no fault margin");
         var unused = catchThrowable(agent::step);
@@ -613,28 +614,30 @@ class RecoveryAgentTest {
         }
 
         @Override
-        public EraDiscovery.Found discover(ClusterConfig known) {
+        public EraDiscovery.ProvenConfig discover(ClusterConfig known) {
             duringDiscovery.run();
             if (reachesNoPeer()) {
-                return new EraDiscovery.Found(known, List.of());
+                return new EraDiscovery.ProvenConfig(known, List.of());
             }
             return mayCrash(() -> {
-                Optional<Bytes> answer = EraProofChain.answer(
-                        EraProofChain.readQuestion(EraProofChain.question(known))
+                Optional<Bytes> answer = EraProofChain.respond(
+                        EraProofChain.decodeRequest(EraProofChain.encodeRequest(known))
                                 .orElseThrow(),
                         links,
                         shown);
-                ClusterConfig proven = EraProofChain.follow(
-                                known, answer.map(EraProofChain::readAnswer).orElse(EraProofChain.Answer.NONE), SCHEME)
+                ClusterConfig proven = EraProofChain.verifyChain(
+                                known,
+                                answer.map(EraProofChain::decodeResponse).orElse(EraProofChain.ProofResponse.NONE),
+                                SCHEME)
                         .proven();
-                return new EraDiscovery.Found(
+                return new EraDiscovery.ProvenConfig(
                         proven, links.subList((int) known.era().number(), (int)
                                 proven.era().number()));
             });
         }
 
         @Override
-        public EraDiscovery.Found awaitNextEra(ClusterConfig known, Duration timeout) {
+        public EraDiscovery.ProvenConfig awaitNextEra(ClusterConfig known, Duration timeout) {
             return discover(known);
         }
 
@@ -656,22 +659,28 @@ class RecoveryAgentTest {
                 return report(id, "REMOVED", known.era().number(), List.of());
             }
             if (current.get().port() != member.port()) {
-                return ProbeResult.none(id, "", ProbeResult.NOBODY_LISTENS);
+                return ProbeResult.unreachable(id, "", ProbeResult.CONNECTION_REFUSED);
             }
-            return problem(id).map(problem -> ProbeResult.none(id, "", problem)).orElseGet(() -> {
-                List<Integer> connected = IntStream.range(0, cluster.replicas().size())
-                        .filter(peer -> peer != id && !down.containsKey(peer))
-                        .boxed()
-                        .toList();
-                return report(
-                        id, states.getOrDefault(id, "NORMAL"), cluster.era().number(), connected);
-            });
+            return problem(id)
+                    .map(problem -> ProbeResult.unreachable(id, "", problem))
+                    .orElseGet(() -> {
+                        List<Integer> connected = IntStream.range(
+                                        0, cluster.replicas().size())
+                                .filter(peer -> peer != id && !down.containsKey(peer))
+                                .boxed()
+                                .toList();
+                        return report(
+                                id,
+                                states.getOrDefault(id, "NORMAL"),
+                                cluster.era().number(),
+                                connected);
+                    });
         }
 
         private ProbeResult report(int id, String state, long era, List<Integer> connected) {
             ReplicaStatus status = ReplicaStatus.parse(
                     "{\"state\": \"" + state + "\", \"era\": " + era + ", \"connectedReplicas\": " + connected + "}");
-            return ProbeResult.of(id, "", new ReplicaNews(status, true, "", "", 0, 0, List.of()), 0, 0);
+            return ProbeResult.of(id, "", new HealthReport(status, true, "", "", 0, 0, List.of()), 0, 0);
         }
 
         private Optional<String> problem(int id) {

@@ -35,7 +35,7 @@ final class OutputScenario implements AutoCloseable {
     private static final long TIMEOUT_SECONDS = 60;
 
     private final Path temp;
-    private final List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS + 1);
+    private final List<Integer> ports = FreePorts.reserveOn("127.0.0.1", REPLICAS + 1);
     private final List<ReplicaServer> servers = new ArrayList<>();
 
     record Step(String command, List<String> facts) {}

@@ -96,7 +96,7 @@ class ReleasedDataTest {
         Path dir = temp.resolve("c");
         // Clients that start in era 0 would adopt the original ports from the signed reconfiguration.
         Files.copy(secondEra, firstEra, StandardCopyOption.REPLACE_EXISTING);
-        OutputScenario.movePorts(dir, firstPort, FreePorts.on("127.0.0.1", 5));
+        OutputScenario.movePorts(dir, firstPort, FreePorts.reserveOn("127.0.0.1", 5));
         start(dir, 0, 1, 2, 4);
 
         Map<String, String> expected = entriesInBackup();
@@ -134,7 +134,7 @@ class ReleasedDataTest {
 
         Path dir = temp.resolve("restored");
         List<Object> restore = new ArrayList<>(List.of("restore", "--dir", dir, "--config", secondEra, backup));
-        FreePorts.on("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
+        FreePorts.reserveOn("127.0.0.1", 4).forEach(port -> restore.addAll(List.of("--replica", "127.0.0.1:" + port)));
         run(restore.toArray());
         start(dir, 0, 1, 2, 3);
         assertThat(entries(run("export", "--dir", dir))).isEqualTo(entriesInBackup());

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class BuiltInServicesTest {
     private static final Operation GRANT = Operation.of(Service.prefix(EtcdMachine.SERVICE)
-            .concat(Command.batch(List.of(CallCodec.encode(new Call.Grant(7, 60))))));
+            .concat(Command.batch(List.of(CallCodec.encode(new Call.GrantLease(7, 60))))));
 
     private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
     private ClusterConfig created;
@@ -138,7 +138,8 @@ class BuiltInServicesTest {
         BiFunction<TreeRequest, Integer, List<TreeEvent>> run = (request, timeMillis) -> {
             Bytes payload = Service.prefix(TreeRequest.SERVICE).concat(request.encode());
             Operation operation = new Operation(payload, 0, 1, timeMillis, Digest.ZERO);
-            return TreeResult.Written.decode(machine.apply(operation, state)).events();
+            return TreeResult.WriteResult.decode(machine.apply(operation, state))
+                    .events();
         };
         BiFunction<Long, Write, TreeEvent> write = (session, change) -> run.apply(
                         new TreeRequest.Writes(

@@ -63,7 +63,8 @@ class ManualTest {
     @Test
     void everyBehaviourIsInTheManualOfTheSimulator() {
         String manual = page("docs/how-to/simulate.md");
-        assertThat(Stream.of(BehaviourSpec.REPLICA, BehaviourSpec.CLIENT).flatMap(List::stream))
+        assertThat(Stream.of(BehaviourSpec.REPLICA_BEHAVIOURS, BehaviourSpec.CLIENT_BEHAVIOURS)
+                        .flatMap(List::stream))
                 .allSatisfy(name -> assertThat(manual).containsPattern("`" + name + "[`=]"));
     }
 

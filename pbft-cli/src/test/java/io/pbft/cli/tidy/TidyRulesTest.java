@@ -22,7 +22,7 @@ class TidyRulesTest {
     private static final String CLI = "pbft-cli/src/main/java/io/pbft/cli/Planted.java";
 
     /** A snippet, its file path and the only rule that it violates. {@code rule} is empty for valid code. */
-    record Plant(String path, String rule, String snippet) {
+    record Violation(String path, String rule, String snippet) {
         @Override
         public String toString() {
             return (rule.isEmpty() ? "nothing" : rule) + ": "
@@ -30,19 +30,19 @@ class TidyRulesTest {
         }
     }
 
-    private static Plant caught(String rule, String path, String snippet) {
-        return new Plant(path, rule, snippet);
+    private static Violation caught(String rule, String path, String snippet) {
+        return new Violation(path, rule, snippet);
     }
 
-    private static Plant fine(String path, String snippet) {
-        return new Plant(path, "", snippet);
+    private static Violation fine(String path, String snippet) {
+        return new Violation(path, "", snippet);
     }
 
-    static Stream<Plant> plants() {
+    static Stream<Violation> plants() {
         return Stream.of(caughtInCore(), caughtElsewhere(), fine()).flatMap(List::stream);
     }
 
-    private static List<Plant> caughtInCore() {
+    private static List<Violation> caughtInCore() {
         return List.of(
                 caught("core-clock", CORE, "long t = System.currentTimeMillis();"),
                 caught("core-clock", CORE, "long t = System.nanoTime();"),
@@ -91,7 +91,7 @@ class TidyRulesTest {
                 caught("core-alone", CORE, "import io.pbft.replica.Driver;"));
     }
 
-    private static List<Plant> caughtElsewhere() {
+    private static List<Violation> caughtElsewhere() {
         return List.of(
                 caught("unfinished", REPLICA, "// TODO later"),
                 caught("unfinished", REPLICA, "/* FIXME */"),
@@ -126,7 +126,7 @@ class TidyRulesTest {
                 caught("module-direction", "newcomer/src/main/java/io/pbft/newcomer/Planted.java", "int x;"));
     }
 
-    private static List<Plant> fine() {
+    private static List<Violation> fine() {
         return List.of(
                 fine(CORE, "// System.nanoTime() and a Thread with a HashMap"),
                 fine(CORE, "/** Not a {@code Random}. */ String s = \"new HashMap<>()\";"),
@@ -158,7 +158,7 @@ class TidyRulesTest {
 
     @ParameterizedTest
     @MethodSource("plants")
-    void snippetViolatesOnlyTheExpectedRule(Plant plant) {
+    void snippetViolatesOnlyTheExpectedRule(Violation plant) {
         String packageName = plant.path()
                 .replaceAll(".*/java/", "")
                 .replaceAll("/\\w+\\.java$", "")

@@ -158,13 +158,13 @@ public final class AdminClient implements AutoCloseable {
      */
     public void addMember(ReplicaInfo joining) {
         Reconfiguration change = reconfiguration();
-        change.stage(change.with(joining, OptionalInt.empty()));
+        change.stage(change.replicasWith(joining, OptionalInt.empty()));
     }
 
     /** Works like {@link #addMember}, and removes another replica at the moment when the new one becomes a member. */
     public void replaceMember(int leavingId, ReplicaInfo joining) {
         Reconfiguration change = reconfiguration();
-        change.stage(change.with(joining, OptionalInt.of(leavingId)));
+        change.stage(change.replicasWith(joining, OptionalInt.of(leavingId)));
     }
 
     /** Removes a member and waits until it no longer votes, or withdraws a replica that has not joined yet. */
@@ -180,7 +180,9 @@ public final class AdminClient implements AutoCloseable {
      */
     public void moveMember(int replicaId, String host, int port) {
         Reconfiguration change = reconfiguration();
-        change.apply(change.moved(replicaId, host, port), change.before().parameters());
+        change.apply(
+                change.replicasWithAddress(replicaId, host, port),
+                change.currentConfig().parameters());
     }
 
     /** Returns the members that the cluster will have after the pending membership change, if there is one. */
@@ -215,7 +217,7 @@ public final class AdminClient implements AutoCloseable {
      */
     public void setParameters(ProtocolParameters parameters) {
         Reconfiguration change = reconfiguration();
-        change.apply(change.before().replicas(), parameters);
+        change.apply(change.currentConfig().replicas(), parameters);
     }
 
     private Reconfiguration reconfiguration() {

@@ -1,6 +1,6 @@
 package io.pbft.client.core;
 
-import io.pbft.client.core.events.Followers;
+import io.pbft.client.core.events.Subscriptions;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
@@ -18,13 +18,13 @@ import java.util.List;
  * produce the same effects. Not thread-safe.
  *
  * <p>This class dispatches the inputs. An operation passes through {@link RequestBatcher}, {@link RequestSender} and
- * {@link ReplyCollector}, while {@link Outstanding} tracks it. {@link Reads} handles fast reads, and {@link Followers}
- * handles event subscriptions.
+ * {@link ReplyCollector}, while {@link OutstandingOperations} tracks it. {@link UnorderedReads} handles fast reads, and
+ * {@link Subscriptions} handles event subscriptions.
  *
  * <h2>Sessions and operation numbers</h2>
  *
  * A session is identified by an epoch, which the driver never reuses for a key. Its operations are numbered from 1, and
- * at most {@link Config#window} numbers are outstanding. Every request carries {@code lowest}, the lowest number whose
+ * at most {@link Config#window} numbers are outstanding. Every request carries {@code lowestNumber}, the lowest number whose
  * outcome the client still needs, so that replicas can discard earlier results. Numbers are never reused, so an
  * operation is executed at most once however often it is retransmitted. If a reconfiguration reduces the window,
  * requests that exceed it are split and sent again under the same numbers.
@@ -33,7 +33,7 @@ import java.util.List;
  *
  * An operation that is abandoned before it is sent will never be executed. After it is sent, it remains outstanding and
  * is retransmitted under the same number until its outcome is known or a new operation needs its slot. In that case it
- * is dropped and {@code lowest} advances past it, but it may still be executed once.
+ * is dropped and {@code lowestNumber} advances past it, but it may still be executed once.
  *
  * <h2>Memory bounds</h2>
  *
@@ -44,7 +44,7 @@ import java.util.List;
  * <li>{@link Config#window} outstanding operations, with n leaves and paths each (about 200 + 32 log2(batch) bytes)
  * <li>{@link Config#requestsMax} requests of at most {@link Limits#REQUEST_BYTES_MAX}
  * <li>{@link Config#readsMax} reads with n replies each
- * <li>n times {@link Config#heldBytesMax} of unproven results
+ * <li>n times {@link Config#bufferedBytesMax} of unproven results
  * <li>one proven result per outstanding operation, which is delivered immediately
  * </ul>
  */
@@ -52,14 +52,14 @@ public final class ClientCore {
     /** Replaced when the cluster's parameters change. */
     private Config config;
 
-    private final ViewBelief views;
-    private final HeldBytes held;
-    private final Replicas replicas;
-    private final Reads reads;
-    private final Followers followers;
+    private final ViewEstimator viewEstimator;
+    private final ResultBufferBudget resultBuffers;
+    private final ReplicaTracker replicas;
+    private final UnorderedReads reads;
+    private final Subscriptions subscriptions;
     private final Session session;
     private final ResultFetches resultFetches;
-    private final Outstanding outstanding;
+    private final OutstandingOperations outstanding;
     private final OperationQueue queue = new OperationQueue();
     private final RequestSender sender;
     private final RequestBatcher batcher;
@@ -76,24 +76,24 @@ public final class ClientCore {
      */
     public ClientCore(Config config, long epoch) {
         this.config = config;
-        this.views = new ViewBelief(config.members());
-        this.held = new HeldBytes(Limits.REPLICAS_MAX, config.heldBytesMax());
-        this.replicas = new Replicas(
-                config, (int) Math.floorMod(epoch, (long) config.members().end()));
-        this.session = new Session(config, replicas, held, epoch);
+        this.viewEstimator = new ViewEstimator(config.members());
+        this.resultBuffers = new ResultBufferBudget(Limits.REPLICAS_MAX, config.bufferedBytesMax());
+        this.replicas = new ReplicaTracker(
+                config, (int) Math.floorMod(epoch, (long) config.members().idLimit()));
+        this.session = new Session(config, replicas, resultBuffers, epoch);
         this.resultFetches = new ResultFetches(this::config, replicas);
-        this.outstanding = new Outstanding(this::config, resultFetches);
-        this.sender = new RequestSender(this::config, replicas, views, session, outstanding);
-        this.batcher = new RequestBatcher(this::config, replicas, session, queue, outstanding, held, sender);
+        this.outstanding = new OutstandingOperations(this::config, resultFetches);
+        this.sender = new RequestSender(this::config, replicas, viewEstimator, session, outstanding);
+        this.batcher = new RequestBatcher(this::config, replicas, session, queue, outstanding, resultBuffers, sender);
         this.replies = new ReplyCollector(
-                this::config, replicas, views, session, outstanding, resultFetches, sender, this::ignore);
-        this.reads = new Reads(
+                this::config, replicas, viewEstimator, session, outstanding, resultFetches, sender, this::countIgnored);
+        this.reads = new UnorderedReads(
                 this::config,
-                nonceBefore(epoch),
+                initialNonce(epoch),
                 replicas,
-                held,
-                (ticket, operation) -> queue.add(new OperationQueue.Waiting(ticket, operation, true)));
-        this.followers = new Followers(this::config, replicas, nonceBefore(~epoch));
+                resultBuffers,
+                (ticket, operation) -> queue.add(new OperationQueue.QueuedOperation(ticket, operation, true)));
+        this.subscriptions = new Subscriptions(this::config, replicas, initialNonce(~epoch));
     }
 
     private Config config() {
@@ -104,7 +104,7 @@ public final class ClientCore {
      * Derives the initial nonce by hashing the epoch with the SplitMix64 finalizer. Replicas reply on all connections
      * of a client, so processes that share a key must use different nonces.
      */
-    static long nonceBefore(long epoch) {
+    static long initialNonce(long epoch) {
         long mixed = (epoch ^ epoch >>> 30) * 0xbf58476d1ce4e5b9L;
         mixed = (mixed ^ mixed >>> 27) * 0x94d049bb133111ebL;
         return (mixed ^ mixed >>> 31) >>> 2;
@@ -113,7 +113,7 @@ public final class ClientCore {
     /** Processes one input and appends the resulting effects. */
     public void step(Input input, Effects out) {
         apply(input, out);
-        settle(out);
+        finishStep(out);
     }
 
     /** Processes several inputs in one step, so that their operations share requests. */
@@ -121,15 +121,15 @@ public final class ClientCore {
         for (Input input : inputs) {
             apply(input, out);
         }
-        settle(out);
+        finishStep(out);
     }
 
     /**
      * Returns whether a reply contains new information. Other replies need not be verified, because f + 1 of the n
      * replies to an operation are enough.
      */
-    public boolean wants(Reply reply) {
-        return replies.wants(reply);
+    public boolean needsReply(Reply reply) {
+        return replies.needsReply(reply);
     }
 
     /** Returns an agreed time that the replicas are known to have reached, or 0 if none is known. */
@@ -137,14 +137,14 @@ public final class ClientCore {
         return session.agreedMillis();
     }
 
-    private void settle(Effects out) {
+    private void finishStep(Effects out) {
         session.endWhenDrained(outstanding, out);
-        RequestInFlight part = outstanding.split(tick, out);
+        RequestInFlight part = outstanding.splitOversized(tick, out);
         if (part != null) {
             sender.sendToAll(part, out);
         }
-        if (replicas.anyUp()) {
-            reads.sendWhatWaits(tick, out);
+        if (replicas.isAnyConnected()) {
+            reads.sendQueued(tick, out);
             batcher.sendDue(tick, out);
         }
         batcher.endStep();
@@ -153,12 +153,12 @@ public final class ClientCore {
 
     private void apply(Input input, Effects out) {
         if (input instanceof Input.Submit submit) {
-            if (accept(submit.ticket(), submit.operation(), out)) {
-                queue.add(new OperationQueue.Waiting(submit.ticket(), submit.operation(), false));
+            if (admitCall(submit.ticket(), submit.operation(), out)) {
+                queue.add(new OperationQueue.QueuedOperation(submit.ticket(), submit.operation(), false));
             }
         } else if (input instanceof Input.Read read) {
-            if (accept(read.ticket(), read.operation(), out)) {
-                reads.submit(read.ticket(), read.operation(), read.upToDate());
+            if (admitCall(read.ticket(), read.operation(), out)) {
+                reads.submit(read.ticket(), read.operation(), read.linearizable());
             }
         } else if (input instanceof Input.Received received) {
             onMessage(received.message(), out);
@@ -168,20 +168,20 @@ public final class ClientCore {
             onAbandon(abandon.ticket(), out);
         } else if (input instanceof Input.Connection connection) {
             onConnection(connection.replica(), connection.up(), out);
-        } else if (input instanceof Input.SessionBegan began) {
+        } else if (input instanceof Input.SessionStarted began) {
             onSessionBegan(began, out);
-        } else if (input instanceof Input.Regrouped next) {
-            onRegrouped(next, out);
+        } else if (input instanceof Input.MembershipChanged next) {
+            onMembershipChanged(next, out);
         } else if (input instanceof Input.KeyRejected rejected) {
             replicas.setRejectsKey(rejected.replica(), true);
-        } else if (input instanceof Input.ForFollower follower) {
-            followers.apply(follower, out);
+        } else if (input instanceof Input.SubscriptionInput follower) {
+            subscriptions.apply(follower, out);
         }
     }
 
     /** Returns whether there are event subscriptions, which need ticks even if no operation is outstanding. */
-    public boolean follows() {
-        return !followers.isEmpty();
+    public boolean hasSubscriptions() {
+        return !subscriptions.isEmpty();
     }
 
     /** Whether a quorum of replicas rejected this client's key at the last attempt to connect. */
@@ -192,23 +192,23 @@ public final class ClientCore {
     public ClientReport report() {
         return new ClientReport(
                 session.epoch(),
-                views.view(),
-                outstanding.lowest(),
-                outstanding.next(),
-                queue.size() + reads.queued(),
+                viewEstimator.view(),
+                outstanding.lowestNumber(),
+                outstanding.nextNumber(),
+                queue.size() + reads.queuedCount(),
                 outstanding.size(),
                 outstanding.requests().size(),
-                reads.inFlight(),
-                held.total(),
+                reads.inFlightCount(),
+                resultBuffers.totalBytes(),
                 sender.retransmissions(),
-                resultFetches.sent(),
-                reads.fallbacks(),
+                resultFetches.sentCount(),
+                reads.fallbackCount(),
                 Collections.unmodifiableMap(new EnumMap<>(ignored)));
     }
 
     // ---- application calls ----
 
-    private boolean accept(long ticket, Bytes operation, Effects out) {
+    private boolean admitCall(long ticket, Bytes operation, Effects out) {
         if (ticket <= lastTicket) {
             throw new IllegalArgumentException("ticket " + ticket + " after " + lastTicket);
         }
@@ -217,7 +217,7 @@ public final class ClientCore {
                     + Limits.OPERATION_BYTES_MAX + " are allowed");
         }
         lastTicket = ticket;
-        if (queue.size() + reads.queued() >= config.queueMax()) {
+        if (queue.size() + reads.queuedCount() >= config.queueMax()) {
             out.add(new Effect.Fail(ticket, Failure.OVERLOADED));
             return false;
         }
@@ -225,7 +225,7 @@ public final class ClientCore {
     }
 
     private void onAbandon(long ticket, Effects out) {
-        OperationQueue.Waiting waiting = queue.remove(ticket);
+        OperationQueue.QueuedOperation waiting = queue.remove(ticket);
         if (waiting != null) {
             out.add(new Effect.Fail(ticket, waiting.read() ? Failure.READ_UNANSWERED : Failure.NOT_SENT));
             return;
@@ -235,12 +235,12 @@ public final class ClientCore {
             return;
         }
         PendingOperation operation = outstanding.ofTicket(ticket);
-        if (operation == null || operation.abandoned()) {
+        if (operation == null || operation.isAbandoned()) {
             return;
         }
         operation.abandon();
-        if (!operation.agreed()) {
-            operation.inFlight.awaited--;
+        if (!operation.isAgreed()) {
+            operation.inFlight.awaitedCount--;
         }
         out.add(new Effect.Fail(ticket, operation.read ? Failure.READ_UNANSWERED : Failure.UNKNOWN));
     }
@@ -250,19 +250,19 @@ public final class ClientCore {
     private void onMessage(Verified<?> message, Effects out) {
         NodeId from = message.from();
         if (!from.isReplica() || !replicas.members().has(from.index())) {
-            ignore(Ignored.NOT_A_REPLICA);
+            countIgnored(Ignored.NOT_A_REPLICA);
             return;
         }
         switch (message.type()) {
             case REPLY -> replies.onReply(message.message(Reply.class), tick, out);
             case READ_REPLY ->
                 reads.onReply(from.index(), message.message(ReadReply.class), out)
-                        .ifPresent(this::ignore);
+                        .ifPresent(this::countIgnored);
             case REFUSAL -> replies.onRefusal(from.index(), message.message(Refusal.class), tick, out);
             case EVENTS ->
-                followers
+                subscriptions
                         .onEvents(from.index(), message.message(Events.class), out)
-                        .ifPresent(this::ignore);
+                        .ifPresent(this::countIgnored);
             case REQUEST,
                     PRE_PREPARE,
                     PREPARE,
@@ -286,7 +286,7 @@ public final class ClientCore {
                     STATE_FETCH,
                     STATE_NODES,
                     LINK,
-                    FOLLOW -> ignore(Ignored.WRONG_TYPE);
+                    FOLLOW -> countIgnored(Ignored.WRONG_TYPE);
         }
     }
 
@@ -298,7 +298,7 @@ public final class ClientCore {
         sender.tick(tick, out);
         resultFetches.tick(tick, out);
         reads.tick(tick);
-        followers.tick(tick, out);
+        subscriptions.tick(tick, out);
     }
 
     private void onConnection(int replica, boolean nowUp, Effects out) {
@@ -306,44 +306,44 @@ public final class ClientCore {
             replicas.setRejectsKey(replica, false);
         }
         // The connection to a removed replica may close after the reconfiguration.
-        if (!replicas.members().has(replica) || replicas.up[replica] == nowUp) {
+        if (!replicas.members().has(replica) || replicas.connected[replica] == nowUp) {
             return;
         }
-        replicas.up[replica] = nowUp;
+        replicas.connected[replica] = nowUp;
         if (nowUp) {
-            onUp(replica, out);
+            onReplicaConnected(replica, out);
         } else {
-            onDown(replica, out);
+            onReplicaDisconnected(replica, out);
         }
     }
 
     /** Switches to a new era. Its correct replicas know the earlier executions, so no operation is repeated. */
-    private void onRegrouped(Input.Regrouped next, Effects out) {
+    private void onMembershipChanged(Input.MembershipChanged next, Effects out) {
         config = Config.of(config.client(), next.members(), next.era(), next.parameters(), config.spreadBytes());
-        replicas.regroup(next.members(), next.era());
-        views.regroup(next.members());
-        reads.regroup();
-        outstanding.regroup(replicas.end(), tick);
-        session.regroup();
-        followers.regroup(out);
+        replicas.switchMembership(next.members(), next.era());
+        viewEstimator.switchMembership(next.members());
+        reads.switchMembership();
+        outstanding.switchMembership(replicas.idLimit(), tick);
+        session.switchMembership();
+        subscriptions.switchMembership(out);
     }
 
     /** Resends the messages that the replica may have missed while it was disconnected. */
-    private void onUp(int replica, Effects out) {
-        sender.onUp(replica, out);
-        reads.onUp(replica, out);
-        followers.onUp(replica, out);
+    private void onReplicaConnected(int replica, Effects out) {
+        sender.onReplicaConnected(replica, out);
+        reads.onReplicaConnected(replica, out);
+        subscriptions.onReplicaConnected(replica, out);
     }
 
-    private void onDown(int replica, Effects out) {
-        sender.onDown(replica, out);
-        resultFetches.onDown(replica, tick, out);
-        reads.onDown();
+    private void onReplicaDisconnected(int replica, Effects out) {
+        sender.onReplicaDisconnected(replica, out);
+        resultFetches.onReplicaDisconnected(replica, tick, out);
+        reads.onReplicaDisconnected();
     }
 
-    private void onSessionBegan(Input.SessionBegan began, Effects out) {
+    private void onSessionBegan(Input.SessionStarted began, Effects out) {
         session.begin(began, outstanding, tick, sender.retransmitTicks(), out);
-        RequestInFlight question = session.question();
+        RequestInFlight question = session.probeRequest();
         if (question != null) {
             sender.sendToAll(question, out);
         }
@@ -351,14 +351,15 @@ public final class ClientCore {
 
     // ---- bookkeeping ----
 
-    private void ignore(Ignored reason) {
+    private void countIgnored(Ignored reason) {
         ignored.merge(reason, 1L, Long::sum);
     }
 
     private void checkInvariants() {
         outstanding.checkInvariants();
-        Invariants.check(reads.isWhole(), "a read has no ticket, or too many reads are in flight");
-        boolean asks = !outstanding.isEmpty() || reads.inFlight() > 0 || session.question() != null;
-        Invariants.check(asks || held.total() == 0, "reply bytes are buffered although no operation is waiting");
+        Invariants.check(reads.isConsistent(), "a read has no ticket, or too many reads are in flight");
+        boolean asks = !outstanding.isEmpty() || reads.inFlightCount() > 0 || session.probeRequest() != null;
+        Invariants.check(
+                asks || resultBuffers.totalBytes() == 0, "reply bytes are buffered although no operation is waiting");
     }
 }

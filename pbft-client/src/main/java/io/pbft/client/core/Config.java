@@ -20,10 +20,10 @@ import io.pbft.protocol.message.client.Request;
  * @param queueMax the maximum number of operations and reads waiting to be sent
  * @param retransmitTicks the minimum time before an unanswered request is broadcast; it doubles with each attempt
  * @param retransmitTicksMax the upper bound for the retransmission timeout
- * @param fetchTicks how long to wait for a result whose digest is agreed before fetching it from a different replica
- * @param readTicks how long a read waits for enough matching replies before it falls back to ordering
- * @param smallBytes while recent results are smaller than this, all replicas send full results
- * @param heldBytesMax the maximum total size of the results buffered per replica before a digest is agreed
+ * @param fetchDelayTicks how long to wait for a result whose digest is agreed before fetching it from a different replica
+ * @param readTimeoutTicks how long a read waits for enough matching replies before it falls back to ordering
+ * @param smallResultBytes while recent results are smaller than this, all replicas send full results
+ * @param bufferedBytesMax the maximum total size of the results buffered per replica before a digest is agreed
  * @param spreadBytes the total operation size at which a request is sent to all replicas, or 0 to disable this
  */
 public record Config(
@@ -36,19 +36,19 @@ public record Config(
         int queueMax,
         int retransmitTicks,
         int retransmitTicksMax,
-        int fetchTicks,
-        int readTicks,
-        int smallBytes,
-        int heldBytesMax,
+        int fetchDelayTicks,
+        int readTimeoutTicks,
+        int smallResultBytes,
+        int bufferedBytesMax,
         int spreadBytes) {
 
     /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
     public static final int REQUESTS_IN_FLIGHT = 4;
 
-    static final int READS = 1_024;
-    static final int QUEUE = 65_536;
-    static final int SMALL_BYTES = 1_024;
-    static final int HELD_BYTES = 8 << 20;
+    static final int DEFAULT_READS_MAX = 1_024;
+    static final int DEFAULT_QUEUE_MAX = 65_536;
+    static final int SMALL_RESULT_BYTES = 1_024;
+    static final int BUFFERED_BYTES_MAX = 8 << 20;
 
     public Config {
         Range.check("client", client, 0, RecoveryAgents.LAST_ID);
@@ -57,20 +57,20 @@ public record Config(
         Range.check("readsMax", readsMax, 1, Integer.MAX_VALUE);
         Range.check("queueMax", queueMax, 1, Integer.MAX_VALUE);
         Range.check("retransmitTicks", retransmitTicks, 1, retransmitTicksMax);
-        Range.check("fetchTicks", fetchTicks, 1, retransmitTicksMax);
-        Range.check("readTicks", readTicks, 1, Integer.MAX_VALUE);
-        Range.check("smallBytes", smallBytes, 0, Limits.RESULT_BYTES_MAX);
-        Range.check("heldBytesMax", heldBytesMax, 0, Integer.MAX_VALUE);
+        Range.check("fetchTicks", fetchDelayTicks, 1, retransmitTicksMax);
+        Range.check("readTicks", readTimeoutTicks, 1, Integer.MAX_VALUE);
+        Range.check("smallBytes", smallResultBytes, 0, Limits.RESULT_BYTES_MAX);
+        Range.check("heldBytesMax", bufferedBytesMax, 0, Integer.MAX_VALUE);
         Range.check("spreadBytes", spreadBytes, 0, Limits.REQUEST_BYTES_MAX);
     }
 
-    boolean spreads(Request request) {
+    boolean shouldBroadcast(Request request) {
         return spreadBytes > 0 && request.operationBytes() >= spreadBytes;
     }
 
     /** Derives the configuration for a cluster in era 0. */
     public static Config of(int client, Quorum quorum, ProtocolParameters parameters) {
-        return of(client, Members.first(quorum.replicas()), 0, parameters, 0);
+        return of(client, Members.initial(quorum.replicas()), 0, parameters, 0);
     }
 
     /**
@@ -88,14 +88,14 @@ public record Config(
                 era,
                 parameters.sessionWindow(),
                 Math.min(REQUESTS_IN_FLIGHT, parameters.sessionWindow()),
-                READS,
-                QUEUE,
+                DEFAULT_READS_MAX,
+                DEFAULT_QUEUE_MAX,
                 retransmit,
                 8 * retransmit,
                 Math.max(1, 20 / parameters.tickMillis()),
                 client < Administrators.FIRST_ID ? Math.max(2, retransmit / 2) : 8 * retransmit,
-                SMALL_BYTES,
-                HELD_BYTES,
+                SMALL_RESULT_BYTES,
+                BUFFERED_BYTES_MAX,
                 spreadBytes);
     }
 }

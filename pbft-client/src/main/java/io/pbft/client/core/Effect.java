@@ -12,7 +12,7 @@ import java.util.List;
 public sealed interface Effect {
     /**
      * Sends a signed request to the given replicas. The driver signs the request once and resends the same bytes
-     * afterwards. {@link Request#first} identifies the request.
+     * afterwards. {@link Request#firstNumber} identifies the request.
      */
     record SendRequest(List<Integer> to, Request request) implements Effect {
         public SendRequest {
@@ -20,24 +20,24 @@ public sealed interface Effect {
         }
     }
 
-    /** Sends the first transmission of a request as a {@link io.pbft.protocol.message.client.Spread}. */
-    record SpreadRequest(List<Integer> to, Request request) implements Effect {
-        public SpreadRequest {
+    /** Sends the first transmission of a request as a {@link io.pbft.protocol.message.client.BroadcastRequest}. */
+    record BroadcastLargeRequest(List<Integer> to, Request request) implements Effect {
+        public BroadcastLargeRequest {
             to = List.copyOf(to);
         }
     }
 
     /** Releases the signed bytes of the request with this first number, which will not be sent again. */
-    record ForgetRequest(long first) implements Effect {}
+    record ReleaseRequest(long first) implements Effect {}
 
     /** Sends an unsigned message to one replica. The message may be lost. */
     record Send(int to, Message message) implements Effect {}
 
     /** Completes an operation whose outcome, successful or not, f + 1 replicas agree on. */
-    record Complete(long ticket, AgreedReply answer) implements Effect {}
+    record Complete(long ticket, AgreedReply reply) implements Effect {}
 
     /** Completes a read that has enough matching replies. */
-    record CompleteRead(long ticket, AgreedRead answer) implements Effect {}
+    record CompleteRead(long ticket, AgreedRead reply) implements Effect {}
 
     /**
      * Fails a call that has no agreed outcome. {@link Failure#UNKNOWN} is eventually followed by a {@link Complete},
@@ -45,41 +45,41 @@ public sealed interface Effect {
      */
     record Fail(long ticket, Failure failure) implements Effect {}
 
-    /** Delivers events of one batch to a subscriber. The driver acknowledges them with {@link Input.Taken}. */
-    record Tell(long ticket, List<Emitted> events) implements Effect {
-        public Tell {
+    /** Delivers events of one batch to a subscriber. The driver acknowledges them with {@link Input.EventsConsumed}. */
+    record DeliverEvents(long ticket, List<Emitted> events) implements Effect {
+        public DeliverEvents {
             events = List.copyOf(events);
         }
     }
 
-    /** Marks the start of a horizon query. A later {@link Quiet} refers to this point in time. */
-    record AsksHorizon(long question) implements Effect {}
+    /** Marks the start of a horizon query. A later {@link ReportProgress} refers to this point in time. */
+    record HorizonQueryStarted(long queryNumber) implements Effect {}
 
-    /** Reports that a subscriber is at {@code place} and has all events that were complete when the query started. */
-    record Quiet(long ticket, Place place, long question) implements Effect {}
+    /** Reports that a subscriber is at {@code position} and has all events that were complete when the query started. */
+    record ReportProgress(long ticket, Place position, long queryNumber) implements Effect {}
 
     /** The response to {@link Input.Sync}. */
-    record Synced(long ticket, long sync, Place place) implements Effect {}
+    record CompleteSync(long ticket, long syncTicket, Place position) implements Effect {}
 
     /**
      * Ends a subscription because f + 1 replicas report that it cannot be served.
      *
-     * @param place for {@link Events.Standing#GONE}, the position after which events are still available
+     * @param position for {@link Events.Availability#GONE}, the position after which events are still available
      */
-    record EndFollowing(long ticket, Events.Standing why, Place place) implements Effect {}
+    record EndSubscription(long ticket, Events.Availability reason, Place position) implements Effect {}
 
-    /** Ends a subscription whose start position lies beyond {@code reached}, the cluster's current position. */
-    record FollowingAhead(long ticket, Place reached) implements Effect {}
+    /** Ends a subscription whose start position lies beyond {@code clusterPosition}, the cluster's current position. */
+    record SubscriptionAhead(long ticket, Place clusterPosition) implements Effect {}
 
-    /** Ends a subscription at {@code place} because a quorum of replicas keeps rejecting this client's key. */
-    record FollowingRejected(long ticket, Place place) implements Effect {}
+    /** Ends a subscription at {@code position} because a quorum of replicas keeps rejecting this client's key. */
+    record SubscriptionRejected(long ticket, Place position) implements Effect {}
 
     /** Reports, for the operator's log, that a replica sent events that differ from those of f + 1 replicas. */
-    record Distrust(int replica) implements Effect {}
+    record ReportForgedEvents(int replica) implements Effect {}
 
     /**
      * Requests a new session because the replicas rejected the current one. The driver responds with {@link
-     * Input.SessionBegan}, and new operations are queued until then.
+     * Input.SessionStarted}, and new operations are queued until then.
      *
      * @param millis the timestamp for the new epoch, because the local time would be rejected again
      */

@@ -20,41 +20,41 @@ public sealed interface Input {
      * A query to answer without ordering, if possible.
      *
      * @param ticket identifies the call in later inputs and effects; must exceed every earlier ticket
-     * @param upToDate true for a linearizable read, false if a stale result is acceptable
+     * @param linearizable true for a linearizable read, false if a stale result is acceptable
      */
-    record Read(long ticket, Bytes operation, boolean upToDate) implements Input {}
+    record Read(long ticket, Bytes operation, boolean linearizable) implements Input {}
 
     /** Abandons a call that has timed out or was cancelled. The core responds with {@link Effect.Fail}. */
     record Abandon(long ticket) implements Input {}
 
     /** An input for one subscription. */
-    sealed interface ForFollower extends Input {
+    sealed interface SubscriptionInput extends Input {
         /** Returns the ticket that identifies the subscription. */
         long ticket();
     }
 
     /**
-     * Starts a subscription, whose events are delivered with {@link Effect.Tell}.
+     * Starts a subscription, whose events are delivered with {@link Effect.DeliverEvents}.
      *
      * @param ticket a ticket that no subscription has used before
      * @param prefix the key prefix of the events
-     * @param below the exclusive upper bound for keys, or empty for no bound
+     * @param upperBound the exclusive upper bound for keys, or empty for no bound
      * @param after the position to start after
      */
-    record Follow(long ticket, Bytes prefix, Bytes below, Place after) implements ForFollower {}
+    record Subscribe(long ticket, Bytes prefix, Bytes upperBound, Place after) implements SubscriptionInput {}
 
     /** Acknowledges that the subscriber has consumed this many bytes of events. */
-    record Taken(long ticket, long bytes) implements ForFollower {}
+    record EventsConsumed(long ticket, long bytes) implements SubscriptionInput {}
 
     /**
-     * Requests an {@link Effect.Synced} once the subscriber has the events of all operations completed so far.
+     * Requests an {@link Effect.CompleteSync} once the subscriber has the events of all operations completed so far.
      *
-     * @param sync identifies this request
+     * @param syncTicket identifies this request
      */
-    record Sync(long ticket, long sync) implements ForFollower {}
+    record Sync(long ticket, long syncTicket) implements SubscriptionInput {}
 
     /** Ends a subscription. No further effects are emitted for it. */
-    record Unfollow(long ticket) implements ForFollower {}
+    record Unsubscribe(long ticket) implements SubscriptionInput {}
 
     /** A verified message from a replica. */
     record Received(Verified<?> message) implements Input {}
@@ -69,7 +69,7 @@ public sealed interface Input {
      * @param era the number of the new era
      * @param parameters the parameters of that era
      */
-    record Regrouped(Members members, long era, ProtocolParameters parameters) implements Input {}
+    record MembershipChanged(Members members, long era, ProtocolParameters parameters) implements Input {}
 
     /** A replica rejected this client's key. This holds until a connection to that replica comes up. */
     record KeyRejected(int replica) implements Input {}
@@ -82,14 +82,14 @@ public sealed interface Input {
      * driver does the latter after an idle period, because replicas retain only a client's most recently used sessions.
      *
      * @param epoch must exceed the previous epoch, unless that one was rejected as being in the future
-     * @param asks whether to probe the session before sending operations, because the epoch's clock may be wrong
+     * @param needsProbe whether to probe the session before sending operations, because the epoch's clock may be wrong
      */
-    record SessionBegan(long epoch, boolean asks) implements Input {
+    record SessionStarted(long epoch, boolean needsProbe) implements Input {
         /** The number of random bits below the timestamp in an epoch. */
         public static final int RANDOM_BITS = 20;
 
         /** Starts a session without requesting a probe. */
-        public SessionBegan(long epoch) {
+        public SessionStarted(long epoch) {
             this(epoch, false);
         }
     }

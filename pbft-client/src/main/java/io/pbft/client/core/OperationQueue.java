@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
 /** The operations that are waiting to be sent for ordering, in ticket order. Not thread-safe. */
 final class OperationQueue {
     /** @param read whether this is a read that fell back to ordering */
-    record Waiting(long ticket, Bytes operation, boolean read) {}
+    record QueuedOperation(long ticket, Bytes operation, boolean read) {}
 
-    private final TreeMap<Long, Waiting> queue = new TreeMap<>();
+    private final TreeMap<Long, QueuedOperation> queue = new TreeMap<>();
 
     /** The total size of the queued operations. */
     private long bytes;
@@ -30,15 +30,15 @@ final class OperationQueue {
         return bytes;
     }
 
-    void add(Waiting waiting) {
+    void add(QueuedOperation waiting) {
         queue.put(waiting.ticket(), waiting);
         bytes += waiting.operation().size();
     }
 
     /** Removes and returns the operation with this ticket, or null if it is not queued. */
     @Nullable
-    Waiting remove(long ticket) {
-        Waiting waiting = queue.remove(ticket);
+    QueuedOperation remove(long ticket) {
+        QueuedOperation waiting = queue.remove(ticket);
         if (waiting != null) {
             bytes -= waiting.operation().size();
         }
@@ -46,12 +46,12 @@ final class OperationQueue {
     }
 
     /** Removes as many operations as fit into one request, up to {@code operationsMax}. */
-    List<Waiting> take(int operationsMax) {
-        List<Waiting> taken = new ArrayList<>();
+    List<QueuedOperation> take(int operationsMax) {
+        List<QueuedOperation> taken = new ArrayList<>();
         long takenBytes = 0;
-        Iterator<Waiting> waiting = queue.values().iterator();
+        Iterator<QueuedOperation> waiting = queue.values().iterator();
         while (waiting.hasNext() && taken.size() < operationsMax) {
-            Waiting next = waiting.next();
+            QueuedOperation next = waiting.next();
             if (takenBytes + next.operation().size() > Limits.REQUEST_BYTES_MAX) {
                 break;
             }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the replies to one sent operation. It stores at most one leaf, root and path per replica. Until the replicas
- * agree, it also stores at most one result per replica, limited by {@link HeldBytes}. Not thread-safe.
+ * agree, it also stores at most one result per replica, limited by {@link ResultBufferBudget}. Not thread-safe.
  *
  * <p>Only a replica's first leaf counts. The leaf is replicated state, so a correct replica never sends two different
  * leaves for one number. Ignoring later leaves limits f faulty replicas to f votes.
@@ -33,36 +33,36 @@ final class PendingOperation {
     /** Whether this is a read that fell back to ordering. */
     final boolean read;
 
-    private final Digest operation;
+    private final Digest operationDigest;
     private Vote[] votes;
-    private final HeldBytes held;
-    private @Nullable ReplyLeaf agreed;
+    private final ResultBufferBudget resultBuffers;
+    private @Nullable ReplyLeaf agreedLeaf;
     private @Nullable Bytes result;
     private boolean abandoned;
 
     /** Whether only result bytes are still accepted. Votes are frozen, because a proof must come from a single era. */
-    private boolean settled;
+    private boolean votesFrozen;
 
     /** The time of the next result fetch, and the number of fetches so far. Used only after a leaf is agreed. */
     long fetchAtTick;
 
-    int fetches;
+    int fetchCount;
 
     PendingOperation(
             long number,
             long ticket,
             boolean read,
             RequestInFlight inFlight,
-            Digest operation,
+            Digest operationDigest,
             int places,
-            HeldBytes held) {
+            ResultBufferBudget resultBuffers) {
         this.number = number;
         this.ticket = ticket;
         this.read = read;
         this.inFlight = inFlight;
-        this.operation = operation;
+        this.operationDigest = operationDigest;
         this.votes = new Vote[places];
-        this.held = held;
+        this.resultBuffers = resultBuffers;
     }
 
     /** One replica's reply. */
@@ -81,17 +81,17 @@ final class PendingOperation {
     Optional<Ignored> offer(Signed<ReplyRoot> root, Reply.Item item) {
         int replica = root.statement().replica();
         ReplyLeaf leaf = item.leaf();
-        if (!leaf.operation().equals(operation)) {
+        if (!leaf.operation().equals(operationDigest)) {
             return Optional.of(Ignored.WRONG_OPERATION);
         }
-        if (settled) {
-            if (leaf.equals(agreed) && item.result().isPresent()) {
+        if (votesFrozen) {
+            if (leaf.equals(agreedLeaf) && item.result().isPresent()) {
                 result = item.result().get();
             }
             return Optional.empty();
         }
         Vote vote = votes[replica];
-        if (vote != null && agreed == null && isRefusedAgain(vote.leaf, leaf)) {
+        if (vote != null && agreedLeaf == null && supersedesRejection(vote.leaf, leaf)) {
             release(replica, vote);
             vote = null;
         }
@@ -108,7 +108,7 @@ final class PendingOperation {
         return offerResult(replica, vote, item.result().get());
     }
 
-    private static boolean isRefusedAgain(ReplyLeaf earlier, ReplyLeaf later) {
+    private static boolean supersedesRejection(ReplyLeaf earlier, ReplyLeaf later) {
         return switch (earlier.outcome()) {
             case OUT_OF_WINDOW, SESSION_EXPIRED, SESSION_IN_FUTURE -> later.seq() > earlier.seq();
             default -> false;
@@ -117,13 +117,13 @@ final class PendingOperation {
 
     /** The verifier has already checked that the bytes match the digest in the leaf. */
     private Optional<Ignored> offerResult(int replica, Vote vote, Bytes bytes) {
-        if (agreed != null) {
-            if (vote.leaf.result().equals(agreed.result())) {
+        if (agreedLeaf != null) {
+            if (vote.leaf.result().equals(agreedLeaf.result())) {
                 result = bytes;
             }
             return Optional.empty();
         }
-        if (!held.take(replica, bytes.size())) {
+        if (!resultBuffers.tryReserve(replica, bytes.size())) {
             return Optional.of(Ignored.TOO_MUCH_HELD);
         }
         vote.result = bytes;
@@ -134,24 +134,24 @@ final class PendingOperation {
      * Switches to a new membership. An existing agreement remains valid, because it includes a correct replica.
      * Incomplete votes are discarded, because each membership may contain f faulty replicas.
      */
-    void regroup(int places) {
-        if (agreed == null) {
-            releaseHeld();
+    void switchMembership(int places) {
+        if (agreedLeaf == null) {
+            releaseBuffers();
             votes = new Vote[places];
         } else {
-            settled = true;
+            votesFrozen = true;
         }
     }
 
     /** Returns true once, when f + 1 replicas first agree on a leaf. The result bytes may still be missing. */
-    boolean agree(Quorum quorum) {
-        if (agreed != null) {
+    boolean tryAgree(Quorum quorum) {
+        if (agreedLeaf != null) {
             return false;
         }
         for (int i = 0; i < votes.length; i++) {
             Vote candidate = votes[i];
-            if (candidate != null && countEqual(candidate.leaf) >= quorum.weak()) {
-                agreed = candidate.leaf;
+            if (candidate != null && countMatching(candidate.leaf) >= quorum.weak()) {
+                agreedLeaf = candidate.leaf;
                 keepOnlyResultOf(candidate.leaf);
                 return true;
             }
@@ -159,7 +159,7 @@ final class PendingOperation {
         return false;
     }
 
-    private int countEqual(ReplyLeaf leaf) {
+    private int countMatching(ReplyLeaf leaf) {
         int count = 0;
         for (Vote vote : votes) {
             if (vote != null && vote.leaf.equals(leaf)) {
@@ -175,11 +175,11 @@ final class PendingOperation {
                 result = vote.result;
             }
         }
-        releaseHeld();
+        releaseBuffers();
     }
 
-    /** Releases this operation's share of {@link HeldBytes}. */
-    void releaseHeld() {
+    /** Releases this operation's share of {@link ResultBufferBudget}. */
+    void releaseBuffers() {
         for (int i = 0; i < votes.length; i++) {
             Vote vote = votes[i];
             if (vote != null) {
@@ -190,40 +190,40 @@ final class PendingOperation {
 
     private void release(int replica, Vote vote) {
         if (vote.result != null) {
-            held.release(replica, vote.result.size());
+            resultBuffers.release(replica, vote.result.size());
             vote.result = null;
         }
     }
 
-    boolean agreed() {
-        return agreed != null;
+    boolean isAgreed() {
+        return agreedLeaf != null;
     }
 
     /** Returns the reply once f + 1 replicas agree and the result bytes have arrived. */
-    Optional<AgreedReply> answer(Quorum quorum) {
-        if (agreed == null || result == null) {
+    Optional<AgreedReply> agreedReply(Quorum quorum) {
+        if (agreedLeaf == null || result == null) {
             return Optional.empty();
         }
         List<AgreedReply.Attestation> attestations = new ArrayList<>(quorum.weak());
         for (Vote vote : votes) {
-            if (vote != null && vote.leaf.equals(agreed) && attestations.size() < quorum.weak()) {
+            if (vote != null && vote.leaf.equals(agreedLeaf) && attestations.size() < quorum.weak()) {
                 attestations.add(vote.attestation);
             }
         }
-        return Optional.of(new AgreedReply(agreed, result, attestations));
+        return Optional.of(new AgreedReply(agreedLeaf, result, attestations));
     }
 
     /** Returns whether the replica signed the agreed leaf, in which case it has the result if it is correct. */
-    boolean vouches(int replica) {
-        Vote vote = settled ? null : votes[replica];
-        return vote != null && agreed != null && vote.leaf.equals(agreed);
+    boolean signedAgreedLeaf(int replica) {
+        Vote vote = votesFrozen ? null : votes[replica];
+        return vote != null && agreedLeaf != null && vote.leaf.equals(agreedLeaf);
     }
 
-    boolean heardFrom(int replica) {
-        return !settled && votes[replica] != null;
+    boolean hasReplyFrom(int replica) {
+        return !votesFrozen && votes[replica] != null;
     }
 
-    boolean abandoned() {
+    boolean isAbandoned() {
         return abandoned;
     }
 

@@ -21,121 +21,124 @@ final class ReadInFlight {
     final long nonce;
     final long ticket;
     final Bytes operation;
-    final boolean upToDate;
+    final boolean linearizable;
     final long sentAtTick;
 
     /** The replica that sends the full result, or -1 if all replicas do. */
     final int replier;
 
-    private final int needed;
-    private final ReadReply[] answers;
-    private final HeldBytes held;
+    private final int requiredReplies;
+    private final ReadReply[] replies;
+    private final ResultBufferBudget resultBuffers;
 
     ReadInFlight(
             long nonce,
             long ticket,
             Bytes operation,
-            boolean upToDate,
+            boolean linearizable,
             int replier,
             long nowTick,
             Members members,
-            HeldBytes held) {
+            ResultBufferBudget resultBuffers) {
         this.nonce = nonce;
         this.ticket = ticket;
         this.operation = operation;
-        this.upToDate = upToDate;
+        this.linearizable = linearizable;
         this.replier = replier;
         this.sentAtTick = nowTick;
-        this.needed = upToDate ? members.quorum().quorum() : members.quorum().weak();
-        this.answers = new ReadReply[members.end()];
-        this.held = held;
+        this.requiredReplies =
+                linearizable ? members.quorum().quorum() : members.quorum().weak();
+        this.replies = new ReadReply[members.idLimit()];
+        this.resultBuffers = resultBuffers;
     }
 
-    boolean full(int replica) {
+    boolean sendsFullResult(int replica) {
         return replier < 0 || replier == replica;
     }
 
-    boolean heardFrom(int replica) {
-        return answers[replica] != null;
+    boolean hasReplyFrom(int replica) {
+        return replies[replica] != null;
     }
 
     Optional<Ignored> offer(int replica, ReadReply answer) {
-        if (answers[replica] != null) {
-            return Optional.of(answers[replica].equals(answer) ? Ignored.REPEATED : Ignored.CONTRADICTION);
+        if (replies[replica] != null) {
+            return Optional.of(replies[replica].equals(answer) ? Ignored.REPEATED : Ignored.CONTRADICTION);
         }
         if (answer.result().isEmpty()) {
-            answers[replica] = answer;
+            replies[replica] = answer;
             return Optional.empty();
         }
         Bytes result = answer.result().get();
-        if (!held.take(replica, result.size())) {
-            answers[replica] = new ReadReply(
+        if (!resultBuffers.tryReserve(replica, result.size())) {
+            replies[replica] = new ReadReply(
                     nonce, answer.seq(), answer.timeMillis(), answer.outcome(), answer.digest(), Optional.empty());
             return Optional.of(Ignored.TOO_MUCH_HELD);
         }
-        answers[replica] = answer;
+        replies[replica] = answer;
         return Optional.empty();
     }
 
-    void releaseHeld() {
-        for (int i = 0; i < answers.length; i++) {
-            if (answers[i] != null && answers[i].result().isPresent()) {
-                held.release(i, answers[i].result().get().size());
+    void releaseBuffers() {
+        for (int i = 0; i < replies.length; i++) {
+            if (replies[i] != null && replies[i].result().isPresent()) {
+                resultBuffers.release(i, replies[i].result().get().size());
             }
         }
     }
 
     /** Returns the result once enough replies match and the result bytes have arrived. */
-    Optional<AgreedRead> answer(Quorum quorum) {
-        for (ReadReply candidate : answers) {
-            if (candidate != null && candidate.result().isPresent() && countEqual(candidate) >= needed) {
+    Optional<AgreedRead> agreedRead(Quorum quorum) {
+        for (ReadReply candidate : replies) {
+            if (candidate != null && candidate.result().isPresent() && countMatching(candidate) >= requiredReplies) {
                 return Optional.of(new AgreedRead(
                         candidate.outcome(),
                         candidate.result().get(),
-                        vouched(candidate, quorum, true),
-                        vouched(candidate, quorum, false)));
+                        weakQuorumValue(candidate, quorum, true),
+                        weakQuorumValue(candidate, quorum, false)));
             }
         }
         return Optional.empty();
     }
 
     /** Returns whether the missing replies from {@code reachable} replicas can no longer complete the read. */
-    boolean hopeless(boolean[] reachable) {
+    boolean cannotComplete(boolean[] reachable) {
         int missing = 0;
         boolean fullMissing = false;
-        for (int i = 0; i < answers.length; i++) {
-            if (answers[i] == null && reachable[i]) {
+        for (int i = 0; i < replies.length; i++) {
+            if (replies[i] == null && reachable[i]) {
                 missing++;
-                fullMissing |= full(i);
+                fullMissing |= sendsFullResult(i);
             }
         }
         @Nullable ReadReply best = null;
         int bestCount = 0;
-        for (ReadReply candidate : answers) {
-            if (candidate != null && (fullMissing || bytesOf(candidate)) && countEqual(candidate) > bestCount) {
+        for (ReadReply candidate : replies) {
+            if (candidate != null
+                    && (fullMissing || hasResultBytes(candidate))
+                    && countMatching(candidate) > bestCount) {
                 best = candidate;
-                bestCount = countEqual(candidate);
+                bestCount = countMatching(candidate);
             }
         }
-        return best == null ? !fullMissing || missing < needed : bestCount + missing < needed;
+        return best == null ? !fullMissing || missing < requiredReplies : bestCount + missing < requiredReplies;
     }
 
-    private boolean bytesOf(ReadReply answer) {
-        return Arrays.stream(answers)
-                .anyMatch(other -> other != null && other.result().isPresent() && sameAnswer(other, answer));
+    private boolean hasResultBytes(ReadReply answer) {
+        return Arrays.stream(replies)
+                .anyMatch(other -> other != null && other.result().isPresent() && isSameResult(other, answer));
     }
 
-    private int countEqual(ReadReply answer) {
+    private int countMatching(ReadReply answer) {
         int count = 0;
-        for (ReadReply other : answers) {
-            if (other != null && sameAnswer(other, answer)) {
+        for (ReadReply other : replies) {
+            if (other != null && isSameResult(other, answer)) {
                 count++;
             }
         }
         return count;
     }
 
-    private static boolean sameAnswer(ReadReply one, ReadReply other) {
+    private static boolean isSameResult(ReadReply one, ReadReply other) {
         return one.outcome() == other.outcome() && one.digest().equals(other.digest());
     }
 
@@ -143,11 +146,11 @@ final class ReadInFlight {
      * Returns the highest sequence number or time that f + 1 of the matching replies have reached. Matching replies may
      * come from different sequence numbers, and faulty replicas may claim any value.
      */
-    private long vouched(ReadReply answer, Quorum quorum, boolean seq) {
-        long[] claimed = new long[answers.length];
+    private long weakQuorumValue(ReadReply answer, Quorum quorum, boolean seq) {
+        long[] claimed = new long[replies.length];
         int count = 0;
-        for (ReadReply other : answers) {
-            if (other != null && sameAnswer(other, answer)) {
+        for (ReadReply other : replies) {
+            if (other != null && isSameResult(other, answer)) {
                 claimed[count++] = seq ? other.seq() : other.timeMillis();
             }
         }

@@ -21,41 +21,41 @@ import java.util.function.Supplier;
  */
 final class ReplyCollector {
     private final Supplier<Config> config;
-    private final Replicas replicas;
-    private final ViewBelief views;
+    private final ReplicaTracker replicas;
+    private final ViewEstimator viewEstimator;
     private final Session session;
-    private final Outstanding outstanding;
+    private final OutstandingOperations outstanding;
     private final ResultFetches resultFetches;
     private final RequestSender sender;
-    private final Consumer<Ignored> ignored;
+    private final Consumer<Ignored> onIgnored;
 
     ReplyCollector(
             Supplier<Config> config,
-            Replicas replicas,
-            ViewBelief views,
+            ReplicaTracker replicas,
+            ViewEstimator viewEstimator,
             Session session,
-            Outstanding outstanding,
+            OutstandingOperations outstanding,
             ResultFetches resultFetches,
             RequestSender sender,
-            Consumer<Ignored> ignored) {
+            Consumer<Ignored> onIgnored) {
         this.config = config;
         this.replicas = replicas;
-        this.views = views;
+        this.viewEstimator = viewEstimator;
         this.session = session;
         this.outstanding = outstanding;
         this.resultFetches = resultFetches;
         this.sender = sender;
-        this.ignored = ignored;
+        this.onIgnored = onIgnored;
     }
 
     /** Returns whether a reply contains new information. */
-    boolean wants(Reply reply) {
+    boolean needsReply(Reply reply) {
         for (Reply.Item item : reply.items()) {
             ReplyLeaf leaf = item.leaf();
             PendingOperation operation = leaf.epoch() == session.epoch() ? outstanding.operation(leaf.number()) : null;
-            if (session.asksFor(leaf)
+            if (session.isProbeReply(leaf)
                     || (operation != null
-                            && (!operation.agreed() || item.result().isPresent()))) {
+                            && (!operation.isAgreed() || item.result().isPresent()))) {
                 return true;
             }
         }
@@ -65,8 +65,8 @@ final class ReplyCollector {
     /** Attributes the reply to the replica that signed the root, regardless of the connection that delivered it. */
     void onReply(Reply reply, long tick, Effects out) {
         Signed<ReplyRoot> root = reply.root();
-        boolean viewChanged =
-                views.learn(root.statement().replica(), root.statement().view());
+        boolean viewChanged = viewEstimator.recordView(
+                root.statement().replica(), root.statement().view());
         for (Reply.Item item : reply.items()) {
             onLeaf(root, item, tick, out);
         }
@@ -78,35 +78,35 @@ final class ReplyCollector {
     private void onLeaf(Signed<ReplyRoot> root, Reply.Item item, long tick, Effects out) {
         ReplyLeaf leaf = item.leaf();
         if (leaf.client() != config.get().client()) {
-            ignored.accept(Ignored.WRONG_CLIENT);
+            onIgnored.accept(Ignored.WRONG_CLIENT);
             return;
         }
         if (leaf.epoch() != session.epoch()) {
-            ignored.accept(Ignored.WRONG_SESSION);
+            onIgnored.accept(Ignored.WRONG_SESSION);
             return;
         }
-        if (session.asksFor(leaf)) {
+        if (session.isProbeReply(leaf)) {
             session.onReply(root, item, out);
             return;
         }
         PendingOperation operation = outstanding.operation(leaf.number());
         if (operation == null) {
-            ignored.accept(outstanding.unknown(leaf.number()));
+            onIgnored.accept(outstanding.ignoreReason(leaf.number()));
             return;
         }
         if (leaf.outcome() == Outcome.OUT_OF_WINDOW && Era.of(root.statement().view()) > operation.inFlight.era) {
             // This rejection is not final. Once the client receives the new window, it splits the request.
-            ignored.accept(Ignored.WINDOW_REDUCED);
+            onIgnored.accept(Ignored.WINDOW_REDUCED);
             return;
         }
-        operation.offer(root, item).ifPresent(ignored);
-        if (operation.agree(replicas.quorum())) {
+        operation.offer(root, item).ifPresent(onIgnored);
+        if (operation.tryAgree(replicas.quorum())) {
             onAgreed(operation, tick, out);
         }
-        Optional<AgreedReply> answer = operation.answer(replicas.quorum());
+        Optional<AgreedReply> answer = operation.agreedReply(replicas.quorum());
         if (answer.isPresent()) {
             complete(operation, answer.get(), out);
-        } else if (operation.agreed()) {
+        } else if (operation.isAgreed()) {
             resultFetches.fetchWhenDue(operation, tick, out);
         }
     }
@@ -114,22 +114,22 @@ final class ReplyCollector {
     /** Handles agreement by f + 1 replicas, after which this operation no longer needs retransmission. */
     private void onAgreed(PendingOperation operation, long tick, Effects out) {
         RequestInFlight inFlight = operation.inFlight;
-        inFlight.open--;
-        if (!operation.abandoned()) {
-            inFlight.awaited--;
+        inFlight.unagreedCount--;
+        if (!operation.isAbandoned()) {
+            inFlight.awaitedCount--;
         }
-        if (inFlight.open == 0) {
+        if (inFlight.unagreedCount == 0) {
             sender.closeRequest(inFlight, tick, out);
         }
         resultFetches.add(operation, tick);
     }
 
     private void complete(PendingOperation operation, AgreedReply answer, Effects out) {
-        outstanding.forget(operation);
-        session.reached(answer.leaf().timeMillis());
-        replicas.answered(answer.result().size());
-        session.endsWith(answer.leaf().outcome(), answer.leaf().timeMillis());
-        if (!operation.read || !operation.abandoned()) {
+        outstanding.untrack(operation);
+        session.advanceAgreedTime(answer.leaf().timeMillis());
+        replicas.recordResultSize(answer.result().size());
+        session.endIfRejected(answer.leaf().outcome(), answer.leaf().timeMillis());
+        if (!operation.read || !operation.isAbandoned()) {
             out.add(new Effect.Complete(operation.ticket, answer));
         }
     }
@@ -137,29 +137,31 @@ final class ReplyCollector {
     /** Handles an unsigned hint. The client acts only on f + 1 matching hints, since one of those is correct. */
     void onRefusal(int from, Refusal refusal, long tick, Effects out) {
         if (refusal.epoch() != session.epoch()) {
-            ignored.accept(Ignored.WRONG_SESSION);
+            onIgnored.accept(Ignored.WRONG_SESSION);
             return;
         }
-        if (session.asksFor(refusal)) {
+        if (session.isProbeReply(refusal)) {
             session.onRefusal(from, refusal, out);
             return;
         }
         RequestInFlight inFlight = outstanding.request(refusal.number());
         if (inFlight == null) {
-            ignored.accept(outstanding.unknown(refusal.number()));
+            onIgnored.accept(outstanding.ignoreReason(refusal.number()));
             return;
         }
         switch (refusal.reason()) {
             case OVERLOADED -> {
-                inFlight.overloaded |= 1 << from;
-                if (Integer.bitCount(inFlight.overloaded) == replicas.quorum().weak()) {
+                inFlight.overloadedReplicaBits |= 1 << from;
+                if (Integer.bitCount(inFlight.overloadedReplicaBits)
+                        == replicas.quorum().weak()) {
                     sender.backOff(inFlight, tick);
                 }
             }
             case SESSION_EXPIRED -> {
-                inFlight.expired |= 1 << from;
-                if (Integer.bitCount(inFlight.expired) >= replicas.quorum().weak()) {
-                    session.endsWith(Outcome.SESSION_EXPIRED, 0);
+                inFlight.expiredReplicaBits |= 1 << from;
+                if (Integer.bitCount(inFlight.expiredReplicaBits)
+                        >= replicas.quorum().weak()) {
+                    session.endIfRejected(Outcome.SESSION_EXPIRED, 0);
                     outstanding.failAll(out);
                 }
             }

@@ -12,58 +12,61 @@ import java.util.function.Supplier;
  * Combines the queued operations into requests. Not thread-safe.
  *
  * <p>All queued operations are sent as one request. The request is sent immediately if fewer than {@link
- * #FEW_OPERATIONS} are in flight. Otherwise it is sent when the queue exceeds both the number in flight and {@link
- * #WORTH_OPERATIONS}, or after a whole tick without a request. At most {@link Config#requestsMax} requests are in
+ * #LOW_LOAD_OPERATIONS} are in flight. Otherwise it is sent when the queue exceeds both the number in flight and {@link
+ * #BATCH_OPERATIONS_MIN}, or after a whole tick without a request. At most {@link Config#requestsMax} requests are in
  * flight. An idle client therefore adds no delay, and a busy client signs many operations at a time. Concurrent
  * operations may be executed in any order.
  */
 final class RequestBatcher {
     /** While fewer operations are in flight, new ones are sent without batching delay. */
-    static final int FEW_OPERATIONS = 8;
+    static final int LOW_LOAD_OPERATIONS = 8;
 
     /**
      * The primary does not start a second batch for fewer operations. A smaller request would wait at the primary,
      * while later operations would wait at the client and miss their batch.
      */
-    static final int WORTH_OPERATIONS = 32;
+    static final int BATCH_OPERATIONS_MIN = 32;
 
     private final Supplier<Config> config;
-    private final Replicas replicas;
+    private final ReplicaTracker replicas;
     private final Session session;
     private final OperationQueue queue;
-    private final Outstanding outstanding;
-    private final HeldBytes held;
+    private final OutstandingOperations outstanding;
+    private final ResultBufferBudget resultBuffers;
     private final RequestSender sender;
 
     /** Whether this step ends a whole tick without a request, in which case the queue is flushed. */
     private boolean overdue;
 
-    private long sentTick;
+    private long lastSentTick;
 
     RequestBatcher(
             Supplier<Config> config,
-            Replicas replicas,
+            ReplicaTracker replicas,
             Session session,
             OperationQueue queue,
-            Outstanding outstanding,
-            HeldBytes held,
+            OutstandingOperations outstanding,
+            ResultBufferBudget resultBuffers,
             RequestSender sender) {
         this.config = config;
         this.replicas = replicas;
         this.session = session;
         this.queue = queue;
         this.outstanding = outstanding;
-        this.held = held;
+        this.resultBuffers = resultBuffers;
         this.sender = sender;
     }
 
     void tick(long tick) {
-        overdue = tick - sentTick > 1;
+        overdue = tick - lastSentTick > 1;
     }
 
     /** Sends the requests that are due at the end of a step. */
     void sendDue(long tick, Effects out) {
-        while (!queue.isEmpty() && session.isOpen() && (overdue || isWorthARequest()) && outstanding.makeRoom(out)) {
+        while (!queue.isEmpty()
+                && session.isOpen()
+                && (overdue || shouldSendNow())
+                && outstanding.ensureCapacity(out)) {
             sendRequest(tick, out);
         }
     }
@@ -77,40 +80,40 @@ final class RequestBatcher {
      * few operations in flight, the queue is sent immediately. Otherwise the request must be full or carry more
      * operations than are in flight, so that two alternating groups of operations merge into one.
      */
-    private boolean isWorthARequest() {
-        int inFlight = outstanding.awaited();
-        return inFlight < FEW_OPERATIONS
-                || queue.size() > Math.min(Math.max(inFlight, WORTH_OPERATIONS), Limits.REQUEST_OPERATIONS_MAX - 1)
+    private boolean shouldSendNow() {
+        int inFlight = outstanding.awaitedCount();
+        return inFlight < LOW_LOAD_OPERATIONS
+                || queue.size() > Math.min(Math.max(inFlight, BATCH_OPERATIONS_MIN), Limits.REQUEST_OPERATIONS_MAX - 1)
                 || queue.bytes() >= Limits.REQUEST_BYTES_MAX;
     }
 
     private void sendRequest(long tick, Effects out) {
-        List<OperationQueue.Waiting> taken =
-                queue.take((int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.room()));
+        List<OperationQueue.QueuedOperation> taken =
+                queue.take((int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.windowCapacity()));
         List<Bytes> operations = new ArrayList<>(taken.size());
-        for (OperationQueue.Waiting waiting : taken) {
+        for (OperationQueue.QueuedOperation waiting : taken) {
             operations.add(waiting.operation());
         }
         Request request = new Request(
                 config.get().client(),
                 session.epoch(),
-                outstanding.lowest(),
-                outstanding.next(),
+                outstanding.lowestNumber(),
+                outstanding.nextNumber(),
                 replicas.nextReplier(),
                 operations);
         RequestInFlight inFlight = new RequestInFlight(request, tick, sender.retransmitTicks());
         inFlight.era = replicas.era();
         outstanding.add(inFlight);
-        sentTick = tick;
-        for (OperationQueue.Waiting waiting : taken) {
+        lastSentTick = tick;
+        for (OperationQueue.QueuedOperation waiting : taken) {
             outstanding.add(new PendingOperation(
-                    outstanding.next(),
+                    outstanding.nextNumber(),
                     waiting.ticket(),
                     waiting.read(),
                     inFlight,
                     Digest.of(waiting.operation()),
-                    replicas.end(),
-                    held));
+                    replicas.idLimit(),
+                    resultBuffers));
         }
         sender.send(inFlight, out);
     }

@@ -8,10 +8,10 @@ final class RequestInFlight {
     final long sentAtTick;
 
     /** The number of operations without an agreed leaf. Retransmission stops at 0. */
-    int open;
+    int unagreedCount;
 
     /** The number of open operations that have not been abandoned. */
-    int awaited;
+    int awaitedCount;
 
     /** Whether the request was sent to all replicas rather than only to the primary. */
     boolean broadcast;
@@ -19,7 +19,10 @@ final class RequestInFlight {
     /** The era that the client knew when it first sent these operations. */
     long era;
 
-    /** Whether it exceeds a reduced session window. It is then not sent again, but split: see {@link Outstanding#split}. */
+    /**
+     * Whether it exceeds a reduced session window. It is then not sent again, but split: see
+     * {@link OutstandingOperations#splitOversized}.
+     */
     boolean oversized;
 
     /** Whether replicas may still have a request with this first number queued. */
@@ -29,15 +32,15 @@ final class RequestInFlight {
     long retransmitTicks;
 
     /** Bit sets, indexed by replica ID, of the replicas that reported overload or an expired session. */
-    int overloaded;
+    int overloadedReplicaBits;
 
-    int expired;
+    int expiredReplicaBits;
 
     RequestInFlight(Request request, long nowTick, long retransmitTicks) {
         this.request = request;
         this.sentAtTick = nowTick;
-        this.open = request.operations().size();
-        this.awaited = open;
+        this.unagreedCount = request.operations().size();
+        this.awaitedCount = unagreedCount;
         this.retransmitTicks = retransmitTicks;
         this.retransmitAtTick = nowTick + retransmitTicks;
     }
@@ -45,9 +48,9 @@ final class RequestInFlight {
     /**
      * Prepares for a new membership: every member gets the request when it connects, and old rejections are cleared.
      */
-    void regroup() {
+    void switchMembership() {
         broadcast = true;
-        overloaded = 0;
-        expired = 0;
+        overloadedReplicaBits = 0;
+        expiredReplicaBits = 0;
     }
 }

@@ -7,24 +7,24 @@ import java.util.function.Supplier;
 /**
  * Routes and retransmits requests. Not thread-safe.
  *
- * <p>A request goes to the primary that {@link ViewBelief} identifies. If the reply times out or the connection to the
+ * <p>A request goes to the primary that {@link ViewEstimator} identifies. If the reply times out or the connection to the
  * primary breaks, the same signed bytes are broadcast, which makes the backups monitor the primary. The timeout is four
  * times the recent latency, within the bounds in {@link Config}, and doubles with each retransmission.
  *
- * <p>When latency reaches the lower bound, one request in {@link #TELL_ALL_EVERY} is broadcast immediately, so that the
- * backups can detect a slow primary. At a lower latency of at least a few ticks, one in {@link #SAMPLE_EVERY} is
+ * <p>When latency reaches the lower bound, one request in {@link #LATE_BROADCAST_INTERVAL} is broadcast immediately, so that the
+ * backups can detect a slow primary. At a lower latency of at least a few ticks, one in {@link #SAMPLE_BROADCAST_INTERVAL} is
  * broadcast. A request of at least {@link Config#spreadBytes} is spread to all replicas instead of being sent to the
  * primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
  */
 final class RequestSender {
     /** While latency is at least the minimum retransmission timeout, one in this many requests is broadcast. */
-    static final int TELL_ALL_EVERY = 4;
+    static final int LATE_BROADCAST_INTERVAL = 4;
 
     /**
      * The broadcast interval while latency is at least 1/{@link #SAMPLE_DIVISOR} of that timeout and at least {@link
      * #SAMPLE_TICKS_MIN} ticks. Replicas cannot detect shorter delays.
      */
-    static final int SAMPLE_EVERY = 16;
+    static final int SAMPLE_BROADCAST_INTERVAL = 16;
 
     private static final int SAMPLE_DIVISOR = 16;
     private static final int SAMPLE_TICKS_MIN = 3;
@@ -33,23 +33,27 @@ final class RequestSender {
     static final int SAMPLE_BYTES_MAX = 64 << 10;
 
     private final Supplier<Config> config;
-    private final Replicas replicas;
-    private final ViewBelief views;
+    private final ReplicaTracker replicas;
+    private final ViewEstimator viewEstimator;
     private final Session session;
-    private final Outstanding outstanding;
+    private final OutstandingOperations outstanding;
 
     /** The moving average of the reply latency in ticks, scaled by eight. */
-    private long latencyTicks8;
+    private long scaledMeanLatencyTicks;
 
-    private long lateRequests;
-    private long slowRequests;
+    private long lateRequestCount;
+    private long slowRequestCount;
     private long retransmissions;
 
     RequestSender(
-            Supplier<Config> config, Replicas replicas, ViewBelief views, Session session, Outstanding outstanding) {
+            Supplier<Config> config,
+            ReplicaTracker replicas,
+            ViewEstimator viewEstimator,
+            Session session,
+            OutstandingOperations outstanding) {
         this.config = config;
         this.replicas = replicas;
-        this.views = views;
+        this.viewEstimator = viewEstimator;
         this.session = session;
         this.outstanding = outstanding;
     }
@@ -61,50 +65,52 @@ final class RequestSender {
     /** Sends a request for the first time. */
     void send(RequestInFlight inFlight, Effects out) {
         Request request = inFlight.request;
-        if (replicas.up[views.primary()] && !tellsAll(request)) {
+        if (replicas.connected[viewEstimator.primary()] && !shouldBroadcast(request)) {
             out.add(
-                    config.get().spreads(request)
-                            ? new Effect.SpreadRequest(replicas.allUp(), request)
-                            : new Effect.SendRequest(List.of(views.primary()), request));
+                    config.get().shouldBroadcast(request)
+                            ? new Effect.BroadcastLargeRequest(replicas.connectedIds(), request)
+                            : new Effect.SendRequest(List.of(viewEstimator.primary()), request));
         } else {
             sendToAll(inFlight, out);
         }
     }
 
-    private boolean tellsAll(Request request) {
-        long latencyTicks = latencyTicks8 / 8;
+    private boolean shouldBroadcast(Request request) {
+        long latencyTicks = scaledMeanLatencyTicks / 8;
         if (latencyTicks >= config.get().retransmitTicks()) {
-            return ++lateRequests % TELL_ALL_EVERY == 0;
+            return ++lateRequestCount % LATE_BROADCAST_INTERVAL == 0;
         }
         // Offset by the client ID, so that clients running in lockstep do not all broadcast at the same time.
         return latencyTicks >= Math.max(SAMPLE_TICKS_MIN, config.get().retransmitTicks() / SAMPLE_DIVISOR)
                 && request.operationBytes() <= SAMPLE_BYTES_MAX
-                && (++slowRequests + config.get().client()) % SAMPLE_EVERY == 0;
+                && (++slowRequestCount + config.get().client()) % SAMPLE_BROADCAST_INTERVAL == 0;
     }
 
     void sendToAll(RequestInFlight inFlight, Effects out) {
         inFlight.broadcast = true;
-        List<Integer> to = replicas.allUp();
+        List<Integer> to = replicas.connectedIds();
         if (!to.isEmpty()) {
             out.add(new Effect.SendRequest(to, inFlight.request));
         }
     }
 
     long retransmitTicks() {
-        return Math.min(config.get().retransmitTicksMax(), Math.max(config.get().retransmitTicks(), latencyTicks8 / 2));
+        return Math.min(
+                config.get().retransmitTicksMax(),
+                Math.max(config.get().retransmitTicks(), scaledMeanLatencyTicks / 2));
     }
 
     /** Stops retransmitting a request whose outcomes are all agreed, and measures its latency. */
     void closeRequest(RequestInFlight inFlight, long tick, Effects out) {
-        if (outstanding.close(inFlight, out)) {
+        if (outstanding.closeRequest(inFlight, out)) {
             long sample = Math.min(tick - inFlight.sentAtTick, config.get().retransmitTicksMax());
-            latencyTicks8 += sample - latencyTicks8 / 8;
+            scaledMeanLatencyTicks += sample - scaledMeanLatencyTicks / 8;
         }
     }
 
     void tick(long tick, Effects out) {
         outstanding.requests().forEach(inFlight -> retransmitWhenDue(inFlight, tick, out));
-        RequestInFlight question = session.question();
+        RequestInFlight question = session.probeRequest();
         if (question != null) {
             retransmitWhenDue(question, tick, out);
         }
@@ -113,7 +119,7 @@ final class RequestSender {
     private void retransmitWhenDue(RequestInFlight inFlight, long tick, Effects out) {
         if (inFlight.retransmitAtTick <= tick && !inFlight.oversized) {
             backOff(inFlight, tick);
-            inFlight.overloaded = 0;
+            inFlight.overloadedReplicaBits = 0;
             retransmissions++;
             sendToAll(inFlight, out);
         }
@@ -127,21 +133,21 @@ final class RequestSender {
     }
 
     /** Resends the requests that the replica may have missed while it was disconnected. */
-    void onUp(int replica, Effects out) {
+    void onReplicaConnected(int replica, Effects out) {
         for (RequestInFlight inFlight : outstanding.requests()) {
-            if (!inFlight.oversized && (inFlight.broadcast || replica == views.primary())) {
+            if (!inFlight.oversized && (inFlight.broadcast || replica == viewEstimator.primary())) {
                 out.add(new Effect.SendRequest(List.of(replica), inFlight.request));
             }
         }
-        RequestInFlight question = session.question();
+        RequestInFlight question = session.probeRequest();
         if (question != null) {
             out.add(new Effect.SendRequest(List.of(replica), question.request));
         }
     }
 
     /** If the replica is the primary, broadcasts the requests that only it received. */
-    void onDown(int replica, Effects out) {
-        if (replica == views.primary()) {
+    void onReplicaDisconnected(int replica, Effects out) {
+        if (replica == viewEstimator.primary()) {
             for (RequestInFlight inFlight : outstanding.requests()) {
                 if (!inFlight.broadcast) {
                     retransmissions++;
@@ -153,11 +159,11 @@ final class RequestSender {
 
     /** Redirects requests that only the old primary received. The backups forward broadcast requests. */
     void onNewPrimary(Effects out) {
-        int primary = views.primary();
+        int primary = viewEstimator.primary();
         for (RequestInFlight inFlight : outstanding.requests()) {
             if (!inFlight.broadcast) {
                 retransmissions++;
-                if (replicas.up[primary]) {
+                if (replicas.connected[primary]) {
                     out.add(new Effect.SendRequest(List.of(primary), inFlight.request));
                 } else {
                     sendToAll(inFlight, out);

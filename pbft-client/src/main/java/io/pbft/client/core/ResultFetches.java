@@ -12,44 +12,44 @@ import java.util.function.Supplier;
  */
 final class ResultFetches {
     private final Supplier<Config> config;
-    private final Replicas replicas;
+    private final ReplicaTracker replicas;
 
     /** Keyed by operation number. */
-    private final TreeMap<Long, PendingOperation> withoutBytes = new TreeMap<>();
+    private final TreeMap<Long, PendingOperation> awaitingResult = new TreeMap<>();
 
-    private long sent;
+    private long sentCount;
 
-    ResultFetches(Supplier<Config> config, Replicas replicas) {
+    ResultFetches(Supplier<Config> config, ReplicaTracker replicas) {
         this.config = config;
         this.replicas = replicas;
     }
 
     /** Returns the number of fetches sent. */
-    long sent() {
-        return sent;
+    long sentCount() {
+        return sentCount;
     }
 
     void add(PendingOperation operation, long tick) {
-        withoutBytes.put(operation.number, operation);
+        awaitingResult.put(operation.number, operation);
         int named = operation.inFlight.request.replier();
-        boolean worthWaiting = named >= 0 && replicas.up[named] && !operation.heardFrom(named);
-        operation.fetchAtTick = worthWaiting ? tick + config.get().fetchTicks() : tick;
+        boolean worthWaiting = named >= 0 && replicas.connected[named] && !operation.hasReplyFrom(named);
+        operation.fetchAtTick = worthWaiting ? tick + config.get().fetchDelayTicks() : tick;
     }
 
     void remove(PendingOperation operation) {
-        withoutBytes.remove(operation.number);
+        awaitingResult.remove(operation.number);
     }
 
     void tick(long tick, Effects out) {
-        for (PendingOperation operation : withoutBytes.values()) {
+        for (PendingOperation operation : awaitingResult.values()) {
             fetchWhenDue(operation, tick, out);
         }
     }
 
     /** Fetches immediately the results that the disconnected replica was designated to send. */
-    void onDown(int replica, long tick, Effects out) {
-        for (PendingOperation operation : withoutBytes.values()) {
-            if (operation.inFlight.request.replier() == replica && operation.fetches == 0) {
+    void onReplicaDisconnected(int replica, long tick, Effects out) {
+        for (PendingOperation operation : awaitingResult.values()) {
+            if (operation.inFlight.request.replier() == replica && operation.fetchCount == 0) {
                 operation.fetchAtTick = tick;
                 fetchWhenDue(operation, tick, out);
             }
@@ -63,29 +63,29 @@ final class ResultFetches {
         if (operation.fetchAtTick > tick) {
             return;
         }
-        List<Integer> order = order(operation);
-        int round = order.isEmpty() ? 0 : operation.fetches / order.size();
-        long delayTicks = (long) config.get().fetchTicks() << Math.min(round, 20);
+        List<Integer> order = fetchOrder(operation);
+        int round = order.isEmpty() ? 0 : operation.fetchCount / order.size();
+        long delayTicks = (long) config.get().fetchDelayTicks() << Math.min(round, 20);
         operation.fetchAtTick = tick + Math.min(delayTicks, config.get().retransmitTicksMax());
         if (!order.isEmpty()) {
-            int replica = order.get(operation.fetches % order.size());
+            int replica = order.get(operation.fetchCount % order.size());
             out.add(new Effect.Send(replica, new ReplyFetch(operation.inFlight.request.epoch(), operation.number)));
-            operation.fetches++;
-            sent++;
+            operation.fetchCount++;
+            sentCount++;
         }
     }
 
-    private List<Integer> order(PendingOperation operation) {
+    private List<Integer> fetchOrder(PendingOperation operation) {
         List<Integer> order = new ArrayList<>();
         int named = operation.inFlight.request.replier();
-        for (int i = 1; i <= replicas.end(); i++) {
-            int replica = Math.floorMod(named + i, replicas.end());
-            if (replicas.up[replica] && operation.vouches(replica) && replica != named) {
+        for (int i = 1; i <= replicas.idLimit(); i++) {
+            int replica = Math.floorMod(named + i, replicas.idLimit());
+            if (replicas.connected[replica] && operation.signedAgreedLeaf(replica) && replica != named) {
                 order.add(replica);
             }
         }
-        for (int i = 0; i < replicas.end(); i++) {
-            if (replicas.up[i] && !order.contains(i)) {
+        for (int i = 0; i < replicas.idLimit(); i++) {
+            if (replicas.connected[i] && !order.contains(i)) {
                 order.add(i);
             }
         }

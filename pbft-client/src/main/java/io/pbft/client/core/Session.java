@@ -19,37 +19,37 @@ import org.jspecify.annotations.Nullable;
  * ended   -> probing or open    the driver starts a new session once nothing is outstanding
  * </pre>
  *
- * A session is probed only if the clock behind its epoch may be wrong. See {@link SessionOpening}.
+ * A session is probed only if the clock behind its epoch may be wrong. See {@link SessionProbe}.
  */
 final class Session {
     private final Config config;
-    private final Replicas replicas;
-    private final HeldBytes held;
-    private final SessionTime time = new SessionTime();
+    private final ReplicaTracker replicas;
+    private final ResultBufferBudget resultBuffers;
+    private final SessionTimestampSearch timestampSearch = new SessionTimestampSearch();
     private long epoch;
 
     /** The probe in progress, if any. No operation is sent until it completes. */
-    private @Nullable SessionOpening opening;
+    private @Nullable SessionProbe probe;
 
     /** The reason why the session is ending or has ended. No further operations are sent once it is set. */
-    private Optional<Outcome> ends = Optional.empty();
+    private Optional<Outcome> endReason = Optional.empty();
 
     /** Whether the driver was asked to start the next session. */
-    private boolean nextAsked;
+    private boolean nextSessionRequested;
 
     /** The timestamp for the next session after a rejection. */
-    private long nextMillis;
+    private long nextSessionMillis;
 
     /** The latest agreed time that f + 1 replicas have reported, or 0 before the first reply. */
     private long agreedMillis;
 
     /** Whether the replicas accept epochs from this client's clock, so that no probe is needed. */
-    private boolean clockFits = true;
+    private boolean clockAccepted = true;
 
-    Session(Config config, Replicas replicas, HeldBytes held, long epoch) {
+    Session(Config config, ReplicaTracker replicas, ResultBufferBudget resultBuffers, long epoch) {
         this.config = config;
         this.replicas = replicas;
-        this.held = held;
+        this.resultBuffers = resultBuffers;
         this.epoch = epoch;
     }
 
@@ -61,62 +61,62 @@ final class Session {
         return agreedMillis;
     }
 
-    void reached(long millis) {
+    void advanceAgreedTime(long millis) {
         agreedMillis = Math.max(agreedMillis, millis);
     }
 
     /** Returns whether operations may be sent. */
     boolean isOpen() {
-        return ends.isEmpty() && opening == null;
+        return endReason.isEmpty() && probe == null;
     }
 
     /** Switches the probe to a new membership. */
-    void regroup() {
-        if (opening != null) {
-            opening.regroup();
+    void switchMembership() {
+        if (probe != null) {
+            probe.switchMembership();
         }
     }
 
     /** Returns the probe request, or null if no probe is in progress. */
     @Nullable
-    RequestInFlight question() {
-        return opening == null ? null : opening.inFlight;
+    RequestInFlight probeRequest() {
+        return probe == null ? null : probe.inFlight;
     }
 
-    boolean asksFor(ReplyLeaf leaf) {
-        return opening != null && opening.concerns(leaf);
+    boolean isProbeReply(ReplyLeaf leaf) {
+        return probe != null && probe.matches(leaf);
     }
 
     void onReply(Signed<ReplyRoot> root, Reply.Item item, Effects out) {
-        if (opening != null) {
-            opening.offer(root, item).ifPresent(leaf -> onAnswer(leaf.outcome(), leaf.timeMillis(), out));
+        if (probe != null) {
+            probe.offer(root, item).ifPresent(leaf -> onProbeOutcome(leaf.outcome(), leaf.timeMillis(), out));
         }
     }
 
-    boolean asksFor(Refusal refusal) {
-        return opening != null && refusal.number() == SessionOpening.NUMBER;
+    boolean isProbeReply(Refusal refusal) {
+        return probe != null && refusal.number() == SessionProbe.PROBE_NUMBER;
     }
 
     void onRefusal(int from, Refusal refusal, Effects out) {
-        if (opening != null && refusal.reason() == Refusal.Reason.SESSION_EXPIRED && opening.isRefusedBy(from)) {
-            onAnswer(Outcome.SESSION_EXPIRED, 0, out);
+        if (probe != null && refusal.reason() == Refusal.Reason.SESSION_EXPIRED && probe.recordRejection(from)) {
+            onProbeOutcome(Outcome.SESSION_EXPIRED, 0, out);
         }
     }
 
     /** Handles the probe's outcome. A rejection ends the session and selects a better time for the next one. */
-    private void onAnswer(Outcome outcome, long atMillis, Effects out) {
-        closeOpening(out);
-        reached(atMillis);
-        if (!endsWith(outcome, atMillis)) {
-            clockFits = time.found();
+    private void onProbeOutcome(Outcome outcome, long atMillis, Effects out) {
+        closeProbe(out);
+        advanceAgreedTime(atMillis);
+        if (!endIfRejected(outcome, atMillis)) {
+            clockAccepted = timestampSearch.reset();
         }
     }
 
-    private void closeOpening(Effects out) {
-        if (opening != null) {
-            opening.forget();
-            opening = null;
-            out.add(new Effect.ForgetRequest(SessionOpening.NUMBER));
+    private void closeProbe(Effects out) {
+        if (probe != null) {
+            probe.releaseBuffers();
+            probe = null;
+            out.add(new Effect.ReleaseRequest(SessionProbe.PROBE_NUMBER));
         }
     }
 
@@ -125,45 +125,51 @@ final class Session {
      *
      * @param atMillis the agreed time of the outcome, or 0 if unknown
      */
-    boolean endsWith(Outcome outcome, long atMillis) {
+    boolean endIfRejected(Outcome outcome, long atMillis) {
         if (outcome != Outcome.SESSION_EXPIRED && outcome != Outcome.SESSION_IN_FUTURE) {
             return false;
         }
-        if (ends.isEmpty()) {
-            ends = Optional.of(outcome);
-            clockFits = false;
-            nextMillis = time.after(outcome, epoch >>> Input.SessionBegan.RANDOM_BITS, atMillis);
+        if (endReason.isEmpty()) {
+            endReason = Optional.of(outcome);
+            clockAccepted = false;
+            nextSessionMillis =
+                    timestampSearch.nextAfterRejection(outcome, epoch >>> Input.SessionStarted.RANDOM_BITS, atMillis);
         }
         return true;
     }
 
     /** Requests the next session once an ending session has drained. Abandoned operations are dropped, not awaited. */
-    void endWhenDrained(Outstanding outstanding, Effects out) {
-        if (ends.isEmpty() || nextAsked) {
+    void endWhenDrained(OutstandingOperations outstanding, Effects out) {
+        if (endReason.isEmpty() || nextSessionRequested) {
             return;
         }
         outstanding.dropAbandoned(out);
         if (outstanding.isEmpty()) {
-            nextAsked = true;
-            out.add(new Effect.BeginSession(ends.get(), nextMillis));
+            nextSessionRequested = true;
+            out.add(new Effect.BeginSession(endReason.get(), nextSessionMillis));
         }
     }
 
-    /** Starts the next session. The caller must send its {@link #question}, if there is one. */
-    void begin(Input.SessionBegan began, Outstanding outstanding, long tick, long retransmitTicks, Effects out) {
+    /** Starts the next session. The caller must send its {@link #probeRequest}, if there is one. */
+    void begin(
+            Input.SessionStarted began,
+            OutstandingOperations outstanding,
+            long tick,
+            long retransmitTicks,
+            Effects out) {
         // The epoch may decrease only after a session that was in the future.
-        boolean earlier = ends.equals(Optional.of(Outcome.SESSION_IN_FUTURE)) && began.epoch() < epoch;
+        boolean earlier = endReason.equals(Optional.of(Outcome.SESSION_IN_FUTURE)) && began.epoch() < epoch;
         if (!outstanding.isEmpty() || (began.epoch() <= epoch && !earlier)) {
             throw new IllegalArgumentException("session " + began.epoch() + " after " + epoch + " with "
                     + outstanding.size() + " operations outstanding");
         }
-        closeOpening(out);
+        closeProbe(out);
         epoch = began.epoch();
         outstanding.beginSession();
-        ends = Optional.empty();
-        nextAsked = false;
-        if (began.asks() || !clockFits) {
-            opening = new SessionOpening(config, replicas, epoch, held, tick, retransmitTicks);
+        endReason = Optional.empty();
+        nextSessionRequested = false;
+        if (began.needsProbe() || !clockAccepted) {
+            probe = new SessionProbe(config, replicas, epoch, resultBuffers, tick, retransmitTicks);
         }
     }
 }

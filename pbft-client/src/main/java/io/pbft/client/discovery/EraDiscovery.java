@@ -12,21 +12,21 @@ import java.util.List;
 /** Runs a {@link ProofSearch} with the key of a client, an administrator or a recovery agent. */
 public final class EraDiscovery {
     /** A search that returns its proofs ends once it has this many, which bounds its heap. */
-    private static final int LINKS_MAX = 4_096;
+    private static final int PROOFS_MAX = 4_096;
 
     /**
      * The newest proven configuration.
      *
-     * @param links the verified proofs that lead to it from the known configuration
+     * @param proofs the verified proofs that lead to it from the known configuration
      */
-    public record Found(ClusterConfig config, List<Link> links) {
-        public Found {
-            links = List.copyOf(links);
+    public record ProvenConfig(ClusterConfig config, List<Link> proofs) {
+        public ProvenConfig {
+            proofs = List.copyOf(proofs);
         }
 
         /** Returns whether the search ended early, so that the caller must store the proofs and search again. */
         public boolean isPartial() {
-            return links.size() >= LINKS_MAX;
+            return proofs.size() >= PROOFS_MAX;
         }
     }
 
@@ -34,17 +34,17 @@ public final class EraDiscovery {
 
     /** Returns {@code known} with the current replicas. The clients and administrators are left unchanged. */
     public static ClusterConfig refresh(ClusterConfig known, int client, Bytes privateKey) {
-        return newest(known, client, privateKey).with(known.administrators());
+        return newestConfig(known, client, privateKey).with(known.administrators());
     }
 
     /** Returns the newest configuration that the replicas prove, or {@code known} if they prove no later era. */
-    public static ClusterConfig newest(ClusterConfig known, int client, Bytes privateKey) {
+    public static ClusterConfig newestConfig(ClusterConfig known, int client, Bytes privateKey) {
         return new ProofSearch(NodeId.client(client), privateKey, Bytes.EMPTY, 0, ProofSearch.TIMEOUT)
                 .run(known, known.replicas(), links -> true);
     }
 
-    /** Works like {@link #newest}, but also returns the proofs. */
-    public static Found find(ClusterConfig known, int client, Bytes privateKey) {
+    /** Works like {@link #newestConfig}, but also returns the proofs. */
+    public static ProvenConfig find(ClusterConfig known, int client, Bytes privateKey) {
         return find(known, client, privateKey, known.era().number(), ProofSearch.TIMEOUT);
     }
 
@@ -52,17 +52,18 @@ public final class EraDiscovery {
      * Waits on open connections for the next era, because repeated handshakes would slow down the replicas. Returns
      * {@code known} if no later era is proven in time, which may happen before the timeout if replicas are unreachable.
      */
-    public static Found awaitNext(ClusterConfig known, int client, Bytes privateKey, Duration timeout) {
+    public static ProvenConfig awaitNext(ClusterConfig known, int client, Bytes privateKey, Duration timeout) {
         return find(known, client, privateKey, known.era().number() + 1, timeout);
     }
 
-    private static Found find(ClusterConfig known, int client, Bytes privateKey, long awaitedEra, Duration timeout) {
+    private static ProvenConfig find(
+            ClusterConfig known, int client, Bytes privateKey, long awaitedEra, Duration timeout) {
         List<Link> all = new ArrayList<>();
         ClusterConfig newest = new ProofSearch(NodeId.client(client), privateKey, Bytes.EMPTY, awaitedEra, timeout)
                 .run(known, known.replicas(), links -> {
                     all.addAll(links);
-                    return all.size() < LINKS_MAX;
+                    return all.size() < PROOFS_MAX;
                 });
-        return new Found(newest, all);
+        return new ProvenConfig(newest, all);
     }
 }

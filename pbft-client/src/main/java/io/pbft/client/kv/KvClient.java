@@ -143,7 +143,7 @@ public final class KvClient {
         return client.follow(prefix, below, after, new Follower<>() {
             @Override
             public void onEvents(List<Emitted> events) {
-                follower.onEvents(events.stream().map(KvClient::event).toList());
+                follower.onEvents(events.stream().map(KvClient::decodeEvent).toList());
             }
 
             @Override
@@ -158,7 +158,7 @@ public final class KvClient {
         });
     }
 
-    private static KvEvent event(Emitted emitted) {
+    private static KvEvent decodeEvent(Emitted emitted) {
         try {
             return KvEvent.of(emitted);
         } catch (MalformedMessage e) {
@@ -169,12 +169,12 @@ public final class KvClient {
 
     private <R extends KvResult, T> CompletableFuture<Answer<T>> submit(
             KvOperation operation, Class<R> kind, Function<R, T> value) {
-        return client.submit(operation.encode()).thenApply(reply -> answer(reply, kind, value));
+        return client.submit(operation.encode()).thenApply(reply -> toAnswer(reply, kind, value));
     }
 
     private <R extends KvResult, T> CompletableFuture<Answer<T>> read(
             KvOperation operation, ReadMode mode, Class<R> kind, Function<R, T> value) {
-        return client.read(operation.encode(), mode).thenApply(reply -> answer(reply, kind, value));
+        return client.read(operation.encode(), mode).thenApply(reply -> toAnswer(reply, kind, value));
     }
 
     private <R extends KvResult> R call(KvOperation operation, Class<R> kind) {
@@ -185,7 +185,7 @@ public final class KvClient {
         return decode(client.query(operation.encode(), ReadMode.FAST), kind);
     }
 
-    private static <R extends KvResult, T> Answer<T> answer(Reply reply, Class<R> kind, Function<R, T> value) {
+    private static <R extends KvResult, T> Answer<T> toAnswer(Reply reply, Class<R> kind, Function<R, T> value) {
         return new Answer<>(value.apply(decode(reply, kind)), reply.seq(), reply.timeMillis(), reply.receipt());
     }
 

@@ -25,7 +25,7 @@ public final class FrameBacklog {
     }
 
     /** Counts a frame, and pauses the connection if a limit is reached. */
-    public synchronized void put(Bytes frame) {
+    public synchronized void add(Bytes frame) {
         frames++;
         bytes += frame.size();
         if (frames >= FRAMES_MAX || bytes >= BYTES_MAX) {
@@ -35,7 +35,7 @@ public final class FrameBacklog {
     }
 
     /** Releases a frame, and resumes reading once the backlog has shrunk to half of both limits. */
-    public synchronized void take(Bytes frame) {
+    public synchronized void release(Bytes frame) {
         frames--;
         bytes -= frame.size();
         if (paused && frames <= FRAMES_MAX / 2 && bytes <= BYTES_MAX / 2) {

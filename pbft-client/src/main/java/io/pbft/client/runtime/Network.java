@@ -13,7 +13,7 @@ public interface Network extends AutoCloseable {
         void onConnection(int replica, boolean up);
 
         /** Reports the era that a replica announced in its handshake, before the connection is reported as up. */
-        public default void onEra(int replica, long era) {}
+        public default void onEraAnnounced(int replica, long era) {}
 
         /** Reports that a replica rejected this client's key. */
         default void onKeyRejected(int replica) {}
@@ -41,7 +41,7 @@ public interface Network extends AutoCloseable {
      * Switches to the replicas of {@code next}, and retains the connections to replicas whose key and address are
      * unchanged. The listener must treat all replicas as down; each connected replica is then reported again.
      */
-    void regroup(ClusterConfig next);
+    void switchMembership(ClusterConfig next);
 
     /** Looks for a later era in the background if unknown replica keys keep the client from reaching a quorum. */
     public default void discover(ClusterConfig known) {}

@@ -1,6 +1,6 @@
 package io.pbft.client.runtime;
 
-import static io.pbft.client.core.Input.SessionBegan.RANDOM_BITS;
+import static io.pbft.client.core.Input.SessionStarted.RANDOM_BITS;
 
 import java.security.SecureRandom;
 import java.util.concurrent.TimeUnit;
@@ -13,18 +13,18 @@ import java.util.function.LongSupplier;
  */
 public final class SessionEpochs {
     /** A larger difference between the wall and monotonic clocks indicates a clock step or a suspended machine. */
-    private static final long STEP_MILLIS_MIN = 1_000;
+    private static final long CLOCK_STEP_MILLIS_MIN = 1_000;
 
     private final SecureRandom random = new SecureRandom();
     private final LongSupplier wallMillis;
     private final LongSupplier nanoTime;
-    private long last;
+    private long lastEpoch;
 
     /** The offset from the local clock to a time that the replicas accept. */
-    private long aheadMillis;
+    private long clockOffsetMillis;
 
-    private long readMillis;
-    private long readNanos;
+    private long lastWallMillis;
+    private long lastMonotonicNanos;
 
     public SessionEpochs() {
         this(System::currentTimeMillis, System::nanoTime);
@@ -33,24 +33,24 @@ public final class SessionEpochs {
     SessionEpochs(LongSupplier wallMillis, LongSupplier nanoTime) {
         this.wallMillis = wallMillis;
         this.nanoTime = nanoTime;
-        this.readMillis = wallMillis.getAsLong();
-        this.readNanos = nanoTime.getAsLong();
+        this.lastWallMillis = wallMillis.getAsLong();
+        this.lastMonotonicNanos = nanoTime.getAsLong();
     }
 
     public long next() {
-        last = Math.max(last + 1, draw(wallMillis.getAsLong() + aheadMillis));
-        return last;
+        lastEpoch = Math.max(lastEpoch + 1, randomEpochAt(wallMillis.getAsLong() + clockOffsetMillis));
+        return lastEpoch;
     }
 
     /** Returns an epoch at the given time after the replicas rejected the previous one, and retains the offset. */
-    public long at(long millis) {
-        aheadMillis = millis - wallMillis.getAsLong();
-        long drawn = draw(millis);
-        last = drawn == last ? last + 1 : drawn;
-        return last;
+    public long nextAt(long millis) {
+        clockOffsetMillis = millis - wallMillis.getAsLong();
+        long drawn = randomEpochAt(millis);
+        lastEpoch = drawn == lastEpoch ? lastEpoch + 1 : drawn;
+        return lastEpoch;
     }
 
-    private long draw(long millis) {
+    private long randomEpochAt(long millis) {
         return millis << RANDOM_BITS | random.nextInt(1 << RANDOM_BITS);
     }
 
@@ -58,10 +58,10 @@ public final class SessionEpochs {
     public boolean hasClockStepped() {
         long nowMillis = wallMillis.getAsLong();
         long nowNanos = nanoTime.getAsLong();
-        long passedMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - readNanos);
-        boolean stepped = Math.abs(nowMillis - readMillis - passedMillis) > STEP_MILLIS_MIN;
-        readMillis = nowMillis;
-        readNanos = nowNanos;
+        long passedMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - lastMonotonicNanos);
+        boolean stepped = Math.abs(nowMillis - lastWallMillis - passedMillis) > CLOCK_STEP_MILLIS_MIN;
+        lastWallMillis = nowMillis;
+        lastMonotonicNanos = nowNanos;
         return stepped;
     }
 }

@@ -41,22 +41,22 @@ public final class ServiceClient<Q, R> {
 
     /** Executes an operation and waits for the result. */
     public R call(Q operation) {
-        return answer(client.call(service.encode(operation))).value();
+        return toAnswer(client.call(service.encode(operation))).value();
     }
 
     /** Submits an operation asynchronously. */
     public CompletableFuture<Answer<R>> submit(Q operation) {
-        return client.submit(service.encode(operation)).thenApply(this::answer);
+        return client.submit(service.encode(operation)).thenApply(this::toAnswer);
     }
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
     public R query(Q question) {
-        return answer(client.query(service.encode(question), ReadMode.FAST)).value();
+        return toAnswer(client.query(service.encode(question), ReadMode.FAST)).value();
     }
 
     /** Submits a query asynchronously. */
     public CompletableFuture<Answer<R>> read(Q question, ReadMode mode) {
-        return client.read(service.encode(question), mode).thenApply(this::answer);
+        return client.read(service.encode(question), mode).thenApply(this::toAnswer);
     }
 
     /**
@@ -64,7 +64,7 @@ public final class ServiceClient<Q, R> {
      * run the {@code Bundles} layer.
      */
     public List<R> callAll(List<Q> operations) {
-        return results(client.call(bundle(operations)));
+        return decodeResults(client.call(bundle(operations)));
     }
 
     /**
@@ -72,7 +72,7 @@ public final class ServiceClient<Q, R> {
      * the {@code Bundles} layer, and the call fails if any query fails.
      */
     public List<R> queryAll(List<Q> questions) {
-        return results(client.query(bundle(questions), ReadMode.FAST));
+        return decodeResults(client.query(bundle(questions), ReadMode.FAST));
     }
 
     /**
@@ -87,8 +87,9 @@ public final class ServiceClient<Q, R> {
         return client.follow(wanted, below, after, new Follower<>() {
             @Override
             public void onEvents(List<Emitted> events) {
-                follower.onEvents(
-                        events.stream().map(event -> without(name, event)).toList());
+                follower.onEvents(events.stream()
+                        .map(event -> stripServicePrefix(name, event))
+                        .toList());
             }
 
             @Override
@@ -103,7 +104,7 @@ public final class ServiceClient<Q, R> {
         });
     }
 
-    private static Emitted without(Bytes name, Emitted event) {
+    private static Emitted stripServicePrefix(Bytes name, Emitted event) {
         Bytes key = event.key().slice(name.size(), event.key().size());
         return new Emitted(event.place(), event.timeMillis(), event.client(), key, event.body());
     }
@@ -112,13 +113,13 @@ public final class ServiceClient<Q, R> {
         return Bundle.of(operations.stream().map(service::encode).toList());
     }
 
-    private List<R> results(Reply reply) {
+    private List<R> decodeResults(Reply reply) {
         try {
             return Bundle.results(reply.result()).stream()
                     .map(service.results()::decode)
                     .toList();
         } catch (IllegalArgumentException e) {
-            throw wrongService(e);
+            throw wrongServiceException(e);
         }
     }
 
@@ -131,15 +132,15 @@ public final class ServiceClient<Q, R> {
         return PbftClient.await(answer);
     }
 
-    private Answer<R> answer(Reply reply) {
+    private Answer<R> toAnswer(Reply reply) {
         try {
             return new Answer<>(service.results().decode(reply.result()), reply);
         } catch (IllegalArgumentException e) {
-            throw wrongService(e);
+            throw wrongServiceException(e);
         }
     }
 
-    private static WrongServiceException wrongService(IllegalArgumentException cause) {
+    private static WrongServiceException wrongServiceException(IllegalArgumentException cause) {
         return new WrongServiceException("the cluster's reply is not a result of this service", cause);
     }
 }

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
 /** Feeds inputs to the core and checks its effects. Replies go through real signing, encoding and verification. */
 class ClientCoreTest {
     private static final long EPOCH = 1_000;
-    private static final long NONCE = ClientCore.nonceBefore(EPOCH);
+    private static final long NONCE = ClientCore.initialNonce(EPOCH);
     private static final Bytes OP = Bytes.utf8("op");
     private static final UnaryOperator<Bytes> MACHINE = TestCluster::reverse;
 
@@ -57,10 +57,10 @@ class ClientCoreTest {
 
     @Test
     void largeRequestIsSpreadOnceAndThenRetransmittedNormally() {
-        core = new ClientCore(Config.of(0, Members.first(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
+        core = new ClientCore(Config.of(0, Members.initial(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
         step(new Input.Connection(2, false));
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
-        assertThat(submit(1, OP)).containsExactly(new Effect.SpreadRequest(List.of(0, 1, 3), request));
+        assertThat(submit(1, OP)).containsExactly(new Effect.BroadcastLargeRequest(List.of(0, 1, 3), request));
         assertThat(ticks(60)).containsExactly(new Effect.SendRequest(List.of(0, 1, 3), request));
 
         assertThat(submit(2, Bytes.utf8("o"))).singleElement().isInstanceOf(Effect.SendRequest.class);
@@ -73,11 +73,11 @@ class ClientCoreTest {
 
     @Test
     void batchingWaitsForALargerQueueOrAWholeTickUnderLoad() {
-        int few = RequestBatcher.FEW_OPERATIONS;
+        int few = RequestBatcher.LOW_LOAD_OPERATIONS;
         assertThat(operations(submit(1, 1))).hasSize(1);
         assertThat(operations(submit(2, few))).hasSize(few);
 
-        int worth = RequestBatcher.WORTH_OPERATIONS;
+        int worth = RequestBatcher.BATCH_OPERATIONS_MIN;
         assertThat(submit(100, worth)).isEmpty();
         assertThat(operations(submit(200, 1))).hasSize(worth + 1);
 
@@ -98,8 +98,8 @@ class ClientCoreTest {
     private int sentToAll(int latencyTicks, Bytes operation) {
         core = new ClientCore(config, EPOCH);
         int toAll = 0;
-        for (int i = 0; i < 3 * RequestSender.SAMPLE_EVERY; i++) {
-            boolean counts = i >= RequestSender.SAMPLE_EVERY;
+        for (int i = 0; i < 3 * RequestSender.SAMPLE_BROADCAST_INTERVAL; i++) {
+            boolean counts = i >= RequestSender.SAMPLE_BROADCAST_INTERVAL;
             List<Effect> out = submit(i, counts ? operation : OP);
             Request request = onlyRequest(out);
             toAll += counts && out.contains(new Effect.SendRequest(List.of(0, 1, 2, 3), request)) ? 1 : 0;
@@ -111,9 +111,9 @@ class ClientCoreTest {
 
     @Test
     void replyReleasesQueuedOperations() {
-        int few = RequestBatcher.FEW_OPERATIONS;
+        int few = RequestBatcher.LOW_LOAD_OPERATIONS;
         onlyRequest(submit(1, few));
-        int many = RequestBatcher.WORTH_OPERATIONS + 1;
+        int many = RequestBatcher.BATCH_OPERATIONS_MIN + 1;
         Request second = onlyRequest(submit(100, many));
         assertThat(submit(200, many)).isEmpty();
 
@@ -134,8 +134,8 @@ class ClientCoreTest {
         List<Effect> out = answer(inFlight.get(0), 0, 1);
 
         Request next = onlyRequest(out);
-        assertThat(next.first()).isEqualTo(5);
-        assertThat(next.lowest()).isEqualTo(2);
+        assertThat(next.firstNumber()).isEqualTo(5);
+        assertThat(next.lowestUnacked()).isEqualTo(2);
         assertThat(next.operations())
                 .containsExactlyElementsOf(IntStream.rangeClosed(5, 9)
                         .mapToObj(i -> Bytes.utf8("op" + i))
@@ -190,13 +190,14 @@ class ClientCoreTest {
                 .isEmpty();
 
         Request third = onlyRequest(answer(first, 0, 1));
-        assertThat(third.lowest()).isEqualTo(3);
-        assertThat(third.first()).isEqualTo(3);
+        assertThat(third.lowestUnacked()).isEqualTo(3);
+        assertThat(third.firstNumber()).isEqualTo(3);
     }
 
     @Test
     void fullQueueFailsOperationsAsOverloaded() {
-        core = new ClientCore(new Config(0, Members.first(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
+        core = new ClientCore(
+                new Config(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
         submit(1, OP);
         submit(2, OP);
         submit(3, OP);
@@ -212,7 +213,7 @@ class ClientCoreTest {
         assertThatThrownBy(() -> submit(6, large(Limits.OPERATION_BYTES_MAX + 1, 0)))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("262145");
-        assertThatThrownBy(() -> step(new Input.SessionBegan(2_000))).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> step(new Input.SessionStarted(2_000))).isInstanceOf(IllegalArgumentException.class);
     }
 
     // ---- TOCS'02, section 2.3.1: "the client waits for f + 1 replies with valid signatures from different replicas"
@@ -225,12 +226,12 @@ class ClientCoreTest {
         assertThat(receive(2, cluster.reply(2, 0, request, 7, MACHINE, true))).isEmpty();
         List<Effect> out = receive(1, cluster.reply(1, 0, request, 7, MACHINE, true));
 
-        assertThat(out).first().isEqualTo(new Effect.ForgetRequest(1));
+        assertThat(out).first().isEqualTo(new Effect.ReleaseRequest(1));
         Effect.Complete complete = (Effect.Complete) out.get(1);
         assertThat(complete.ticket()).isEqualTo(1);
-        assertThat(complete.answer().result()).isEqualTo(Bytes.utf8("po"));
-        assertThat(complete.answer().leaf()).isEqualTo(leaf(request, 0, 7, Outcome.EXECUTED, Bytes.utf8("po")));
-        assertThat(complete.answer().attestations())
+        assertThat(complete.reply().result()).isEqualTo(Bytes.utf8("po"));
+        assertThat(complete.reply().leaf()).isEqualTo(leaf(request, 0, 7, Outcome.EXECUTED, Bytes.utf8("po")));
+        assertThat(complete.reply().attestations())
                 .extracting(AgreedReply.Attestation::replica)
                 .containsExactly(1, 2);
         assertThat(core.report().pending()).isZero();
@@ -426,7 +427,8 @@ class ClientCoreTest {
         assertThat(toldAtOnce.subList(0, 6)).containsOnly(1);
         assertThat(toldAtOnce.subList(10, 14)).containsExactlyInAnyOrder(1, 1, 1, 4);
         assertThat(toldAtOnce.subList(14, 18)).containsExactlyInAnyOrder(1, 1, 1, 4);
-        assertThat(toldAtOnce.subList(28, 28 + RequestSender.SAMPLE_EVERY)).containsOnlyOnce(4);
+        assertThat(toldAtOnce.subList(28, 28 + RequestSender.SAMPLE_BROADCAST_INTERVAL))
+                .containsOnlyOnce(4);
         assertThat(toldAtOnce.subList(52, 80)).containsOnly(1);
     }
 
@@ -532,15 +534,15 @@ class ClientCoreTest {
         assertThat(receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, false)))
                 .isEmpty();
         assertThat(receive(3, cluster.reply(3, 0, request, 7, TestCluster::reverse, false)))
-                .containsExactly(new Effect.ForgetRequest(request.first()));
-        assertThat(core.report().lowest()).isEqualTo(request.first());
+                .containsExactly(new Effect.ReleaseRequest(request.firstNumber()));
+        assertThat(core.report().lowest()).isEqualTo(request.firstNumber());
 
-        List<Effect> asked = ticks(config.fetchTicks());
+        List<Effect> asked = ticks(config.fetchDelayTicks());
 
-        assertThat(asked).containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, request.first())));
-        assertThat(ticks(config.fetchTicks()))
+        assertThat(asked).containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, request.firstNumber())));
+        assertThat(ticks(config.fetchDelayTicks()))
                 .as("then the second signer")
-                .containsExactly(new Effect.Send(0, new ReplyFetch(EPOCH, request.first())));
+                .containsExactly(new Effect.Send(0, new ReplyFetch(EPOCH, request.firstNumber())));
         assertThat(completed(receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, true))))
                 .extracting(AgreedReply::result)
                 .containsExactly(TestCluster.reverse(request.operations().get(0)));
@@ -552,15 +554,15 @@ class ClientCoreTest {
         receive(1, cluster.reply(1, 0, request, 7, TestCluster::reverse, false));
         assertThat(receive(3, cluster.reply(3, 0, request, 7, TestCluster::reverse, false)))
                 .containsExactly(
-                        new Effect.ForgetRequest(request.first()),
-                        new Effect.Send(3, new ReplyFetch(EPOCH, request.first())));
+                        new Effect.ReleaseRequest(request.firstNumber()),
+                        new Effect.Send(3, new ReplyFetch(EPOCH, request.firstNumber())));
 
         core = new ClientCore(config, EPOCH);
         Request again = requestWithReplier(1);
         receive(0, cluster.reply(0, 0, again, 7, TestCluster::reverse, false));
         receive(3, cluster.reply(3, 0, again, 7, TestCluster::reverse, false));
         assertThat(step(new Input.Connection(1, false)))
-                .containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, again.first())));
+                .containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, again.firstNumber())));
     }
 
     @Test
@@ -575,15 +577,15 @@ class ClientCoreTest {
 
         assertThat(out)
                 .containsExactly(
-                        new Effect.ForgetRequest(request.first()),
-                        new Effect.Send(2, new ReplyFetch(EPOCH, request.first())));
+                        new Effect.ReleaseRequest(request.firstNumber()),
+                        new Effect.Send(2, new ReplyFetch(EPOCH, request.firstNumber())));
         assertThat(core.report().heldBytes()).as("the wrong result is released").isZero();
     }
 
     @Test
     void unconfirmedResultsAreBufferedUpToALimit() {
         core = new ClientCore(
-                new Config(0, Members.first(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
+                new Config(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
         core.step(together, effects);
         Request request = onlyRequest(effects.drain());
@@ -623,7 +625,7 @@ class ClientCoreTest {
         assertThat(out)
                 .containsExactly(
                         new Effect.Fail(1, Failure.GIVEN_UP),
-                        new Effect.ForgetRequest(1),
+                        new Effect.ReleaseRequest(1),
                         new Effect.SendRequest(
                                 List.of(0), new Request(0, EPOCH, 2, 2, -1, List.of(Bytes.utf8("two")))));
     }
@@ -648,8 +650,8 @@ class ClientCoreTest {
 
         List<Effect> out = submit(9, OP);
 
-        assertThat(out).startsWith(new Effect.Fail(1, Failure.GIVEN_UP), new Effect.ForgetRequest(1));
-        assertThat(onlyRequest(out).lowest()).isEqualTo(2);
+        assertThat(out).startsWith(new Effect.Fail(1, Failure.GIVEN_UP), new Effect.ReleaseRequest(1));
+        assertThat(onlyRequest(out).lowestUnacked()).isEqualTo(2);
     }
 
     // ---- the session ----
@@ -668,7 +670,7 @@ class ClientCoreTest {
                 .containsExactly(Outcome.SESSION_EXPIRED);
         assertThat(out).endsWith(new Effect.BeginSession(Outcome.SESSION_EXPIRED, TestCluster.TIME + 9));
         assertThat(submit(2, OP)).as("waits for the session").isEmpty();
-        Request asked = onlyRequest(step(new Input.SessionBegan(EPOCH + 1)));
+        Request asked = onlyRequest(step(new Input.SessionStarted(EPOCH + 1)));
         assertThat(asked).isEqualTo(asks(EPOCH + 1));
         assertThat(answerOpening(asked, Outcome.OUT_OF_WINDOW))
                 .contains(new Effect.SendRequest(List.of(0), new Request(0, EPOCH + 1, 1, 1, -1, List.of(OP))));
@@ -691,14 +693,14 @@ class ClientCoreTest {
     @Test
     void newSessionMayStartOnlyIfNothingIsOutstanding() {
         Request first = onlyRequest(submit(1, OP));
-        assertThatThrownBy(() -> step(new Input.SessionBegan(EPOCH + 1)))
+        assertThatThrownBy(() -> step(new Input.SessionStarted(EPOCH + 1)))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("1 operations outstanding");
         answer(first, 0, 1);
 
-        assertThat(step(new Input.SessionBegan(EPOCH + 1))).isEmpty();
+        assertThat(step(new Input.SessionStarted(EPOCH + 1))).isEmpty();
         assertThat(onlyRequest(submit(2, OP))).isEqualTo(new Request(0, EPOCH + 1, 1, 1, -1, List.of(OP)));
-        assertThatThrownBy(() -> step(new Input.SessionBegan(EPOCH))).isInstanceOf(IllegalArgumentException.class);
+        assertThatThrownBy(() -> step(new Input.SessionStarted(EPOCH))).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
@@ -714,14 +716,14 @@ class ClientCoreTest {
         assertThat(receive(2, refusal))
                 .containsExactly(
                         new Effect.Fail(1, Failure.SESSION_LOST),
-                        new Effect.ForgetRequest(1),
+                        new Effect.ReleaseRequest(1),
                         new Effect.Fail(2, Failure.GIVEN_UP),
-                        new Effect.ForgetRequest(2),
+                        new Effect.ReleaseRequest(2),
                         new Effect.BeginSession(Outcome.SESSION_EXPIRED, 1_000));
     }
 
     private static Request asks(long epoch) {
-        return new Request(0, epoch, 1, SessionOpening.NUMBER, -1, List.of(Bytes.EMPTY));
+        return new Request(0, epoch, 1, SessionProbe.PROBE_NUMBER, -1, List.of(Bytes.EMPTY));
     }
 
     private List<Effect> answerOpening(Request asked, Outcome outcome) {
@@ -735,7 +737,7 @@ class ClientCoreTest {
 
     @Test
     void operationsWaitForTheSessionProbe() {
-        Request asked = onlyRequest(step(new Input.SessionBegan(EPOCH + 1, true)));
+        Request asked = onlyRequest(step(new Input.SessionStarted(EPOCH + 1, true)));
         assertThat(asked).isEqualTo(asks(EPOCH + 1));
         assertThat(submit(1, OP)).as("waits").isEmpty();
         assertThat(step(new Input.Read(2, OP, false)))
@@ -748,7 +750,7 @@ class ClientCoreTest {
             }
         }
         List<Effect> out = answerOpening(asked, Outcome.OUT_OF_WINDOW);
-        assertThat(out).contains(new Effect.ForgetRequest(SessionOpening.NUMBER));
+        assertThat(out).contains(new Effect.ReleaseRequest(SessionProbe.PROBE_NUMBER));
         assertThat(onlyRequest(out).operations())
                 .as("the read timed out in the meantime")
                 .containsExactly(OP, OP);
@@ -757,18 +759,18 @@ class ClientCoreTest {
 
     @Test
     void rejectedProbeFailsNoOperation() {
-        Request asked = onlyRequest(step(new Input.SessionBegan(2_000L << 20, true)));
+        Request asked = onlyRequest(step(new Input.SessionStarted(2_000L << 20, true)));
         submit(1, OP);
         assertThat(answerOpening(asked, Outcome.SESSION_IN_FUTURE))
                 .containsExactly(
-                        new Effect.ForgetRequest(SessionOpening.NUMBER),
+                        new Effect.ReleaseRequest(SessionProbe.PROBE_NUMBER),
                         new Effect.BeginSession(Outcome.SESSION_IN_FUTURE, 1_000));
         // An earlier epoch may follow. The replicas reject this one as expired.
-        step(new Input.SessionBegan(1_000L << 20));
-        Refusal refusal = new Refusal(1_000L << 20, SessionOpening.NUMBER, Refusal.Reason.SESSION_EXPIRED);
+        step(new Input.SessionStarted(1_000L << 20));
+        Refusal refusal = new Refusal(1_000L << 20, SessionProbe.PROBE_NUMBER, Refusal.Reason.SESSION_EXPIRED);
         assertThat(receive(2, refusal)).isEmpty();
         assertThat(receive(3, refusal)).endsWith(new Effect.BeginSession(Outcome.SESSION_EXPIRED, 1_500));
-        asked = onlyRequest(step(new Input.SessionBegan(1_500L << 20)));
+        asked = onlyRequest(step(new Input.SessionStarted(1_500L << 20)));
         assertThat(onlyRequest(answerOpening(asked, Outcome.OUT_OF_WINDOW)).operations())
                 .containsExactly(OP);
     }
@@ -812,7 +814,7 @@ class ClientCoreTest {
         Config slow = Config.of(Administrators.FIRST_ID, cluster.quorum(), ProtocolParameters.DEFAULT);
         core = new ClientCore(slow, EPOCH);
         step(new Input.Read(1, OP, false));
-        for (int tick = 0; tick < 2 * config.readTicks(); tick++) {
+        for (int tick = 0; tick < 2 * config.readTimeoutTicks(); tick++) {
             assertThat(step(new Input.Tick())).isEmpty();
         }
         receive(0, read(1, 7, "era 3"));
@@ -854,7 +856,7 @@ class ClientCoreTest {
         step(new Input.Read(1, OP, true));
         receive(0, read(1, 7, "value"));
 
-        assertThat(ticks(config.readTicks() - 1)).isEmpty();
+        assertThat(ticks(config.readTimeoutTicks() - 1)).isEmpty();
         assertThat(onlyRequest(ticks(1)).operations()).containsExactly(OP);
         assertThat(receive(1, read(1, 7, "value"))).as("too late").isEmpty();
     }
@@ -907,7 +909,7 @@ class ClientCoreTest {
         assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.READ_UNANSWERED));
 
         step(new Input.Read(2, OP, true));
-        Request ordered = onlyRequest(ticks(config.readTicks()));
+        Request ordered = onlyRequest(ticks(config.readTimeoutTicks()));
         assertThat(step(new Input.Abandon(2))).containsExactly(new Effect.Fail(2, Failure.READ_UNANSWERED));
         assertThat(completed(answer(ordered, 0, 1)))
                 .as("the read was abandoned")
@@ -967,13 +969,14 @@ class ClientCoreTest {
                 Request request = sent.get(random.nextInt(sent.size()));
                 UnaryOperator<Bytes> machine = replica == liar ? operation -> Bytes.utf8("lie") : MACHINE;
                 out = receive(
-                        replica, cluster.reply(replica, 0, request, request.first(), machine, random.nextBoolean()));
+                        replica,
+                        cluster.reply(replica, 0, request, request.firstNumber(), machine, random.nextBoolean()));
             }
             sent.addAll(requests(out));
             for (Effect effect : out) {
                 if (effect instanceof Effect.Complete complete) {
                     completions[(int) complete.ticket()]++;
-                    assertThat(complete.answer().result())
+                    assertThat(complete.reply().result())
                             .isEqualTo(MACHINE.apply(Bytes.utf8("operation " + complete.ticket())));
                 }
             }
@@ -997,8 +1000,8 @@ class ClientCoreTest {
     private static final long SECOND_ERA = 1L << 40;
 
     private List<Effect> reduceWindow(int window) {
-        step(new Input.Regrouped(
-                Members.first(4),
+        step(new Input.MembershipChanged(
+                Members.initial(4),
                 1,
                 ProtocolParameters.builder().sessionWindow(window).build()));
         List<Effect> out = new ArrayList<>();
@@ -1113,12 +1116,12 @@ class ClientCoreTest {
     private static List<AgreedReply> completed(List<Effect> out) {
         return out.stream()
                 .filter(Effect.Complete.class::isInstance)
-                .map(effect -> ((Effect.Complete) effect).answer())
+                .map(effect -> ((Effect.Complete) effect).reply())
                 .toList();
     }
 
     private Config withWindow(int window) {
         return new Config(
-                0, Members.first(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20, 0);
+                0, Members.initial(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20, 0);
     }
 }

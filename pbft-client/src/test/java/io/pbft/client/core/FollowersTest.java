@@ -9,8 +9,8 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Events.Standing;
-import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.Events.Availability;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.proof.EventChain;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,15 +35,15 @@ class FollowersTest {
     private final List<Effect> seen = new ArrayList<>();
 
     /** The latest event query and horizon query that was sent to each replica. */
-    private final Follow[] asked = new Follow[4];
+    private final SubscribeRequest[] asked = new SubscribeRequest[4];
 
-    private final Follow[] horizon = new Follow[4];
+    private final SubscribeRequest[] horizon = new SubscribeRequest[4];
 
     @BeforeEach
     void follow() {
         happens(1, "a", "b", "c");
         happens(3, "d");
-        step(new Input.Follow(TICKET, Bytes.EMPTY, Bytes.EMPTY, Place.START));
+        step(new Input.Subscribe(TICKET, Bytes.EMPTY, Bytes.EMPTY, Place.START));
     }
 
     private void happens(long seq, String... bodies) {
@@ -58,10 +58,10 @@ class FollowersTest {
         core.step(input, effects);
         for (Effect effect : effects.drain()) {
             seen.add(effect);
-            if (effect instanceof Effect.Tell tell) {
+            if (effect instanceof Effect.DeliverEvents tell) {
                 told.addAll(tell.events());
-            } else if (effect instanceof Effect.Send send && send.message() instanceof Follow follow) {
-                Follow[] last = follow.after().equals(Place.NOW) ? horizon : asked;
+            } else if (effect instanceof Effect.Send send && send.message() instanceof SubscribeRequest follow) {
+                SubscribeRequest[] last = follow.after().equals(Place.NOW) ? horizon : asked;
                 if (last[send.to()] == null || last[send.to()].nonce() <= follow.nonce()) {
                     last[send.to()] = follow;
                 }
@@ -79,16 +79,16 @@ class FollowersTest {
         step(new Input.Received(cluster.verified(replica, answer)));
     }
 
-    private static Events answer(Follow question, Place upTo, List<List<Emitted>> links) {
-        EventChain chain = new EventChain(question.full());
+    private static Events answer(SubscribeRequest question, Place upTo, List<List<Emitted>> links) {
+        EventChain chain = new EventChain(question.fullEvents());
         links.forEach(chain::add);
         return new Events(
                 question.id(),
                 question.nonce(),
-                Standing.KEPT,
+                Availability.KEPT,
                 upTo,
                 chain.marks(),
-                question.full() ? Optional.of(chain.content()) : Optional.empty());
+                question.fullEvents() ? Optional.of(chain.content()) : Optional.empty());
     }
 
     /** Returns the reply of a correct replica that has executed up to the given sequence number. */
@@ -107,7 +107,7 @@ class FollowersTest {
 
     private int source() {
         for (int replica = 0; replica < 4; replica++) {
-            if (asked[replica].full()) {
+            if (asked[replica].fullEvents()) {
                 return replica;
             }
         }
@@ -159,8 +159,8 @@ class FollowersTest {
         assertThat(told).isEmpty();
         say(third, honest(third, 3));
         assertThat(told).isEmpty();
-        assertThat(seen).contains(new Effect.Distrust(liar));
-        assertThat(asked[second].full()).as("the next one is the source").isTrue();
+        assertThat(seen).contains(new Effect.ReportForgedEvents(liar));
+        assertThat(asked[second].fullEvents()).as("the next one is the source").isTrue();
         say(second, honest(second, 3));
         assertThat(bodies()).isEqualTo("abcd");
     }
@@ -174,9 +174,9 @@ class FollowersTest {
         say(liar, answer(asked[liar], Place.endOf(3), List.of()));
         say(other(2), honest(other(2), 3));
         say(other(3), honest(other(3), 3));
-        assertThat(seen).contains(new Effect.Distrust(liar));
+        assertThat(seen).contains(new Effect.ReportForgedEvents(liar));
         say(next, late);
-        assertThat(seen).doesNotContain(new Effect.Distrust(next));
+        assertThat(seen).doesNotContain(new Effect.ReportForgedEvents(next));
         say(next, honest(next, 3));
         assertThat(bodies()).isEqualTo("abcd");
     }
@@ -200,9 +200,9 @@ class FollowersTest {
         int second = other(1);
         say(second, honest(second, 3));
         say(other(2), honest(other(2), 3));
-        tick(config.fetchTicks());
-        assertThat(seen).doesNotContain(new Effect.Distrust(silent));
-        assertThat(asked[second].full()).isTrue();
+        tick(config.fetchDelayTicks());
+        assertThat(seen).doesNotContain(new Effect.ReportForgedEvents(silent));
+        assertThat(asked[second].fullEvents()).isTrue();
         say(second, honest(second, 3));
         assertThat(bodies()).isEqualTo("abcd");
     }
@@ -214,8 +214,8 @@ class FollowersTest {
         Events late = honest(slow, 3);
         say(other(1), honest(other(1), 3));
         say(other(2), honest(other(2), 3));
-        tick(config.fetchTicks());
-        assertThat(asked[(slow + 1) % 4].full()).isTrue();
+        tick(config.fetchDelayTicks());
+        assertThat(asked[(slow + 1) % 4].fullEvents()).isTrue();
         say(slow, late);
         assertThat(bodies()).isEqualTo("abcd");
     }
@@ -225,29 +225,29 @@ class FollowersTest {
     void sourceWithATruncatedLogIsNotReportedAsFaulty() {
         int early = source();
         int second = other(1);
-        say(early, new Events(asked[early], Standing.GONE, Place.endOf(3)));
+        say(early, new Events(asked[early], Availability.GONE, Place.endOf(3)));
         say(second, honest(second, 3));
         say(other(2), honest(other(2), 3));
-        assertThat(seen).doesNotContain(new Effect.Distrust(early));
+        assertThat(seen).doesNotContain(new Effect.ReportForgedEvents(early));
         say(second, honest(second, 3));
         assertThat(bodies()).isEqualTo("abcd");
     }
 
     @Test
     void singleReplicaCannotEndASubscription() {
-        say(0, new Events(asked[0], Standing.GONE, Place.endOf(1_000)));
-        say(1, new Events(asked[1], Standing.NONE, Place.endOf(1_000)));
-        assertThat(seen).noneMatch(Effect.EndFollowing.class::isInstance);
-        say(2, new Events(asked[2], Standing.GONE, Place.endOf(7)));
-        assertThat(seen).contains(new Effect.EndFollowing(TICKET, Standing.GONE, Place.endOf(7)));
-        assertThat(core.follows()).isFalse();
+        say(0, new Events(asked[0], Availability.GONE, Place.endOf(1_000)));
+        say(1, new Events(asked[1], Availability.NONE, Place.endOf(1_000)));
+        assertThat(seen).noneMatch(Effect.EndSubscription.class::isInstance);
+        say(2, new Events(asked[2], Availability.GONE, Place.endOf(7)));
+        assertThat(seen).contains(new Effect.EndSubscription(TICKET, Availability.GONE, Place.endOf(7)));
+        assertThat(core.hasSubscriptions()).isFalse();
     }
 
     @Test
     void quietIsReportedOnceTheHorizonIsReached() {
         horizonAnswers(3, 1, 2);
         assertThat(quiet()).as("no events were delivered yet").isEmpty();
-        assertThat(asked[0].until()).isEqualTo(3);
+        assertThat(asked[0].untilSeq()).isEqualTo(3);
         int source = source();
         int witness = other(1);
         say(source, honest(source, 3));
@@ -264,7 +264,7 @@ class FollowersTest {
         say(witness, honest(witness, 3));
         horizonAnswers(3, 1_000_000, 3);
         assertThat(quiet()).isEmpty();
-        say(3, new Events(horizon[3], Standing.KEPT, Place.endOf(3)));
+        say(3, new Events(horizon[3], Availability.KEPT, Place.endOf(3)));
         assertThat(quiet()).containsExactly(Place.endOf(3));
     }
 
@@ -274,36 +274,36 @@ class FollowersTest {
         say(source(), honest(source(), 3));
         say(other(1), honest(other(1), 3));
         step(new Input.Sync(TICKET, 70));
-        Follow first = horizon[3];
+        SubscribeRequest first = horizon[3];
         for (int question = 0; question < 40; question++) {
             horizonAnswers(3, 1_000_000, 3);
             tick(config.retransmitTicks());
         }
         assertThat(horizon[3].nonce()).isEqualTo(first.nonce() + 40);
         assertThat(quiet()).isEmpty();
-        say(3, new Events(first, Standing.KEPT, Place.endOf(3)));
+        say(3, new Events(first, Availability.KEPT, Place.endOf(3)));
         assertThat(quiet()).as("as of the first query").containsExactly(Place.endOf(3));
 
         // From now on, the slow replica answers each query after later ones have started.
         horizonAnswers(3, 1_000_000, 3);
-        Follow second = horizon[3];
+        SubscribeRequest second = horizon[3];
         tick(config.retransmitTicks());
         horizonAnswers(3, 1_000_000, 3);
         tick(config.retransmitTicks());
-        say(3, new Events(second, Standing.KEPT, Place.endOf(3)));
-        assertThat(seen).contains(new Effect.Synced(TICKET, 70, Place.endOf(3)));
+        say(3, new Events(second, Availability.KEPT, Place.endOf(3)));
+        assertThat(seen).contains(new Effect.CompleteSync(TICKET, 70, Place.endOf(3)));
     }
 
     private void horizonAnswers(long... executed) {
         for (int replica = 0; replica < executed.length; replica++) {
-            say(replica, new Events(horizon[replica], Standing.KEPT, Place.endOf(executed[replica])));
+            say(replica, new Events(horizon[replica], Availability.KEPT, Place.endOf(executed[replica])));
         }
     }
 
     private List<Place> quiet() {
         return seen.stream()
-                .filter(Effect.Quiet.class::isInstance)
-                .map(effect -> ((Effect.Quiet) effect).place())
+                .filter(Effect.ReportProgress.class::isInstance)
+                .map(effect -> ((Effect.ReportProgress) effect).position())
                 .toList();
     }
 
@@ -315,14 +315,14 @@ class FollowersTest {
         say(source, honest(source, 3));
         say(witness, honest(witness, 3));
         horizonAnswers(3, 3, 3, 3);
-        assertThat(seen).as("that query predates the sync").noneMatch(Effect.Synced.class::isInstance);
+        assertThat(seen).as("that query predates the sync").noneMatch(Effect.CompleteSync.class::isInstance);
         happens(4, "e");
         horizonAnswers(4, 4, 4);
-        assertThat(seen).noneMatch(Effect.Synced.class::isInstance);
+        assertThat(seen).noneMatch(Effect.CompleteSync.class::isInstance);
         say(source(), honest(source(), 4));
         say(other(1), honest(other(1), 4));
         assertThat(bodies()).isEqualTo("abcde");
-        assertThat(seen).contains(new Effect.Synced(TICKET, 70, Place.endOf(4)));
+        assertThat(seen).contains(new Effect.CompleteSync(TICKET, 70, Place.endOf(4)));
     }
 
     @Test
@@ -346,23 +346,23 @@ class FollowersTest {
         say(source, honest(source, 5));
         say(witness, honest(witness, 5));
         assertThat(asked[0].nonce()).as("no further query").isEqualTo(before + 1);
-        step(new Input.Taken(TICKET, 1_000_000));
+        step(new Input.EventsConsumed(TICKET, 1_000_000));
         assertThat(asked[0].nonce()).isEqualTo(before + 2);
         assertThat(asked[0].after()).isEqualTo(Place.endOf(5));
     }
 
     @Test
     void startPositionBeyondTheClusterEndsTheSubscription() {
-        step(new Input.Follow(TICKET + 1, Bytes.EMPTY, Bytes.EMPTY, Place.endOf(4)));
-        step(new Input.Follow(TICKET + 2, Bytes.EMPTY, Bytes.EMPTY, new Place(5, 0)));
+        step(new Input.Subscribe(TICKET + 1, Bytes.EMPTY, Bytes.EMPTY, Place.endOf(4)));
+        step(new Input.Subscribe(TICKET + 2, Bytes.EMPTY, Bytes.EMPTY, new Place(5, 0)));
         horizonAnswers(3, 3, 3, 3);
         assertThat(seen)
                 .as("that question is older than the subscriptions")
-                .noneMatch(Effect.FollowingAhead.class::isInstance);
+                .noneMatch(Effect.SubscriptionAhead.class::isInstance);
         horizonAnswers(0, 3, 4);
         assertThat(seen)
-                .filteredOn(Effect.FollowingAhead.class::isInstance)
-                .containsExactly(new Effect.FollowingAhead(TICKET + 2, Place.endOf(3)));
+                .filteredOn(Effect.SubscriptionAhead.class::isInstance)
+                .containsExactly(new Effect.SubscriptionAhead(TICKET + 2, Place.endOf(3)));
     }
 
     @Test
@@ -374,18 +374,18 @@ class FollowersTest {
         tick(config.retransmitTicksMax() - 1);
         step(new Input.Connection(2, true));
         tick(config.retransmitTicksMax());
-        assertThat(core.follows()).isTrue();
+        assertThat(core.hasSubscriptions()).isTrue();
         step(new Input.KeyRejected(3));
         tick(config.retransmitTicksMax());
-        assertThat(seen).contains(new Effect.FollowingRejected(TICKET, Place.START));
-        assertThat(core.follows()).isFalse();
+        assertThat(seen).contains(new Effect.SubscriptionRejected(TICKET, Place.START));
+        assertThat(core.hasSubscriptions()).isFalse();
     }
 
     @Test
     void faultyReplicaCannotNameAResumePositionThatIsNoProgress() {
-        say(0, new Events(asked[0], Standing.GONE, Place.START));
-        say(1, new Events(asked[1], Standing.GONE, Place.endOf(7)));
-        say(2, new Events(asked[2], Standing.GONE, Place.endOf(7)));
-        assertThat(seen).contains(new Effect.EndFollowing(TICKET, Standing.GONE, Place.endOf(7)));
+        say(0, new Events(asked[0], Availability.GONE, Place.START));
+        say(1, new Events(asked[1], Availability.GONE, Place.endOf(7)));
+        say(2, new Events(asked[2], Availability.GONE, Place.endOf(7)));
+        assertThat(seen).contains(new Effect.EndSubscription(TICKET, Availability.GONE, Place.endOf(7)));
     }
 }

@@ -146,7 +146,7 @@ class PromisesTest {
                 for (Effect effect : effects.drain()) {
                     if (effect instanceof Effect.CompleteRead complete) {
                         answered++;
-                        return judge(complete.answer(), before);
+                        return judge(complete.reply(), before);
                     } else if (effect instanceof Effect.SendRequest) {
                         ordered++;
                         return Optional.empty();
@@ -183,7 +183,7 @@ class PromisesTest {
 
     /**
      * The designated replica, and those that are asked next, may fail to send a large result. Messages take one tick.
-     * Each failure may cost at most {@link Config#fetchTicks}, 20 ms by default, plus one round trip.
+     * Each failure may cost at most {@link Config#fetchDelayTicks}, 20 ms by default, plus one round trip.
      */
     @Test
     void largeResultArrivesPromptlyDespiteFaultyRepliers() {
@@ -198,7 +198,7 @@ class PromisesTest {
                 }
             }
             int f = cluster.quorum().faulty();
-            assertThat(worst).isLessThanOrEqualTo(roundTrip + f * (config.fetchTicks() + roundTrip));
+            assertThat(worst).isLessThanOrEqualTo(roundTrip + f * (config.fetchDelayTicks() + roundTrip));
             assertThat(worst * ProtocolParameters.DEFAULT.tickMillis()).isLessThanOrEqualTo(100);
         }
     }
@@ -271,8 +271,8 @@ class PromisesTest {
                 return;
             }
             Request about = request.orElseThrow();
-            Message reply =
-                    cluster.reply(replica, 0, about, about.first(), operation -> operation, full && !faulty(replica));
+            Message reply = cluster.reply(
+                    replica, 0, about, about.firstNumber(), operation -> operation, full && !faulty(replica));
             arrivals.computeIfAbsent(now + 2, tick -> new ArrayList<>())
                     .add(new Input.Received(cluster.verified(replica, reply)));
         }

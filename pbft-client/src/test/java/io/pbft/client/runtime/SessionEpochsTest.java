@@ -26,7 +26,7 @@ class SessionEpochsTest {
     @Test
     void acceptedClockOffsetIsRetained() {
         long refused = epochs.next();
-        assertThat(epochs.at(wallMillis - 3_600_000)).isLessThan(refused);
+        assertThat(epochs.nextAt(wallMillis - 3_600_000)).isLessThan(refused);
         pass(5_000);
         assertThat(epochs.next() >>> 20).isEqualTo(wallMillis - 3_600_000);
     }

@@ -108,7 +108,7 @@ public final class TestCluster {
         return new ReplyLeaf(
                 request.client(),
                 request.epoch(),
-                request.first() + index,
+                request.firstNumber() + index,
                 seq,
                 TIME + seq,
                 Digest.of(request.operations().get(index)),

@@ -37,10 +37,11 @@ public record Config(
         terms = List.copyOf(terms);
         long previous = -1;
         for (ExecutionParameters next : terms) {
-            if (next.after() <= previous || (previous < 0 && next.after() != 0)) {
-                throw new IllegalArgumentException("terms after " + next.after() + " behind those after " + previous);
+            if (next.afterSeq() <= previous || (previous < 0 && next.afterSeq() != 0)) {
+                throw new IllegalArgumentException(
+                        "terms after " + next.afterSeq() + " behind those after " + previous);
             }
-            previous = next.after();
+            previous = next.afterSeq();
         }
         if (terms.isEmpty()) {
             throw new IllegalArgumentException("nothing is executed without terms");

@@ -24,11 +24,11 @@ import java.util.TreeMap;
  */
 public sealed interface Effect {
     /** Signs, journals and sends a {@link io.pbft.replica.core.Promise}. */
-    record Bind(Promise promise) implements Effect {}
+    record JournalAndSend(Promise promise) implements Effect {}
 
     /**
      * Sends a message to one node. The message may be lost or duplicated. It never carries a new vote, which needs
-     * {@link Bind}.
+     * {@link JournalAndSend}.
      */
     record Send(NodeId to, Message message) implements Effect {}
 
@@ -37,40 +37,41 @@ public sealed interface Effect {
 
     /**
      * Runs operations on the state machine and responds with {@link Input.Executed}. Each sequence number is emitted
-     * once, in ascending order and without gaps. If a result does not fit into {@code room}, the operation is rolled
+     * once, in ascending order and without gaps. If a result does not fit into {@code budget}, the operation is rolled
      * back and its outcome is {@link Outcome#RESULTS_FULL}.
      */
-    record Execute(long seq, long timeMillis, Digest seed, List<Call> calls, ResultBudget room) implements Effect {
+    record Execute(long seq, long timeMillis, Digest seed, List<OperationCall> calls, ResultBudget budget)
+            implements Effect {
         public Execute {
             calls = List.copyOf(calls);
         }
     }
 
     /** An operation to run, with the permissions of its client. */
-    record Call(int client, Bytes operation, Rights rights) {
-        public Call(int client, Bytes operation) {
+    record OperationCall(int client, Bytes operation, Rights permissions) {
+        public OperationCall(int client, Bytes operation) {
             this(client, operation, Rights.ALL);
         }
     }
 
     /** Verifies a locally reassembled proposal and delivers it to the core as if {@code from} had sent it in full. */
-    record Verify(NodeId from, Proposal proposal) implements Effect {}
+    record VerifyProposal(NodeId from, Proposal proposal) implements Effect {}
 
     /**
      * Signs a request as this replica and sends it to all replicas. A {@link io.pbft.replica.core.engine.Learner} uses
      * it to report that it is ready.
      */
-    record Ask(Request request) implements Effect {}
+    record SubmitRequest(Request request) implements Effect {}
 
     /** Signs one Merkle tree over these replies and sends each client its part. */
-    record Reply(long view, List<UnsignedReply> answers) implements Effect {
-        public Reply {
-            answers = List.copyOf(answers);
+    record SendReplies(long view, List<UnsignedReply> replies) implements Effect {
+        public SendReplies {
+            replies = List.copyOf(replies);
         }
     }
 
     /**
-     * A reply that is signed together with other replies. It carries the result if {@code full} is set, and otherwise
+     * A reply that is signed together with other replies. It carries the result if {@code fullResult} is set, and otherwise
      * only the result's digest.
      */
     record UnsignedReply(
@@ -82,13 +83,14 @@ public sealed interface Effect {
             Digest operation,
             Outcome outcome,
             Bytes result,
-            boolean full) {}
+            boolean fullResult) {}
 
     /** Runs a query on the current state and sends the {@link io.pbft.protocol.message.client.ReadReply}. */
-    record Query(int client, long nonce, long seq, long timeMillis, boolean full, Bytes operation, Rights rights)
+    record RunQuery(
+            int client, long nonce, long seq, long timeMillis, boolean fullResult, Bytes operation, Rights permissions)
             implements Effect {
-        public Query(int client, long nonce, long seq, long timeMillis, boolean full, Bytes operation) {
-            this(client, nonce, seq, timeMillis, full, operation, Rights.ALL);
+        public RunQuery(int client, long nonce, long seq, long timeMillis, boolean fullResult, Bytes operation) {
+            this(client, nonce, seq, timeMillis, fullResult, operation, Rights.ALL);
         }
     }
 
@@ -98,8 +100,8 @@ public sealed interface Effect {
      *
      * @param successions the administrators' key changes, in order
      */
-    record Serve(Map<Integer, PublicKey> keys, List<Succession> successions) implements Effect {
-        public Serve {
+    record PublishClientKeys(Map<Integer, PublicKey> keys, List<Succession> successions) implements Effect {
+        public PublishClientKeys {
             successions = List.copyOf(successions);
             keys = java.util.Collections.unmodifiableMap(new TreeMap<>(keys));
         }
@@ -128,31 +130,31 @@ public sealed interface Effect {
      * durable before any later promise. Otherwise a restarted replica would use the old window and discard the promises
      * above it.
      */
-    record KeepProof(CheckpointCertificate stable) implements Effect {}
+    record PersistStableProof(CheckpointCertificate stable) implements Effect {}
 
     /**
      * Allows the driver to delete the journal records and snapshots before a stable checkpoint whose state is durable
      * locally.
      */
-    record Truncate(CheckpointCertificate stable) implements Effect {}
+    record TruncateJournal(CheckpointCertificate stable) implements Effect {}
 
     /**
      * Moves this replica to the next era, of which it is a member. The driver stops calling this core, persists the
      * transition proof and restarts the replica from its disk in the new era.
      */
-    record Cross(Link link) implements Effect {}
+    record EnterNextEra(Link proof) implements Effect {}
 
     /**
      * Stores evidence of equivocation: two statements from one replica that a correct replica would never both sign.
      */
-    record Accuse(Signed<?> first, Signed<?> second) implements Effect {}
+    record StoreEvidence(Signed<?> first, Signed<?> second) implements Effect {}
 
     /**
      * Reports that a client signed two different requests with the same number, so that the driver can throttle it. A
      * correct client never does this.
      */
-    record Contradicts(int client) implements Effect {}
+    record ReportClientConflict(int client) implements Effect {}
 
     /** Reports an event to operators and tests. It does not affect the protocol. */
-    record Note(CoreEvent event, long view, long seq, String detail) implements Effect {}
+    record ReportEvent(CoreEvent event, long view, long seq, String detail) implements Effect {}
 }

@@ -8,12 +8,12 @@ import java.util.List;
  * values, including when it re-executes after a restart. Each change therefore names the sequence number after which it
  * applies.
  *
- * @param after these values apply above this sequence number, until the next change
+ * @param afterSeq these values apply above this sequence number, until the next change
  * @param clients the number of clients that share the budget for cached results
  * @param clockSkewMillis see {@link ProtocolParameters}, which also defines the remaining components
  */
 public record ExecutionParameters(
-        long after,
+        long afterSeq,
         int clients,
         int clockSkewMillis,
         int sessionWindow,
@@ -34,25 +34,25 @@ public record ExecutionParameters(
     }
 
     /** Returns whether all values except {@code after} are equal. */
-    public boolean sameAs(ExecutionParameters other) {
-        return other.after(after).equals(this);
+    public boolean hasSameValues(ExecutionParameters other) {
+        return other.withAfterSeq(afterSeq).equals(this);
     }
 
-    public ExecutionParameters forClients(int number) {
+    public ExecutionParameters withClients(int number) {
         return new ExecutionParameters(
-                after, number, clockSkewMillis, sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax);
+                afterSeq, number, clockSkewMillis, sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax);
     }
 
-    ExecutionParameters after(long seq) {
+    ExecutionParameters withAfterSeq(long seq) {
         return new ExecutionParameters(
                 seq, clients, clockSkewMillis, sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax);
     }
 
     /** Returns the parameters that apply when {@code seq} is executed. */
-    public static ExecutionParameters at(List<ExecutionParameters> ascending, long seq) {
+    public static ExecutionParameters activeAt(List<ExecutionParameters> ascending, long seq) {
         ExecutionParameters found = ascending.get(0);
         for (ExecutionParameters terms : ascending) {
-            if (terms.after < seq) {
+            if (terms.afterSeq < seq) {
                 found = terms;
             }
         }

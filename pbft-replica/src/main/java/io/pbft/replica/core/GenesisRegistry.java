@@ -16,42 +16,46 @@ import java.util.TreeMap;
  * The initial registrations of a cluster, which are identical on all replicas. From the first checkpoint onward, the
  * replicated state contains them.
  *
- * @param needed the number of administrators that must sign a change, or 0 if the cluster has no administrators and
+ * @param requiredApprovals the number of administrators that must sign a change, or 0 if the cluster has no administrators and
  *     therefore no registrations in its state
- * @param registered the clients and administrators
- * @param replicas the replicas' keys, which no other node may use
- * @param after the sequence number after which the registry is active: 0 if it always was, or {@link #NOT_YET} if an
- *     administrator has yet to activate it. Before activation the clients are the same, but batches do not carry their
- *     keys
+ * @param registrations the clients and administrators
+ * @param replicaKeys the replicas' keys, which no other node may use
+ * @param activeAfterSeq the sequence number after which the registry is active: 0 if it always was, or
+ *     {@link #NOT_ACTIVATED} if an administrator has yet to activate it. Before activation the clients are the same, but
+ *     batches do not carry their keys
  * @param prunesRenewals whether the cluster removes old renewals from its state without an activation
  */
 public record GenesisRegistry(
-        int needed, List<Registration> registered, List<PublicKey> replicas, long after, boolean prunesRenewals) {
+        int requiredApprovals,
+        List<Registration> registrations,
+        List<PublicKey> replicaKeys,
+        long activeAfterSeq,
+        boolean prunesRenewals) {
     /** The empty registry of a cluster whose clients are listed in {@code cluster.json}. */
     public static final GenesisRegistry NONE = new GenesisRegistry(0, List.of(), List.of());
 
     /**
-     * An unreachable sequence number. {@link io.pbft.protocol.membership.AdminOperation.Begin} replaces it with the
+     * An unreachable sequence number. {@link io.pbft.protocol.membership.AdminOperation.ActivateRegistry} replaces it with the
      * real activation point.
      */
-    public static final long NOT_YET = 1L << 62;
+    public static final long NOT_ACTIVATED = 1L << 62;
 
     /** The number of a cluster's initial configuration. */
-    public static final long FIRST_NUMBER = 1;
+    public static final long FIRST_CONFIGURATION = 1;
 
     public GenesisRegistry {
-        registered = List.copyOf(registered);
-        replicas = List.copyOf(replicas);
+        registrations = List.copyOf(registrations);
+        replicaKeys = List.copyOf(replicaKeys);
     }
 
     /** Creates a registry that is active from the start. */
-    public GenesisRegistry(int needed, List<Registration> registered, List<PublicKey> replicas) {
-        this(needed, registered, replicas, 0, false);
+    public GenesisRegistry(int requiredApprovals, List<Registration> registrations, List<PublicKey> replicaKeys) {
+        this(requiredApprovals, registrations, replicaKeys, 0, false);
     }
 
     /** Returns a copy that becomes active after {@code seq}. */
-    public GenesisRegistry after(long seq) {
-        return new GenesisRegistry(needed, registered, replicas, seq, prunesRenewals);
+    public GenesisRegistry activatedAfter(long seq) {
+        return new GenesisRegistry(requiredApprovals, registrations, replicaKeys, seq, prunesRenewals);
     }
 
     public static GenesisRegistry of(ClusterConfig cluster) {
@@ -69,7 +73,7 @@ public record GenesisRegistry(
                         .map(ClusterConfig.ReplicaInfo::publicKey)
                         .toList());
         boolean prunes = ClusterIds.generation(cluster.clusterId()) >= Renewal.PRUNING_GENERATION;
-        return new GenesisRegistry(founders.needed, founders.registered, founders.replicas, 0, prunes);
+        return new GenesisRegistry(founders.requiredApprovals, founders.registrations, founders.replicaKeys, 0, prunes);
     }
 
     /**
@@ -80,21 +84,21 @@ public record GenesisRegistry(
             int needed, List<PublicKey> clients, List<PublicKey> administrators, List<PublicKey> replicas) {
         List<Registration> registered = new ArrayList<>();
         for (int i = 0; i < clients.size(); i++) {
-            registered.add(founder(i, clients.get(i)));
+            registered.add(initialRegistration(i, clients.get(i)));
         }
         for (int i = 0; i < administrators.size(); i++) {
-            registered.add(founder(Administrators.FIRST_ID + i, administrators.get(i)));
+            registered.add(initialRegistration(Administrators.FIRST_ID + i, administrators.get(i)));
         }
         return new GenesisRegistry(needed, registered, replicas);
     }
 
-    private static Registration founder(int id, PublicKey key) {
-        return new Registration(id, key, "", Rights.ALL, true, FIRST_NUMBER);
+    private static Registration initialRegistration(int id, PublicKey key) {
+        return new Registration(id, key, "", Rights.ALL, true, FIRST_CONFIGURATION);
     }
 
     /** Returns whether the cluster has administrators. If not, its clients are listed in {@code cluster.json}. */
-    public boolean exist() {
-        return needed > 0;
+    public boolean hasAdministrators() {
+        return requiredApprovals > 0;
     }
 
     /**
@@ -103,7 +107,7 @@ public record GenesisRegistry(
      */
     public ClientKeys keys() {
         TreeMap<Integer, List<PublicKey>> keys = new TreeMap<>();
-        registered.forEach(one -> keys.put(one.id(), List.of(one.key())));
+        registrations.forEach(one -> keys.put(one.id(), List.of(one.key())));
         return client -> keys.getOrDefault(client, List.of());
     }
 }

@@ -29,13 +29,13 @@ public sealed interface Input {
     record WallTime(long wallMillis) implements Input {}
 
     /** The connection to a peer opened or closed. This is only a hint, which may shorten a timer. */
-    record Connection(int replica, boolean up) implements Input {}
+    record ConnectionChanged(int replica, boolean up) implements Input {}
 
     /**
      * The connection to a peer has not opened since this replica started, so messages to that peer are lost. This input
-     * arrives before the first message or not at all. The first {@link Connection} that is up cancels it permanently.
+     * arrives before the first message or not at all. The first {@link ConnectionChanged} that is up cancels it permanently.
      */
-    record Absent(int replica) implements Input {}
+    record PeerNotConnected(int replica) implements Input {}
 
     /**
      * An external task, such as a data backup, is waiting for a stable checkpoint at or above {@code seq}. This affects
@@ -45,9 +45,9 @@ public sealed interface Input {
 
     /**
      * A shutdown was requested. This guarantees nothing: the process may exit before the resulting effects run, or keep
-     * running for a long time. See {@link io.pbft.replica.core.viewchange.ViewChanger#stopping}.
+     * running for a long time. See {@link io.pbft.replica.core.viewchange.ViewChanger#onShutdownRequested}.
      */
-    record Stopping() implements Input {}
+    record ShutdownRequested() implements Input {}
 
     /**
      * An {@link Effect.Execute} completed.
@@ -85,11 +85,11 @@ public sealed interface Input {
     /**
      * An {@link Effect.InstallState} completed. The checkpoint's state is now the local state and is durable.
      *
-     * @param system the system entries of the checkpoint, as a core wrote them into the snapshot
+     * @param systemEntries the system entries of the checkpoint, as a core wrote them into the snapshot
      */
-    record StateInstalled(long seq, Digest root, List<StateView.Entry> system) implements Input {
+    record StateInstalled(long seq, Digest root, List<StateView.Entry> systemEntries) implements Input {
         public StateInstalled {
-            system = List.copyOf(system);
+            systemEntries = List.copyOf(systemEntries);
         }
     }
 }

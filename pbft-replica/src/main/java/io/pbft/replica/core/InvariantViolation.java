@@ -14,7 +14,7 @@ public final class InvariantViolation extends RuntimeException {
     }
 
     /** Returns {@code value}, or throws if it is null. {@code failure} states what went wrong. */
-    public static <T> T present(@Nullable T value, String failure) {
+    public static <T> T checkNotNull(@Nullable T value, String failure) {
         if (value == null) {
             throw new InvariantViolation(failure);
         }

@@ -43,7 +43,7 @@ public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
         for (Signed<ViewChange> viewChange : viewChanges) {
             for (PreparedCertificate certificate : viewChange.statement().prepared()) {
                 if (certificate.seq() > stable.seq()) {
-                    highest.merge(certificate.seq(), certificate, NewViewPlan::ofHigherView);
+                    highest.merge(certificate.seq(), certificate, NewViewPlan::withHigherView);
                 }
             }
         }
@@ -57,7 +57,7 @@ public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
         return new NewViewPlan(stable, digests);
     }
 
-    private static PreparedCertificate ofHigherView(PreparedCertificate one, PreparedCertificate other) {
+    private static PreparedCertificate withHigherView(PreparedCertificate one, PreparedCertificate other) {
         return other.view() > one.view() ? other : one;
     }
 

@@ -30,10 +30,11 @@ public sealed interface Promise {
     /**
      * The primary's PRE-PREPARE for a new batch. It is sent and delivered back as a {@link Proposal}.
      *
-     * @param held for each backup, the digests of the requests that it already has and that can be omitted
+     * @param heldByBackup for each backup, the digests of the requests that it already has and that can be omitted
      */
-    record Propose(PrePrepare prePrepare, Batch batch, Map<Integer, Set<Digest>> held) implements Promise {
-        public Propose(PrePrepare prePrepare, Batch batch) {
+    record SendPrePrepare(PrePrepare prePrepare, Batch batch, Map<Integer, Set<Digest>> heldByBackup)
+            implements Promise {
+        public SendPrePrepare(PrePrepare prePrepare, Batch batch) {
             this(prePrepare, batch, Collections.emptySortedMap());
         }
     }
@@ -42,7 +43,7 @@ public sealed interface Promise {
      * A PREPARE. Its evidence is the proposal, including the batch. In a new view the PRE-PREPARE comes from the
      * NEW-VIEW, and the batch was either available locally or fetched by its digest.
      */
-    record AgreeTo(Prepare prepare, Proposal proposal) implements Promise {}
+    record SendPrepare(Prepare prepare, Proposal proposal) implements Promise {}
 
     /**
      * A COMMIT. Its evidence is the prepared certificate.
@@ -50,13 +51,13 @@ public sealed interface Promise {
      * @param proposal the proposal if this replica did not vote for it; otherwise empty, because it is already in the
      *     journal
      */
-    record CommitTo(Commit commit, PreparedCertificate certificate, Optional<Proposal> proposal) implements Promise {}
+    record SendCommit(Commit commit, PreparedCertificate certificate, Optional<Proposal> proposal) implements Promise {}
 
     /** A CHECKPOINT for a state that is already durable. */
-    record Vouch(Checkpoint checkpoint) implements Promise {}
+    record SendCheckpoint(Checkpoint checkpoint) implements Promise {}
 
     /** A VIEW-CHANGE. The replica never votes in a lower view afterwards. */
-    record LeaveView(ViewChange viewChange) implements Promise {}
+    record SendViewChange(ViewChange viewChange) implements Promise {}
 
     /**
      * The new primary's NEW-VIEW. The driver signs each PRE-PREPARE and then the whole message.
@@ -64,9 +65,9 @@ public sealed interface Promise {
      * @param proposals the set O of the paper
      * @param batches the batches of O in the same order, which are journaled with the NEW-VIEW
      */
-    record LeadView(long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> proposals, List<Batch> batches)
+    record SendNewView(long view, List<Signed<ViewChange>> viewChanges, List<PrePrepare> proposals, List<Batch> batches)
             implements Promise {
-        public LeadView {
+        public SendNewView {
             viewChanges = List.copyOf(viewChanges);
             proposals = List.copyOf(proposals);
             batches = List.copyOf(batches);

@@ -11,11 +11,11 @@ import java.util.Optional;
  * @param executedOperations the operations executed since this process started
  * @param stateRoot the root of the last local checkpoint
  * @param logSlots the number of sequence numbers in the window that have a log entry
- * @param queued the requests that are waiting to be proposed or executed
- * @param answers the replies that are cached for retransmission
+ * @param queuedRequests the requests that are waiting to be proposed or executed
+ * @param cachedReplies the replies that are cached for retransmission
  * @param resultBytes the bytes of results in those replies, excluding small results that {@link ResultBudget} does not
  *     count
- * @param ignored the number of ignored messages, by reason
+ * @param ignoredMessages the number of ignored messages, by reason
  * @param timer the running timer, or empty if the replica is not waiting for anything
  * @param concerns conditions that cost the cluster a vote now or may do so later
  */
@@ -29,11 +29,11 @@ public record ReplicaReport(
         Digest stateRoot,
         long executedOperations,
         int logSlots,
-        int queued,
-        int answers,
+        int queuedRequests,
+        int cachedReplies,
         long resultBytes,
         long viewChanges,
-        Map<String, Long> ignored,
+        Map<String, Long> ignoredMessages,
         Optional<Timer> timer,
         List<Concern> concerns) {
     public ReplicaReport {
@@ -51,11 +51,11 @@ public record ReplicaReport(
             Digest stateRoot,
             long executedOperations,
             int logSlots,
-            int queued,
-            int answers,
+            int queuedRequests,
+            int cachedReplies,
             long resultBytes,
             long viewChanges,
-            Map<String, Long> ignored,
+            Map<String, Long> ignoredMessages,
             Optional<Timer> timer) {
         this(
                 replica,
@@ -67,17 +67,17 @@ public record ReplicaReport(
                 stateRoot,
                 executedOperations,
                 logSlots,
-                queued,
-                answers,
+                queuedRequests,
+                cachedReplies,
                 resultBytes,
                 viewChanges,
-                ignored,
+                ignoredMessages,
                 timer,
                 List.of());
     }
 
     /** The event that a timer is waiting for. If the timer expires first, the replica moves to the next view. */
-    public enum Awaited {
+    public enum TimerKind {
         /** The primary must order a request. */
         REQUEST,
         /** The new primary must send the NEW-VIEW for a view that a quorum has requested. */
@@ -88,9 +88,9 @@ public record ReplicaReport(
      * A running timer.
      *
      * @param sinceTick when the timer was last started, in ticks since this process started
-     * @param ticks the timeout in ticks
+     * @param timeoutTicks the timeout in ticks
      */
-    public record Timer(Awaited awaited, long sinceTick, long ticks) {}
+    public record Timer(TimerKind kind, long sinceTick, long timeoutTicks) {}
 
     /**
      * The replica's mode of operation.

@@ -10,25 +10,25 @@ import java.util.Optional;
  * A decorator that delegates all queries to another core, so that an implementation only has to define {@link #step}.
  */
 public interface WrappedCore extends Core {
-    Core core();
+    Core delegate();
 
     @Override
     default ReplicaReport report() {
-        return core().report();
+        return delegate().report();
     }
 
     @Override
     default List<Signed<Request>> waiting() {
-        return core().waiting();
+        return delegate().waiting();
     }
 
     @Override
     default int waitingOf(int client) {
-        return core().waitingOf(client);
+        return delegate().waitingOf(client);
     }
 
     @Override
     default Optional<Rights> mayRead(int client) {
-        return core().mayRead(client);
+        return delegate().mayRead(client);
     }
 }

@@ -21,7 +21,7 @@ public final class SessionClock {
     public static final int STEP_MILLIS_MAX = 1_250;
 
     /** The maximum number of speakers, including those that have stopped but have not been evicted yet. */
-    public static final int SPEAKERS_MAX = 256;
+    public static final int FRONT_ENDS_MAX = 256;
 
     /** The idle time after which a service should evict a speaker. */
     public static final int EVICTION_MILLIS = 60_000;
@@ -29,8 +29,8 @@ public final class SessionClock {
     /** The clock's counters, which the service stores together with its own. */
     public static final class Counters {
         private long clockMillis;
-        private long beatMillis;
-        private int speakers;
+        private long lastHeartbeatMillis;
+        private int frontEndCount;
 
         /** Creates the counters of a clock that has received no heartbeat. */
         public Counters() {}
@@ -38,15 +38,15 @@ public final class SessionClock {
         public static Counters read(WireReader in) {
             Counters counters = new Counters();
             counters.clockMillis = in.i64("clock");
-            counters.beatMillis = in.i64("beat");
-            counters.speakers = in.u32("speakers", Integer.MAX_VALUE);
+            counters.lastHeartbeatMillis = in.i64("beat");
+            counters.frontEndCount = in.u32("speakers", Integer.MAX_VALUE);
             return counters;
         }
 
         public void write(WireWriter out) {
             out.i64(clockMillis);
-            out.i64(beatMillis);
-            out.u32(speakers);
+            out.i64(lastHeartbeatMillis);
+            out.u32(frontEndCount);
         }
 
         /** Returns the value of the clock, which starts at 0. */
@@ -55,13 +55,13 @@ public final class SessionClock {
         }
 
         /** Returns the number of registered speakers. */
-        public int speakers() {
-            return speakers;
+        public int frontEndCount() {
+            return frontEndCount;
         }
     }
 
     /** A speaker and the distance between the clock and its last heartbeat. */
-    public record Idle(long speaker, long millis) {}
+    public record FrontEndIdleTime(long frontEndId, long idleMillis) {}
 
     private final State state;
     private final Bytes prefix;
@@ -81,46 +81,47 @@ public final class SessionClock {
      * @param timeMillis the agreed time of the operation
      * @throws IllegalStateException if there are too many speakers, or if the speaker belongs to a different client
      */
-    public void beat(long speaker, long ownMillis, int client, long timeMillis) {
-        Optional<Speaker> known = state.get(key(speaker)).map(Speaker::decode);
-        if (known.isEmpty() && counters.speakers >= SPEAKERS_MAX) {
-            throw new IllegalStateException("there are " + SPEAKERS_MAX + " front ends, which is as many as may be");
+    public void heartbeat(long speaker, long ownMillis, int client, long timeMillis) {
+        Optional<FrontEndRecord> known = state.get(key(speaker)).map(FrontEndRecord::decode);
+        if (known.isEmpty() && counters.frontEndCount >= FRONT_ENDS_MAX) {
+            throw new IllegalStateException("there are " + FRONT_ENDS_MAX + " front ends, which is as many as may be");
         }
         if (known.isPresent() && known.get().client() != client) {
             throw new IllegalStateException("this front end is another client's");
         }
         if (known.isPresent()) {
-            long own = ownMillis - known.get().ownMillis() + known.get().atMillis() - counters.clockMillis;
-            long agreed = timeMillis - counters.beatMillis;
+            long own = ownMillis - known.get().localMillis() + known.get().clockMillis() - counters.clockMillis;
+            long agreed = timeMillis - counters.lastHeartbeatMillis;
             counters.clockMillis += Math.max(0, Math.min(STEP_MILLIS_MAX, Math.min(own, agreed)));
         } else {
-            counters.speakers++;
+            counters.frontEndCount++;
         }
-        counters.beatMillis = timeMillis;
-        state.put(key(speaker), new Speaker(client, counters.clockMillis, ownMillis).encode());
+        counters.lastHeartbeatMillis = timeMillis;
+        state.put(key(speaker), new FrontEndRecord(client, counters.clockMillis, ownMillis).encode());
     }
 
     /** Returns whether the speaker has sent a heartbeat as this cluster client and has not been evicted since. */
     public boolean isRegistered(long speaker, int client) {
         return state.get(key(speaker))
-                .map(Speaker::decode)
+                .map(FrontEndRecord::decode)
                 .filter(known -> known.client() == client)
                 .isPresent();
     }
 
     /** Returns all registered speakers in the order of their keys. */
-    public List<Idle> speakers() {
-        return state.scan(prefix, prefix, SPEAKERS_MAX).stream()
-                .map(entry -> new Idle(
+    public List<FrontEndIdleTime> frontEnds() {
+        return state.scan(prefix, prefix, FRONT_ENDS_MAX).stream()
+                .map(entry -> new FrontEndIdleTime(
                         entry.key().getLong(prefix.size()),
-                        counters.clockMillis - Speaker.decode(entry.value()).atMillis()))
+                        counters.clockMillis
+                                - FrontEndRecord.decode(entry.value()).clockMillis()))
                 .toList();
     }
 
     /** Removes a registered speaker. The caller must also discard the speaker's {@link Upload}. */
     public void evict(long speaker) {
         state.delete(key(speaker));
-        counters.speakers--;
+        counters.frontEndCount--;
     }
 
     private Bytes key(long speaker) {

@@ -31,7 +31,7 @@ public final class Upload {
      *
      * @throws IllegalArgumentException if a part is missing
      */
-    public Bytes end(int parts) {
+    public Bytes assemble(int parts) {
         WireWriter whole = new WireWriter();
         for (int part = 0; part < parts; part++) {
             whole.raw(state.get(key(part))

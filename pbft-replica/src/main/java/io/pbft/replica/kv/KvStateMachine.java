@@ -26,7 +26,7 @@ public final class KvStateMachine implements StateMachine {
     @Override
     public Bytes apply(Operation operation, State state) {
         KvOperation decoded = KvOperation.view(operation.payloadView());
-        requireRight(operation, decoded);
+        requirePermission(operation, decoded);
         if (decoded.isRead()) {
             return read(decoded, state).encode();
         }
@@ -40,11 +40,11 @@ public final class KvStateMachine implements StateMachine {
             throw new IllegalArgumentException(
                     "this operation changes the state, so it must be ordered: send it as a write");
         }
-        requireRight(operation, decoded);
+        requirePermission(operation, decoded);
         return read(decoded, state).encode();
     }
 
-    private static void requireRight(Operation operation, KvOperation decoded) {
+    private static void requirePermission(Operation operation, KvOperation decoded) {
         if (operation.rights().readOnly() && !decoded.isRead()) {
             throw new IllegalStateException("client " + operation.client() + " may only read");
         }
@@ -91,7 +91,8 @@ public final class KvStateMachine implements StateMachine {
     }
 
     private static KvResult increment(KvOperation.Increment increment, State state) {
-        long before = state.get(increment.key()).map(KvStateMachine::number).orElse(0L);
+        long before =
+                state.get(increment.key()).map(KvStateMachine::parseNumber).orElse(0L);
         long by = increment.by();
         long sum = before + by;
         // The addition overflowed if the sign of the sum differs from the signs of both operands.
@@ -102,7 +103,7 @@ public final class KvStateMachine implements StateMachine {
         return new KvResult.Incremented(sum);
     }
 
-    private static long number(Bytes value) {
+    private static long parseNumber(Bytes value) {
         boolean digits = !value.isEmpty() && value.size() <= NUMBER_DIGITS_MAX;
         for (int i = 0; digits && i < value.size(); i++) {
             byte c = value.get(i);
@@ -125,8 +126,8 @@ public final class KvStateMachine implements StateMachine {
         while (true) {
             // Read one entry beyond the limit to detect whether there are more.
             int wanted = Math.min(SCAN_CHUNK - 1, scan.limit() - found.size()) + 1;
-            List<StateView.Entry> chunk =
-                    state.scan(scan.prefix(), after.map(KvStateMachine::next).orElse(Bytes.EMPTY), wanted);
+            List<StateView.Entry> chunk = state.scan(
+                    scan.prefix(), after.map(KvStateMachine::successorKey).orElse(Bytes.EMPTY), wanted);
             for (StateView.Entry entry : chunk) {
                 KvResult.Entry result = new KvResult.Entry(entry.key(), entry.value());
                 bytesLeft -= result.encodedBytes();
@@ -143,7 +144,7 @@ public final class KvStateMachine implements StateMachine {
     }
 
     /** Returns the immediate successor of {@code key} in sort order. */
-    private static Bytes next(Bytes key) {
+    private static Bytes successorKey(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));
     }
 }

@@ -15,14 +15,14 @@ import java.nio.file.StandardOpenOption;
  * interrupted. An embedding application may interrupt threads, and that must not be mistaken for a disk failure.
  */
 public final class DurableFile {
-    private interface Work {
+    private interface FileAction {
         void run() throws IOException;
     }
 
     private DurableFile() {}
 
     /** Runs {@code work}, which must be idempotent, and restarts it if an interrupt closes its channel. */
-    private static void toItsEnd(Path file, String what, Work work) {
+    private static void runUninterruptibly(Path file, String what, FileAction work) {
         boolean interrupted = Thread.interrupted();
         try {
             while (true) {
@@ -50,17 +50,17 @@ public final class DurableFile {
      *
      * @throws StorageFailure if the file cannot be written
      */
-    public static void make(Path file) {
-        toItsEnd(file, "written", () -> {
+    public static void createMarker(Path file) {
+        runUninterruptibly(file, "written", () -> {
             Path folder = file.toAbsolutePath().resolveSibling("");
             if (!Files.isDirectory(folder)) {
                 Files.createDirectories(folder);
-                forceFolder(folder);
+                syncDirectory(folder);
             }
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 channel.force(true);
             }
-            forceFolder(file);
+            syncDirectory(file);
         });
     }
 
@@ -70,18 +70,18 @@ public final class DurableFile {
      * @throws StorageFailure if the file cannot be written
      */
     public static void write(Path file, byte[] content) {
-        toItsEnd(file, "written", () -> {
+        runUninterruptibly(file, "written", () -> {
             replace(file, content);
-            forceFolder(file);
+            syncDirectory(file);
         });
     }
 
     /** Replaces two files in the same directory. After a crash, either file may still have its old content. */
     static void write(Path file, byte[] content, Path other, byte[] otherContent) {
-        toItsEnd(file, "written", () -> {
+        runUninterruptibly(file, "written", () -> {
             replace(file, content);
             replace(other, otherContent);
-            forceFolder(file);
+            syncDirectory(file);
         });
     }
 
@@ -105,15 +105,15 @@ public final class DurableFile {
      */
     public static void delete(Path file) {
         boolean[] deleted = new boolean[1];
-        toItsEnd(file, "removed", () -> {
+        runUninterruptibly(file, "removed", () -> {
             deleted[0] |= Files.deleteIfExists(file);
             if (deleted[0]) {
-                forceFolder(file);
+                syncDirectory(file);
             }
         });
     }
 
-    private static void forceFolder(Path file) throws IOException {
+    private static void syncDirectory(Path file) throws IOException {
         try (FileChannel folder = FileChannel.open(file.resolveSibling("."), StandardOpenOption.READ)) {
             folder.force(true);
         }

@@ -32,7 +32,7 @@ import java.util.List;
  */
 public final class NewCluster {
     /** Matches {@code host:port}. */
-    private static final String ADDRESS = ".+:\\d{1,5}";
+    private static final String ADDRESS_PATTERN = ".+:\\d{1,5}";
 
     private final List<String> addresses;
     private final int clients;
@@ -51,7 +51,7 @@ public final class NewCluster {
      * @throws ConfigException if there are not enough free ports
      */
     public static NewCluster local(int replicas) {
-        return at(FreePorts.on("127.0.0.1", replicas).stream()
+        return at(FreePorts.reserveOn("127.0.0.1", replicas).stream()
                 .sorted()
                 .map(port -> "127.0.0.1:" + port)
                 .toList());
@@ -65,7 +65,7 @@ public final class NewCluster {
      */
     public static NewCluster at(List<String> addresses) {
         for (int i = 0; i < addresses.size(); i++) {
-            if (!addresses.get(i).matches(ADDRESS)) {
+            if (!addresses.get(i).matches(ADDRESS_PATTERN)) {
                 throw new ConfigException(
                         "new cluster",
                         "replicas[" + i + "]",

@@ -36,16 +36,16 @@ public record ProofFiles(Path directory) {
     public static final int SEGMENT_ERAS = 1_024;
 
     private static final int INDEX_BYTES = (SEGMENT_ERAS + 1) * Integer.BYTES;
-    private static final String SINGLE = "era-";
+    private static final String SINGLE_FILE_PREFIX = "era-";
 
     /** Serializes the updates of segments, because each update reads the previous content. */
-    private static final Object UPDATES = new Object();
+    private static final Object UPDATE_LOCK = new Object();
 
-    Path single(long era) {
-        return directory.resolve(SINGLE + era);
+    Path singleFile(long era) {
+        return directory.resolve(SINGLE_FILE_PREFIX + era);
     }
 
-    private Path segment(long era) {
+    private Path segmentFile(long era) {
         return directory.resolve("eras-" + segmentStart(era));
     }
 
@@ -59,18 +59,18 @@ public record ProofFiles(Path directory) {
      * @throws StorageFailure if it cannot be read
      */
     public Optional<Link> read(long era) {
-        byte[] frame = frame(era);
+        byte[] frame = readFrame(era);
         try {
             return frame.length > 0 && Codec.decode(Bytes.wrap(frame)) instanceof Link link
                     ? Optional.of(link)
                     : Optional.empty();
         } catch (MalformedMessage e) {
-            throw unreadable(era, e);
+            throw readFailure(era, e);
         }
     }
 
     /** Lazily reads the proofs after {@code era}, up to {@code newest} or the first missing one. */
-    public Iterable<Link> after(long era, long newest) {
+    public Iterable<Link> proofsAfter(long era, long newest) {
         return () -> Stream.iterate(era + 1, number -> number <= newest, number -> number + 1)
                 .map(this::read)
                 .takeWhile(Optional::isPresent)
@@ -81,28 +81,28 @@ public record ProofFiles(Path directory) {
     /** Returns the earliest era from which the stored proofs lead to {@code newest} without a gap. */
     public long earliestEra(long newest) {
         long era = newest;
-        while (era > 0 && frame(era).length > 0) {
+        while (era > 0 && readFrame(era).length > 0) {
             era--;
         }
         return era;
     }
 
     /** Returns an empty array if the proof is missing. */
-    private byte[] frame(long era) {
+    private byte[] readFrame(long era) {
         try {
             try {
-                return Files.readAllBytes(single(era));
+                return Files.readAllBytes(singleFile(era));
             } catch (NoSuchFileException e) {
                 // A merge writes the segment before it deletes the single file.
-                return Files.exists(segment(era)) ? fromSegment(era) : new byte[0];
+                return Files.exists(segmentFile(era)) ? fromSegment(era) : new byte[0];
             }
         } catch (IOException e) {
-            throw unreadable(era, e);
+            throw readFailure(era, e);
         }
     }
 
     private byte[] fromSegment(long era) throws IOException {
-        try (RandomAccessFile file = new RandomAccessFile(segment(era).toFile(), "r")) {
+        try (RandomAccessFile file = new RandomAccessFile(segmentFile(era).toFile(), "r")) {
             byte[] offsets = new byte[2 * Integer.BYTES];
             file.seek((era - segmentStart(era)) * Integer.BYTES);
             file.readFully(offsets);
@@ -118,9 +118,10 @@ public record ProofFiles(Path directory) {
         }
     }
 
-    private StorageFailure unreadable(long era, Exception cause) {
+    private StorageFailure readFailure(long era, Exception cause) {
         return new StorageFailure(
-                (Files.exists(single(era)) ? single(era) : segment(era)) + " cannot be read: " + cause.getMessage()
+                (Files.exists(singleFile(era)) ? singleFile(era) : segmentFile(era)) + " cannot be read: "
+                        + cause.getMessage()
                         + "; copy it from another replica's data directory, or delete it. It is"
                         + " only served to nodes that missed an era change",
                 cause);
@@ -145,13 +146,13 @@ public record ProofFiles(Path directory) {
      */
     public void merge(long newest) {
         try {
-            for (long start : unmerged().headSet(segmentStart(newest))) {
+            for (long start : unmergedSegments().headSet(segmentStart(newest))) {
                 if (Thread.currentThread().isInterrupted()) {
                     return;
                 }
                 update(start, Map.of());
                 for (long era = start; era < start + SEGMENT_ERAS; era++) {
-                    Files.deleteIfExists(single(era));
+                    Files.deleteIfExists(singleFile(era));
                 }
             }
         } catch (IOException e) {
@@ -160,11 +161,11 @@ public record ProofFiles(Path directory) {
     }
 
     /** Returns the first era of each segment that has single files. */
-    private SortedSet<Long> unmerged() throws IOException {
+    private SortedSet<Long> unmergedSegments() throws IOException {
         SortedSet<Long> starts = new TreeSet<>();
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, SINGLE + "*")) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, SINGLE_FILE_PREFIX + "*")) {
             for (Path file : files) {
-                String number = file.getFileName().toString().substring(SINGLE.length());
+                String number = file.getFileName().toString().substring(SINGLE_FILE_PREFIX.length());
                 if (number.matches("[0-9]{1,18}")) {
                     starts.add(segmentStart(Long.parseLong(number)));
                 }
@@ -175,26 +176,26 @@ public record ProofFiles(Path directory) {
 
     /** Durably copies the proofs up to {@code newest} into the segments of another directory. */
     public void copyTo(Path target, long newest) throws IOException {
-        SortedSet<Long> unmerged = unmerged();
+        SortedSet<Long> unmerged = unmergedSegments();
         for (long start = 0; start <= newest; start += SEGMENT_ERAS) {
-            Path copy = target.resolve(segment(start).getFileName());
+            Path copy = target.resolve(segmentFile(start).getFileName());
             if (unmerged.contains(start)) {
                 DurableFile.write(copy, encode(start, Map.of()));
-            } else if (Files.exists(segment(start))) {
-                DurableFile.write(copy, Files.readAllBytes(segment(start)));
+            } else if (Files.exists(segmentFile(start))) {
+                DurableFile.write(copy, Files.readAllBytes(segmentFile(start)));
             }
         }
     }
 
     private void update(long start, Map<Long, byte[]> added) {
-        synchronized (UPDATES) {
-            DurableFile.write(segment(start), encode(start, added));
+        synchronized (UPDATE_LOCK) {
+            DurableFile.write(segmentFile(start), encode(start, added));
         }
     }
 
     private byte[] encode(long start, Map<Long, byte[]> added) {
         List<byte[]> frames = LongStream.range(start, start + SEGMENT_ERAS)
-                .mapToObj(era -> Optional.ofNullable(added.get(era)).orElseGet(() -> frame(era)))
+                .mapToObj(era -> Optional.ofNullable(added.get(era)).orElseGet(() -> readFrame(era)))
                 .toList();
         ByteBuffer segment = ByteBuffer.allocate(
                 INDEX_BYTES + frames.stream().mapToInt(frame -> frame.length).sum());

@@ -81,7 +81,7 @@ public record ReplicaFolder(Path path) {
 
     /** Returns {@code file} or the configuration stored in this directory, whichever has the later era. */
     public ClusterConfig newest(ClusterConfig file) {
-        return new KeptEras(this).newest(file);
+        return new EraStore(this).newestConfig(file);
     }
 
     /**
@@ -91,7 +91,7 @@ public record ReplicaFolder(Path path) {
      * @throws io.pbft.checkpoint.StorageFailure if a proof cannot be read
      */
     public ClusterConfig inEra(ClusterConfig earlier, long era) {
-        return new KeptEras(this).inEra(earlier, era);
+        return new EraStore(this).configInEra(earlier, era);
     }
 
     /** Returns the file with the replica's private key for the next era. */
@@ -120,7 +120,7 @@ public record ReplicaFolder(Path path) {
      * @throws io.pbft.checkpoint.StorageFailure if the marker cannot be written
      */
     public void markNew() {
-        DurableFile.make(neverStarted());
+        DurableFile.createMarker(neverStartedMarker());
     }
 
     /**
@@ -141,7 +141,7 @@ public record ReplicaFolder(Path path) {
      * @throws io.pbft.checkpoint.StorageFailure if the file cannot be written
      */
     public void markJoining(String address) {
-        DurableFile.write(joins(), (address + "\n").getBytes(StandardCharsets.UTF_8));
+        DurableFile.write(joiningMarker(), (address + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     /**
@@ -150,32 +150,34 @@ public record ReplicaFolder(Path path) {
      * @throws ConfigException if the address cannot be read
      */
     public Optional<InetSocketAddress> joinsAt() {
-        if (!Files.exists(joins())) {
+        if (!Files.exists(joiningMarker())) {
             return Optional.empty();
         }
         try {
-            return Optional.of(Addresses.parse(Files.readString(joins()).strip()));
+            return Optional.of(Addresses.parse(Files.readString(joiningMarker()).strip()));
         } catch (IOException | IllegalArgumentException e) {
             throw new ConfigException(
-                    joins().toString(), "", "expected the replica's host and port, such as 10.0.0.5:7000: " + e);
+                    joiningMarker().toString(),
+                    "",
+                    "expected the replica's host and port, such as 10.0.0.5:7000: " + e);
         }
     }
 
     /** Removes the joining markers, because the replica has become a member or will no longer join. */
     public void setJoined() {
-        DurableFile.delete(joins());
-        DurableFile.delete(ready());
+        DurableFile.delete(joiningMarker());
+        DurableFile.delete(readyMarker());
     }
 
-    Path neverStarted() {
+    Path neverStartedMarker() {
         return path.resolve("never-started");
     }
 
-    Path joins() {
+    Path joiningMarker() {
         return path.resolve("joins");
     }
 
-    Path ready() {
+    Path readyMarker() {
         return path.resolve("ready");
     }
 }

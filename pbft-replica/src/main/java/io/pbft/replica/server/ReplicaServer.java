@@ -9,8 +9,8 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ConfigException;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.server.admin.AdminEndpoint;
-import io.pbft.replica.server.config.KeptService;
 import io.pbft.replica.server.config.ProtocolUpgradeWatcher;
+import io.pbft.replica.server.config.ServiceIdentity;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.runtime.EraHandoff;
@@ -50,8 +50,8 @@ public final class ReplicaServer implements AutoCloseable {
     @GuardedBy("lifecycle")
     private boolean closed;
 
-    private volatile EraServer running;
-    private final ProtocolUpgradeWatcher preparation;
+    private volatile EraServer currentServer;
+    private final ProtocolUpgradeWatcher upgradeWatcher;
     private final ProofMerger merger;
 
     /** Stays open on the same port across eras. */
@@ -84,7 +84,7 @@ public final class ReplicaServer implements AutoCloseable {
      */
     public static ReplicaServer start(
             ClusterConfig config, int id, Path folder, StateMachine stateMachine, ServerOptions options) {
-        LmdbStateStore.makeRoomToStart(folder);
+        LmdbStateStore.freeSpaceForStartup(folder);
         Storage storage = Storage.onDisk(options.verifierThreads() > 0);
         return start(config, id, new ReplicaFolder(folder), stateMachine, options, storage);
     }
@@ -96,10 +96,11 @@ public final class ReplicaServer implements AutoCloseable {
             StateMachine stateMachine,
             ServerOptions options,
             Storage storage) {
-        ClusterConfig newest = new KeptEras(folder).newest(ProtocolUpgradeWatcher.with(folder, config));
+        ClusterConfig newest =
+                new EraStore(folder).newestConfig(ProtocolUpgradeWatcher.applyPreparedUpgrade(folder, config));
         ReplicaIdentity.address(newest, id, folder);
-        FolderMarkers.requireFolder(folder);
-        KeptService.of(stateMachine).keep(folder);
+        DirectoryMarkers.requireDirectory(folder);
+        ServiceIdentity.of(stateMachine).checkAndStore(folder);
         return new ReplicaServer(newest, id, folder, stateMachine, options, storage);
     }
 
@@ -117,26 +118,26 @@ public final class ReplicaServer implements AutoCloseable {
         this.storage = storage;
         this.merger = new ProofMerger(id, new ProofFiles(folder.path()));
         synchronized (lifecycle) {
-            this.running = open(cluster, options, null);
+            this.currentServer = open(cluster, options, null);
             merger.onEra(cluster.era().number());
         }
-        this.preparation = new ProtocolUpgradeWatcher(folder, this::cluster, this::crosses);
-        this.admin = admin(options);
+        this.upgradeWatcher = new ProtocolUpgradeWatcher(folder, this::cluster, this::onEraEnded);
+        this.admin = openAdminEndpoint(options);
     }
 
-    private AdminEndpoint admin(ServerOptions chosen) {
+    private AdminEndpoint openAdminEndpoint(ServerOptions chosen) {
         try {
             return AdminEndpoint.open(
                     folder.admin(),
                     ProcessHandle.current().pid(),
                     chosen.admin(),
                     new AdminEndpoint.Sources(
-                            () -> running.sources().status().get(),
-                            () -> running.sources().metrics().get(),
-                            () -> running.sources().news().get(),
-                            () -> running.sources().cluster().get(),
-                            () -> running.sources().checkpoint().get(),
-                            () -> running.sources().activity().get()));
+                            () -> currentServer.sources().status().get(),
+                            () -> currentServer.sources().metrics().get(),
+                            () -> currentServer.sources().healthReport().get(),
+                            () -> currentServer.sources().cluster().get(),
+                            () -> currentServer.sources().checkpoint().get(),
+                            () -> currentServer.sources().activity().get()));
         } catch (IOException e) {
             stop();
             throw new StorageFailure(
@@ -150,37 +151,38 @@ public final class ReplicaServer implements AutoCloseable {
     }
 
     private EraServer open(ClusterConfig cluster, ServerOptions chosen, @Nullable EraHandoff before) {
-        return new EraServer(cluster, id, folder, stateMachine, chosen, storage, before, this::crosses, this::skipsTo);
+        return new EraServer(
+                cluster, id, folder, stateMachine, chosen, storage, before, this::onEraEnded, this::skipToEra);
     }
 
     private ClusterConfig cluster() {
-        return running.cluster();
+        return currentServer.cluster();
     }
 
     /** Switches eras on a new thread, because the caller is a thread of the server that must be closed. */
-    private void crosses(ClusterConfig next) {
-        switchTo(next, false);
+    private void onEraEnded(ClusterConfig next) {
+        switchEraAsync(next, false);
     }
 
     /** Moves to a later era that the peers have proven, although the core has not ended the current one. */
-    private void skipsTo(ClusterConfig next) {
-        switchTo(next, true);
+    private void skipToEra(ClusterConfig next) {
+        switchEraAsync(next, true);
     }
 
-    private void switchTo(ClusterConfig next, boolean skips) {
-        Thread thread = new Thread(() -> goOn(next, skips), "pbft-replica-" + id + "-era");
+    private void switchEraAsync(ClusterConfig next, boolean skips) {
+        Thread thread = new Thread(() -> switchEra(next, skips), "pbft-replica-" + id + "-era");
         thread.setDaemon(true);
         thread.start();
     }
 
-    private void goOn(ClusterConfig next, boolean skips) {
+    private void switchEra(ClusterConfig next, boolean skips) {
         try {
             synchronized (lifecycle) {
                 // The core and the search for missed eras may both request a switch.
                 long era = cluster().era().number();
                 boolean isOutdated = era > 0 && next.era().number() <= era;
                 if (!closed && !isOutdated && !(skips && status().halted() != null)) {
-                    running = following(running, next, skips);
+                    currentServer = startNextEra(currentServer, next, skips);
                     merger.onEra(next.era().number());
                 }
             }
@@ -204,7 +206,7 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Ends the current era and starts the next. */
     @GuardedBy("lifecycle")
-    private EraServer following(EraServer before, ClusterConfig next, boolean skips) {
+    private EraServer startNextEra(EraServer before, ClusterConfig next, boolean skips) {
         InetSocketAddress listening = before.listenAddress();
         boolean stays =
                 ReplicaIdentity.address(before.cluster(), id, folder).equals(ReplicaIdentity.address(next, id, folder));
@@ -212,13 +214,13 @@ public final class ReplicaServer implements AutoCloseable {
         boolean endsEra = next.era().number() > before.cluster().era().number();
         @Nullable EraHandoff crossing = null;
         if (stays && endsEra && !skips) {
-            crossing = before.leave(next.era().base());
+            crossing = before.handOffToNextEra(next.era().base());
         } else {
             before.close();
         }
         if (skips) {
             // The closed core can no longer overwrite this with an earlier era.
-            new KeptEras(folder).keep(next);
+            new EraStore(folder).storeEra(next);
         }
         // The rejoin option applies only to the first start. Keep the bound port, because peers already use it.
         options = options.withRejoin(false);
@@ -241,7 +243,7 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Returns the replica's status, which may be a few hundred milliseconds old. */
     public ReplicaStatus status() {
-        return running.status();
+        return currentServer.status();
     }
 
     /** Returns the port of the loopback admin endpoint; see {@link AdminEndpoint}. */
@@ -251,7 +253,7 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Returns the address on which the replica accepts connections from replicas and clients. */
     public InetSocketAddress listenAddress() {
-        return running.listenAddress();
+        return currentServer.listenAddress();
     }
 
     /** Shuts the replica down gracefully. All its promises are durable when this method returns. Idempotent. */
@@ -264,9 +266,9 @@ public final class ReplicaServer implements AutoCloseable {
     private void stop() {
         synchronized (lifecycle) {
             closed = true;
-            preparation.close();
-            running.handOver();
-            running.close();
+            upgradeWatcher.close();
+            currentServer.handOverPrimaryRole();
+            currentServer.close();
             merger.close();
         }
     }

@@ -61,7 +61,7 @@ public record ReplicaStatus(
     private static final ObjectMapper JSON =
             new ObjectMapper().enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
 
-    private static final DiskStatus UNSEEN = new DiskStatus(0, 0, 0, List.of());
+    private static final DiskStatus EMPTY_DISK_STATUS = new DiskStatus(0, 0, 0, List.of());
 
     /** Replaces missing fields with defaults, because older builds and tests omit some of them. */
     public ReplicaStatus {
@@ -72,7 +72,7 @@ public record ReplicaStatus(
         ignored = Objects.requireNonNullElse(ignored, Map.of());
         refused = Objects.requireNonNullElse(refused, Map.of());
         events = Objects.requireNonNullElse(events, Map.of());
-        disk = Objects.requireNonNullElse(disk, UNSEEN);
+        disk = Objects.requireNonNullElse(disk, EMPTY_DISK_STATUS);
         otherConfigurations = Objects.requireNonNullElse(otherConfigurations, Map.of());
         // A newer build may report kinds of concern that this build does not know.
         concerns = Objects.requireNonNullElse(concerns, List.<Concern>of()).stream()

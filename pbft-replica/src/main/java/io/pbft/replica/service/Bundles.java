@@ -34,12 +34,12 @@ public final class Bundles implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        return each(operation, one -> inner.apply(one, state));
+        return runEach(operation, one -> inner.apply(one, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return each(operation, one -> inner.query(one, state));
+        return runEach(operation, one -> inner.query(one, state));
     }
 
     @Override
@@ -47,7 +47,7 @@ public final class Bundles implements StateMachine {
         return inner.versionedServices();
     }
 
-    private static Bytes each(Operation operation, Function<Operation, Bytes> run) {
+    private static Bytes runEach(Operation operation, Function<Operation, Bytes> run) {
         if (!Bundle.is(operation.payloadView())) {
             return run.apply(operation);
         }

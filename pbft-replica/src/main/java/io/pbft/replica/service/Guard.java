@@ -36,12 +36,12 @@ public final class Guard implements StateMachine {
         // Ordered reads also arrive here, so a read-only client cannot simply be rejected.
         return operation.rights().readOnly()
                 ? query(operation, state)
-                : inner.apply(operation, new Covered(operation, state, state));
+                : inner.apply(operation, new RestrictedState(operation, state, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return inner.query(operation, new Covered(operation, state, null));
+        return inner.query(operation, new RestrictedState(operation, state, null));
     }
 
     @Override
@@ -50,13 +50,13 @@ public final class Guard implements StateMachine {
     }
 
     /** A view of the state that rejects keys outside the client's permissions. */
-    private static final class Covered implements State {
+    private static final class RestrictedState implements State {
         private final Operation operation;
         private final StateView state;
         private final @Nullable State writable;
 
         /** {@code writable} is the same object as {@code state}, or null for a query. */
-        Covered(Operation operation, StateView state, @Nullable State writable) {
+        RestrictedState(Operation operation, StateView state, @Nullable State writable) {
             this.operation = operation;
             this.state = state;
             this.writable = writable;
@@ -64,13 +64,13 @@ public final class Guard implements StateMachine {
 
         @Override
         public Optional<Bytes> get(Bytes key) {
-            requireCovered(key);
+            requirePermitted(key);
             return state.get(key);
         }
 
         @Override
         public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-            requireCovered(prefix);
+            requirePermitted(prefix);
             return state.scan(prefix, from, limit);
         }
 
@@ -95,14 +95,14 @@ public final class Guard implements StateMachine {
         }
 
         private State writable(Bytes key) {
-            requireCovered(key);
+            requirePermitted(key);
             if (writable == null) {
                 throw new IllegalStateException("a query changes nothing");
             }
             return writable;
         }
 
-        private void requireCovered(Bytes start) {
+        private void requirePermitted(Bytes start) {
             if (!operation.rights().cover(start)) {
                 throw new IllegalStateException(
                         "client " + operation.client() + " may not use keys that begin like this one");

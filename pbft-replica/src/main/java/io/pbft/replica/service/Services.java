@@ -68,7 +68,7 @@ public final class Services implements StateMachine {
      */
     public static Consumer<State> migration(String name, Consumer<State> migration) {
         Bytes prefix = name.isEmpty() ? Bytes.EMPTY : Service.prefix(name);
-        return state -> migration.accept(OwnState.ofService(state, prefix, false));
+        return state -> migration.accept(ServiceState.ofService(state, prefix, false));
     }
 
     @Override
@@ -80,20 +80,22 @@ public final class Services implements StateMachine {
 
     private List<VersionedService> versionedServices(Bytes prefix) {
         return machine(prefix).versionedServices().stream()
-                .map(service -> service.within(state -> OwnState.ofService(state, prefix, unnamedIsVersioned)))
+                .map(service -> service.within(state -> ServiceState.ofService(state, prefix, unnamedIsVersioned)))
                 .toList();
     }
 
     @Override
     public Bytes apply(Operation operation, State state) {
         Bytes prefix = prefix(operation.payloadView());
-        return machine(prefix).apply(without(prefix, operation), OwnState.ofService(state, prefix, unnamedIsVersioned));
+        return machine(prefix)
+                .apply(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
         Bytes prefix = prefix(operation.payloadView());
-        return machine(prefix).query(without(prefix, operation), OwnState.ofService(state, prefix, unnamedIsVersioned));
+        return machine(prefix)
+                .query(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     /** Returns the service prefix of a payload, which is empty for the unnamed service. */
@@ -113,7 +115,7 @@ public final class Services implements StateMachine {
         return machine;
     }
 
-    private static Operation without(Bytes prefix, Operation operation) {
+    private static Operation stripPrefix(Bytes prefix, Operation operation) {
         Bytes payload = operation.payloadView();
         return operation.withPayload(payload.view(prefix.size(), payload.size()));
     }

@@ -18,7 +18,7 @@ import java.util.Optional;
  * A layer that lets clients schedule operations with a {@link Timer}. Other operations pass through unchanged.
  *
  * <p>Timers use the agreed time, which advances only when operations are ordered. Before each operation, up to {@value
- * #DUE_MAX} due timers fire in order of their due time. On an idle cluster, timers therefore wait for the next
+ * #FIRED_PER_OPERATION_MAX} due timers fire in order of their due time. On an idle cluster, timers therefore wait for the next
  * operation. A scheduled operation runs as the client that set the timer, with the permissions that the client had at
  * that time. If it fails, only that operation is rolled back, and the timer records the error.
  *
@@ -27,12 +27,12 @@ import java.util.Optional;
  */
 public final class Timers implements StateMachine {
     /** The maximum number of timers that fire before one operation. */
-    private static final int DUE_MAX = 8;
+    private static final int FIRED_PER_OPERATION_MAX = 8;
 
     /** The event budget of all timers in a batch. It leaves capacity for the events of the batch's own operations. */
     private static final int EMITTED_BYTES_MAX = Limits.EMITTED_BYTES_MAX / 8 * 3;
 
-    private static final int EACH_EMITS_MAX = Limits.EMITTED_BYTES_MAX / 16;
+    private static final int TIMER_EMITTED_BYTES_MAX = Limits.EMITTED_BYTES_MAX / 16;
 
     private final StateMachine inner;
 
@@ -56,20 +56,20 @@ public final class Timers implements StateMachine {
     /** Returns the bytes that timers have emitted in this batch. */
     private int fireDue(Operation operation, State state) {
         TimerTable table = new TimerTable(state);
-        List<TimerTable.Due> all = table.due(operation.timeMillis(), DUE_MAX);
-        int before = all.isEmpty() ? 0 : table.emitted(operation.seq());
+        List<TimerTable.DueTimer> all = table.dueTimers(operation.timeMillis(), FIRED_PER_OPERATION_MAX);
+        int before = all.isEmpty() ? 0 : table.emittedBytes(operation.seq());
         int emitted = before;
-        for (TimerTable.Due due : all) {
-            if (emitted + EACH_EMITS_MAX > EMITTED_BYTES_MAX) {
+        for (TimerTable.DueTimer due : all) {
+            if (emitted + TIMER_EMITTED_BYTES_MAX > EMITTED_BYTES_MAX) {
                 break;
             }
-            Optional<TimerTable.Entry> timer = table.take(due);
+            Optional<TimerTable.Entry> timer = table.removeDue(due);
             if (timer.isPresent()) {
                 emitted += execute(due, timer.get(), operation, state);
             }
         }
         if (emitted > before) {
-            table.emitted(operation.seq(), emitted);
+            table.emittedBytes(operation.seq(), emitted);
         }
         return emitted;
     }
@@ -77,13 +77,13 @@ public final class Timers implements StateMachine {
     @Override
     public List<VersionedService> versionedServices() {
         return inner.versionedServices().stream()
-                .map(service -> service.within(state -> OwnState.without(state, TimerTable.OWN)))
+                .map(service -> service.within(state -> ServiceState.hiding(state, TimerTable.KEY_PREFIX)))
                 .toList();
     }
 
     /** Runs a timer's operation and returns the bytes that it emitted. */
-    private int execute(TimerTable.Due due, TimerTable.Entry timer, Operation now, State state) {
-        Attempt attempt = new Attempt(state, EACH_EMITS_MAX);
+    private int execute(TimerTable.DueTimer due, TimerTable.Entry timer, Operation now, State state) {
+        NestedTransaction attempt = new NestedTransaction(state, TIMER_EMITTED_BYTES_MAX);
         // The result is discarded, so no client's result budget applies.
         Operation scheduled = now.withPayload(timer.content())
                 .withClient(due.client())
@@ -92,21 +92,21 @@ public final class Timers implements StateMachine {
         try {
             state.sizeLimit().enforce(() -> run(scheduled, attempt));
         } catch (Exception e) {
-            attempt.undo();
-            new TimerTable(state).failed(due, FailureText.describe(e));
+            attempt.rollBack();
+            new TimerTable(state).recordFailure(due, FailureText.describe(e));
             return 0;
         }
-        return attempt.keep();
+        return attempt.commit();
     }
 
     private Bytes run(Operation operation, State state) {
         if (!Timer.is(operation.payloadView())) {
-            return inner.apply(operation, OwnState.without(state, TimerTable.OWN));
+            return inner.apply(operation, ServiceState.hiding(state, TimerTable.KEY_PREFIX));
         }
         Timer asked = Timer.SERVICE.operations().decode(operation.payloadView());
-        Standing standing = TimerTable.standing(state, operation.client(), asked.name());
+        Standing standing = TimerTable.status(state, operation.client(), asked.name());
         if (asked instanceof Timer.Cancel) {
-            new TimerTable(state).forget(operation.client(), asked.name());
+            new TimerTable(state).remove(operation.client(), asked.name());
         } else if (asked instanceof Timer.Set set) {
             if (operation.rights().readOnly()) {
                 throw new IllegalStateException("client " + operation.client() + " may only read");
@@ -119,13 +119,13 @@ public final class Timers implements StateMachine {
     @Override
     public Bytes query(Operation operation, StateView state) {
         if (!Timer.is(operation.payloadView())) {
-            return inner.query(operation, OwnState.without(state, TimerTable.OWN));
+            return inner.query(operation, ServiceState.hiding(state, TimerTable.KEY_PREFIX));
         }
         Timer asked = Timer.SERVICE.operations().decode(operation.payloadView());
         if (!(asked instanceof Timer.Ask)) {
             throw new IllegalArgumentException(
                     "this operation changes a timer, so it must be ordered: send it as a write");
         }
-        return Timer.SERVICE.results().encode(TimerTable.standing(state, operation.client(), asked.name()));
+        return Timer.SERVICE.results().encode(TimerTable.status(state, operation.client(), asked.name()));
     }
 }

@@ -33,15 +33,15 @@ public abstract class TypedStateMachine<Q, R> implements StateMachine {
 
     @Override
     public final Bytes apply(Operation operation, State state) {
-        return service.results().encode(apply(asked(operation), operation, state));
+        return service.results().encode(apply(decodeOperation(operation), operation, state));
     }
 
     @Override
     public final Bytes query(Operation operation, StateView state) {
-        return service.results().encode(query(asked(operation), operation, state));
+        return service.results().encode(query(decodeOperation(operation), operation, state));
     }
 
-    private Q asked(Operation operation) {
+    private Q decodeOperation(Operation operation) {
         return service.operations().decode(operation.payload());
     }
 }

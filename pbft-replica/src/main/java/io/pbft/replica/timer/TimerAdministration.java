@@ -32,12 +32,12 @@ public final class TimerAdministration {
     /** Limits the search for named services in a state where clients can create arbitrary keys. */
     private static final int SERVICES_MAX = 1_024;
 
-    private static final Bytes NAMED = Bytes.wrap(new byte[] {Service.NAMED});
+    private static final Bytes NAMED_SERVICE_PREFIX = Bytes.wrap(new byte[] {Service.NAMED});
 
     /** A timer table. Its keys start with {@code prefix}, which is empty for the table that wraps all services. */
     private record Table(String service, Bytes prefix) {}
 
-    private record Stored(Bytes key, TimerInfo info) {}
+    private record StoredTimer(Bytes key, TimerInfo info) {}
 
     private final StateMachine machine;
     private final State state;
@@ -58,7 +58,7 @@ public final class TimerAdministration {
         List<TimerInfo> page = new ArrayList<>();
         WireWriter encoded = new WireWriter();
         for (Table table : tables()) {
-            Optional<Bytes> next = visit(table, TimerTable.NAMES, from, timer -> {
+            Optional<Bytes> next = visit(table, TimerTable.BY_NAME_PREFIX, from, timer -> {
                 timer.info().put(encoded);
                 return (page.isEmpty() || encoded.size() + timer.key().size() <= pageBytes) && page.add(timer.info());
             });
@@ -76,7 +76,7 @@ public final class TimerAdministration {
         Bytes keys = TimerTable.key(order.client(), order.name());
         int cancelled = 0;
         for (Table table : tables()) {
-            List<Stored> found = new ArrayList<>();
+            List<StoredTimer> found = new ArrayList<>();
             // The scan also finds longer names that start with the given one. They sort after it.
             visit(
                     table,
@@ -85,11 +85,11 @@ public final class TimerAdministration {
                     timer -> (order.name().isEmpty()
                                     || order.name().equals(timer.info().name()))
                             && found.add(timer));
-            for (Stored timer : found) {
+            for (StoredTimer timer : found) {
                 TimerInfo info = timer.info();
                 state.delete(timer.key());
-                state.delete(
-                        table.prefix().concat(new TimerTable.Due(info.timeMillis(), info.client(), info.name()).key()));
+                state.delete(table.prefix()
+                        .concat(new TimerTable.DueTimer(info.timeMillis(), info.client(), info.name()).key()));
             }
             cancelled += found.size();
         }
@@ -101,7 +101,7 @@ public final class TimerAdministration {
      *
      * @return the key of the first timer that was not accepted, if there is one
      */
-    private Optional<Bytes> visit(Table table, Bytes keys, Bytes from, Predicate<Stored> visitor) {
+    private Optional<Bytes> visit(Table table, Bytes keys, Bytes from, Predicate<StoredTimer> visitor) {
         Bytes prefix = table.prefix().concat(keys);
         Bytes next = from;
         while (true) {
@@ -120,22 +120,22 @@ public final class TimerAdministration {
         }
     }
 
-    private static Stored parse(Table table, StateView.Entry entry) {
+    private static StoredTimer parse(Table table, StateView.Entry entry) {
         Bytes key = entry.key();
-        int clientAt = table.prefix().size() + TimerTable.NAMES.size();
+        int clientAt = table.prefix().size() + TimerTable.BY_NAME_PREFIX.size();
         int client = key.asReadOnlyBuffer().getInt(clientAt);
         String name = key.slice(clientAt + Integer.BYTES, key.size()).toUtf8();
         TimerTable.Entry timer = TimerTable.Entry.decode(entry.value());
-        return new Stored(key, new TimerInfo(table.service(), client, name, timer.failed(), timer.timeMillis()));
+        return new StoredTimer(key, new TimerInfo(table.service(), client, name, timer.failed(), timer.timeMillis()));
     }
 
     /** Returns the tables that contain timers, in key order. */
     private List<Table> tables() {
         List<Table> candidates = new ArrayList<>();
-        Bytes from = NAMED.concat(Bytes.wrap(new byte[] {1}));
+        Bytes from = NAMED_SERVICE_PREFIX.concat(Bytes.wrap(new byte[] {1}));
         for (int i = 0; i < SERVICES_MAX; i++) {
-            List<StateView.Entry> first = state.scan(NAMED, from, 1);
-            if (first.isEmpty() || first.get(0).key().startsWith(TimerTable.OWN)) {
+            List<StateView.Entry> first = state.scan(NAMED_SERVICE_PREFIX, from, 1);
+            if (first.isEmpty() || first.get(0).key().startsWith(TimerTable.KEY_PREFIX)) {
                 break;
             }
             Bytes key = first.get(0).key();
@@ -152,7 +152,8 @@ public final class TimerAdministration {
 
     /** Without a timer layer the same keys belong to the application, so the layer must identify itself. */
     private boolean hasTimers(Table table) {
-        if (state.scan(table.prefix().concat(TimerTable.NAMES), Bytes.EMPTY, 1).isEmpty()) {
+        if (state.scan(table.prefix().concat(TimerTable.BY_NAME_PREFIX), Bytes.EMPTY, 1)
+                .isEmpty()) {
             return false;
         }
         Bytes probe = table.prefix().concat(Timer.SERVICE.encode(new Timer.Ask("probe")));

@@ -26,32 +26,32 @@ import java.util.Optional;
  */
 public final class TimerTable {
     /** The prefix of all entries. It cannot collide with a named service, because no name is 255 bytes long. */
-    public static final Bytes OWN = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED});
+    public static final Bytes KEY_PREFIX = Bytes.wrap(new byte[] {Service.NAMED, Service.NAMED});
 
-    static final Bytes NAMES = OWN.concat(Bytes.utf8("n"));
-    private static final Bytes DUES = OWN.concat(Bytes.utf8("d"));
+    static final Bytes BY_NAME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("n"));
+    private static final Bytes BY_DUE_TIME_PREFIX = KEY_PREFIX.concat(Bytes.utf8("d"));
 
-    private static final Bytes EMITTED = OWN.concat(Bytes.utf8("e"));
+    private static final Bytes EMITTED_BYTES_KEY = KEY_PREFIX.concat(Bytes.utf8("e"));
 
     private final State state;
 
     /** An entry of the index by due time. */
-    public record Due(long timeMillis, int client, String name) {
+    public record DueTimer(long timeMillis, int client, String name) {
         Bytes key() {
             WireWriter out = new WireWriter();
-            out.raw(DUES);
+            out.raw(BY_DUE_TIME_PREFIX);
             out.i64(timeMillis);
             out.u32(client);
             out.raw(Bytes.utf8(name));
             return out.toBytes();
         }
 
-        private static Due of(Bytes key) {
-            Bytes rest = key.slice(DUES.size(), key.size());
+        private static DueTimer of(Bytes key) {
+            Bytes rest = key.slice(BY_DUE_TIME_PREFIX.size(), key.size());
             WireReader in = new WireReader(rest);
             long timeMillis = in.i64("timeMillis");
             int client = in.u32("client", Integer.MAX_VALUE);
-            return new Due(
+            return new DueTimer(
                     timeMillis, client, rest.slice(in.position(), rest.size()).toUtf8());
         }
     }
@@ -89,14 +89,14 @@ public final class TimerTable {
     }
 
     /** Returns the status of a client's timer. */
-    public static Standing standing(StateView state, int client, String name) {
+    public static Standing status(StateView state, int client, String name) {
         return state.get(key(client, name))
                 .map(Entry::decode)
-                .map(TimerTable::standing)
+                .map(TimerTable::status)
                 .orElse(Standing.NONE);
     }
 
-    private static Standing standing(Entry entry) {
+    private static Standing status(Entry entry) {
         return entry.failed()
                 ? new Standing(
                         Timer.Phase.FAILED, entry.timeMillis(), entry.content().toUtf8())
@@ -105,52 +105,52 @@ public final class TimerTable {
 
     static Bytes key(int client, String name) {
         WireWriter out = new WireWriter();
-        out.raw(NAMES);
+        out.raw(BY_NAME_PREFIX);
         out.u32(client);
         out.raw(Bytes.utf8(name));
         return out.toBytes();
     }
 
     public Standing set(Timer.Set set, Operation operation) {
-        forget(operation.client(), set.name());
+        remove(operation.client(), set.name());
         // Clamp the delay so that the due time does not overflow.
         long after = Math.min(set.after().toMillis(), Long.MAX_VALUE - operation.timeMillis());
-        Due due = new Due(operation.timeMillis() + after, operation.client(), set.name());
+        DueTimer due = new DueTimer(operation.timeMillis() + after, operation.client(), set.name());
         Entry entry = new Entry(false, due.timeMillis(), operation.rights(), set.operation());
         state.put(key(due.client(), due.name()), entry.encode());
         state.put(due.key(), Bytes.EMPTY);
-        return standing(entry);
+        return status(entry);
     }
 
-    public void forget(int client, String name) {
+    public void remove(int client, String name) {
         Optional<Entry> entry = state.get(key(client, name)).map(Entry::decode);
         if (entry.isPresent()) {
             state.delete(key(client, name));
-            state.delete(new Due(entry.get().timeMillis(), client, name).key());
+            state.delete(new DueTimer(entry.get().timeMillis(), client, name).key());
         }
     }
 
     /** Returns the timers that are due, earliest first. */
-    public List<Due> due(long timeMillis, int limit) {
-        return state.scan(DUES, DUES, limit).stream()
-                .map(entry -> Due.of(entry.key()))
+    public List<DueTimer> dueTimers(long timeMillis, int limit) {
+        return state.scan(BY_DUE_TIME_PREFIX, BY_DUE_TIME_PREFIX, limit).stream()
+                .map(entry -> DueTimer.of(entry.key()))
                 .filter(due -> due.timeMillis() <= timeMillis)
                 .toList();
     }
 
     /** Removes and returns a timer. Returns empty if an earlier timer has cancelled or rescheduled it. */
-    public Optional<Entry> take(Due due) {
+    public Optional<Entry> removeDue(DueTimer due) {
         if (state.get(due.key()).isEmpty()) {
             return Optional.empty();
         }
         Optional<Entry> entry = state.get(key(due.client(), due.name())).map(Entry::decode);
-        forget(due.client(), due.name());
+        remove(due.client(), due.name());
         return entry;
     }
 
     /** Returns the bytes that timers have emitted so far in the given batch. */
-    public int emitted(long seq) {
-        Optional<Bytes> last = state.get(EMITTED);
+    public int emittedBytes(long seq) {
+        Optional<Bytes> last = state.get(EMITTED_BYTES_KEY);
         if (last.isEmpty()) {
             return 0;
         }
@@ -158,15 +158,15 @@ public final class TimerTable {
         return in.i64("seq") == seq ? in.u32("bytes", Integer.MAX_VALUE) : 0;
     }
 
-    public void emitted(long seq, int bytes) {
+    public void emittedBytes(long seq, int bytes) {
         WireWriter out = new WireWriter();
         out.i64(seq);
         out.u32(bytes);
-        state.put(EMITTED, out.toBytes());
+        state.put(EMITTED_BYTES_KEY, out.toBytes());
     }
 
     /** Stores the error of a timer's operation until the client sets the timer again or cancels it. */
-    public void failed(Due due, String failure) {
+    public void recordFailure(DueTimer due, String failure) {
         Entry entry = new Entry(true, due.timeMillis(), Rights.ALL, Bytes.utf8(failure));
         state.put(key(due.client(), due.name()), entry.encode());
     }

@@ -26,7 +26,7 @@ import java.util.function.BiFunction;
  * retries them.
  *
  * <p><b>Retention</b> (rule: served states stay). A checkpoint that was recently requested is retained when later ones
- * become stable, for at most {@link #SERVED_MILLIS_MAX}. The limit exists because retaining a checkpoint grows the file
+ * become stable, for at most {@link #RETENTION_MILLIS_MAX}. The limit exists because retaining a checkpoint grows the file
  * by everything that has changed since. A peer that has not finished by then switches to a later checkpoint and fetches
  * the difference.
  *
@@ -43,47 +43,47 @@ public final class StateServer {
     static final int BYTES_PER_NODE = 256;
 
     /** The maximum number of queued requests per peer. */
-    static final int WAITING_MAX = 8;
+    static final int QUEUED_REQUESTS_MAX = 8;
 
     /** A response ends with the node that reaches this size. */
-    static final int ANSWER_BYTES = 512 << 10;
+    static final int RESPONSE_BYTES = 512 << 10;
 
     /** How long a checkpoint is retained after the last request for it. */
     static final int IDLE_MILLIS = 2_000;
 
     /** The maximum time that a checkpoint is retained after the first request for it. */
-    static final int SERVED_MILLIS_MAX = 30_000;
+    static final int RETENTION_MILLIS_MAX = 30_000;
 
     private final StateStore store;
     private final Outbox outbox;
     private final long bytesPerTick;
     private final long idleTicks;
-    private final long servedTicksMax;
+    private final long retentionTicksMax;
 
-    private final TreeMap<Integer, Deque<StateFetch>> waiting = new TreeMap<>();
-    private int servedLast = -1;
+    private final TreeMap<Integer, Deque<StateFetch>> queuedRequests = new TreeMap<>();
+    private int lastServedPeer = -1;
     private long bytesLeft;
     private long tick;
 
     /** The ticks of the first and the last request for a checkpoint. */
-    private record Served(long first, long last) {}
+    private record CheckpointUse(long firstTick, long lastTick) {}
 
-    private final TreeMap<Long, Served> served = new TreeMap<>();
+    private final TreeMap<Long, CheckpointUse> servedCheckpoints = new TreeMap<>();
 
     public StateServer(StateStore store, Outbox outbox, int tickMillis) {
         this.store = store;
         this.outbox = outbox;
         this.bytesPerTick = Math.max(1, (long) BYTES_PER_SECOND * tickMillis / 1_000);
         this.idleTicks = Math.max(1, IDLE_MILLIS / tickMillis);
-        this.servedTicksMax = Math.max(1, SERVED_MILLIS_MAX / tickMillis);
+        this.retentionTicksMax = Math.max(1, RETENTION_MILLIS_MAX / tickMillis);
         this.bytesLeft = bytesPerTick;
     }
 
     public void onFetch(int from, StateFetch request) {
-        Deque<StateFetch> own = waiting.computeIfAbsent(from, replica -> new ArrayDeque<>());
-        if (own.size() < WAITING_MAX) {
+        Deque<StateFetch> own = queuedRequests.computeIfAbsent(from, replica -> new ArrayDeque<>());
+        if (own.size() < QUEUED_REQUESTS_MAX) {
             own.add(request);
-            serveWaiting();
+            serveQueued();
         }
     }
 
@@ -91,48 +91,52 @@ public final class StateServer {
         tick++;
         // An overdraft is charged to the next tick, but unused budget does not accumulate.
         bytesLeft = Math.min(bytesPerTick, bytesLeft + bytesPerTick);
-        serveWaiting();
+        serveQueued();
     }
 
     /** Releases the checkpoints below {@code stable}, whose state must be present, except those being served. */
     public void release(CheckpointCertificate stable) {
-        store.certified(stable.seq(), stable.state());
-        served.values().removeIf(use -> tick - use.last() > idleTicks);
+        store.markCertified(stable.seq(), stable.state());
+        servedCheckpoints.values().removeIf(use -> tick - use.lastTick() > idleTicks);
         TreeSet<Long> inUse = new TreeSet<>();
-        served.forEach((seq, use) -> {
-            if (tick - use.first() <= servedTicksMax) {
+        servedCheckpoints.forEach((seq, use) -> {
+            if (tick - use.firstTick() <= retentionTicksMax) {
                 inUse.add(seq);
             }
         });
         store.release(stable.seq(), inUse);
     }
 
-    private void serveWaiting() {
-        while (bytesLeft > 0 && !waiting.isEmpty()) {
-            Map.Entry<Integer, Deque<StateFetch>> next = waiting.higherEntry(servedLast);
+    private void serveQueued() {
+        while (bytesLeft > 0 && !queuedRequests.isEmpty()) {
+            Map.Entry<Integer, Deque<StateFetch>> next = queuedRequests.higherEntry(lastServedPeer);
             if (next == null) {
-                next = waiting.firstEntry();
+                next = queuedRequests.firstEntry();
             }
-            servedLast = next.getKey();
-            answer(servedLast, next.getValue().remove());
+            lastServedPeer = next.getKey();
+            respond(lastServedPeer, next.getValue().remove());
             if (next.getValue().isEmpty()) {
-                waiting.remove(servedLast);
+                queuedRequests.remove(lastServedPeer);
             }
         }
     }
 
-    private void answer(int to, StateFetch request) {
-        boolean held = store.holds(request.seq());
-        List<StateNodes.Node> nodes = nodes(request, held ? store::node : store::arrived);
+    private void respond(int to, StateFetch request) {
+        boolean held = store.hasCheckpoint(request.seq());
+        List<StateNodes.Node> nodes = lookUpNodes(request, held ? store::node : store::fetchedNode);
         if (held) {
-            served.merge(request.seq(), new Served(tick, tick), (before, now) -> new Served(before.first(), tick));
+            servedCheckpoints.merge(
+                    request.seq(),
+                    new CheckpointUse(tick, tick),
+                    (before, now) -> new CheckpointUse(before.firstTick(), tick));
         }
         bytesLeft -= BYTES_PER_NODE;
         outbox.send(NodeId.replica(to), new StateNodes(request.seq(), held || !nodes.isEmpty(), nodes));
     }
 
     /** Looks up the requested nodes and charges for every lookup, including those that find or send nothing. */
-    private List<StateNodes.Node> nodes(StateFetch request, BiFunction<Long, Bytes, Optional<StateNodes.Node>> source) {
+    private List<StateNodes.Node> lookUpNodes(
+            StateFetch request, BiFunction<Long, Bytes, Optional<StateNodes.Node>> source) {
         List<StateNodes.Node> nodes = new ArrayList<>();
         int bytes = 0;
         for (Bytes path : request.paths()) {
@@ -148,7 +152,7 @@ public final class StateServer {
             }
             nodes.add(node.get());
             bytes += size;
-            if (bytes >= ANSWER_BYTES) {
+            if (bytes >= RESPONSE_BYTES) {
                 break;
             }
         }

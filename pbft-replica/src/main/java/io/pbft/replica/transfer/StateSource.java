@@ -17,17 +17,17 @@ final class StateSource {
     static final int MEAN_WEIGHT = 8;
 
     /** The maximum number of timed-out requests whose responses are still accepted. */
-    private static final int LATE_REQUESTS_MAX = 2 * StateSync.REQUESTS_PER_SOURCE_MAX;
+    private static final int TIMED_OUT_REQUESTS_MAX = 2 * StateSync.REQUESTS_PER_SOURCE_MAX;
 
     /**
      * A request to a source.
      *
-     * @param again whether it repeats part of an unanswered request to the same source. The response is then ambiguous
+     * @param retransmitted whether it repeats part of an unanswered request to the same source. The response is then ambiguous
      *     and yields no round-trip sample (P. Karn and C. Partridge, SIGCOMM'87)
      */
-    record Asked(long seq, List<Bytes> paths, long tick, boolean again) {
+    record SentRequest(long seq, List<Bytes> paths, long tick, boolean retransmitted) {
         /** Returns the paths that the source lacks. Paths after the last returned node may simply not have fit. */
-        List<Bytes> passedOver(StateNodes answer) {
+        List<Bytes> skippedPaths(StateNodes answer) {
             if (answer.nodes().isEmpty()) {
                 return List.of();
             }
@@ -42,67 +42,69 @@ final class StateSource {
     }
 
     final int replica;
-    final List<Asked> asked = new ArrayList<>();
+    final List<SentRequest> requestsInFlight = new ArrayList<>();
 
     /** Probes and requests that have timed out, oldest first. Their responses are still accepted. */
-    final Deque<Asked> late = new ArrayDeque<>();
+    final Deque<SentRequest> timedOutRequests = new ArrayDeque<>();
 
     boolean banned;
 
     /** The tick at which the source's backoff ends. */
-    long restsUntil;
+    long backoffUntilTick;
 
-    boolean lacks;
+    boolean lacksCheckpoint;
 
     /** The last checkpoint for which the source supplied nodes. */
-    long gave = -1;
+    long lastSuppliedSeq = -1;
 
     /** Whether the source still had that checkpoint at the last request. */
-    boolean gives;
+    boolean stillHasCheckpoint;
 
     /** The number of consecutive late or empty responses. */
-    int misses;
+    int consecutiveMisses;
 
     /** The position of the latest request to this source among the requests to all sources, or 0 for none. */
     long lastRequest;
 
     /** Whether the last response was late. */
-    boolean answersLate;
+    boolean lastResponseLate;
 
-    long bytes;
+    long bytesReceived;
 
     /** The mean round trip in ticks, multiplied by {@link #MEAN_WEIGHT}. Negative until the first sample. */
-    long roundTrip = -1;
+    long scaledRoundTripTicks = -1;
 
     StateSource(int replica) {
         this.replica = replica;
     }
 
-    void addLate(Asked request) {
-        late.add(request);
-        if (late.size() > LATE_REQUESTS_MAX) {
-            late.removeFirst();
+    void addTimedOut(SentRequest request) {
+        timedOutRequests.add(request);
+        if (timedOutRequests.size() > TIMED_OUT_REQUESTS_MAX) {
+            timedOutRequests.removeFirst();
         }
     }
 
-    void measured(long ticks) {
-        roundTrip = roundTrip < 0 ? MEAN_WEIGHT * ticks : roundTrip - roundTrip / MEAN_WEIGHT + ticks;
+    void recordRoundTrip(long ticks) {
+        scaledRoundTripTicks = scaledRoundTripTicks < 0
+                ? MEAN_WEIGHT * ticks
+                : scaledRoundTripTicks - scaledRoundTripTicks / MEAN_WEIGHT + ticks;
     }
 
     String state(long tick) {
         if (banned) {
             return "BANNED";
         }
-        if (restsUntil > tick) {
-            return lacks ? "LACKS_IT" : "SLOW";
+        if (backoffUntilTick > tick) {
+            return lacksCheckpoint ? "LACKS_IT" : "SLOW";
         }
         return "ASKED";
     }
 
     /** Removes and returns the request that matches {@code answer}, if there is one. */
-    static @Nullable Asked removeAnswered(Iterable<Asked> requests, StateNodes answer) {
-        for (Iterator<Asked> each = requests.iterator(); each.hasNext(); ) {
-            Asked request = each.next();
+    static @Nullable SentRequest removeMatching(Iterable<SentRequest> requests, StateNodes answer) {
+        for (Iterator<SentRequest> each = requests.iterator(); each.hasNext(); ) {
+            SentRequest request = each.next();
             boolean matches = request.seq() == answer.seq()
                     && (answer.nodes().isEmpty()
                             || request.paths().contains(answer.nodes().get(0).path()));

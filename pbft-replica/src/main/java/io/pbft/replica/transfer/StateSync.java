@@ -8,12 +8,12 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
-import io.pbft.replica.FetchPace;
 import io.pbft.replica.Outbox;
 import io.pbft.replica.TransferReport;
+import io.pbft.replica.TransferThrottle;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Input;
-import io.pbft.replica.core.checkpoint.FetchHaste;
+import io.pbft.replica.core.checkpoint.TransferUrgency;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * request at a time until it responds in time. The timeout is derived from measured round trips, including late ones,
  * so sources do not time out just because all of them are distant.
  *   <li>A source that does not have the checkpoint is retried after a short delay, because it may still reach it.
- *   <li>A source that is itself fetching the same checkpoint serves the parts that it has; see {@link MissedPaths}.
+ *   <li>A source that is itself fetching the same checkpoint serves the parts that it has; see {@link MissingNodeTracker}.
  * </ul>
  *
  * <p>Bans and timeouts are reported with the ID of the source.
@@ -51,20 +51,20 @@ import org.jspecify.annotations.Nullable;
  * every request, by denying the node just before the timeout or by supplying it only after the target has changed.
  *
  * <p><b>Probes</b> (rule: stalled transfers probe). After a long outage, every correct source is in a long backoff.
- * While no node arrives, the replica therefore requests one node per {@link #PATIENCE_MILLIS} from such
+ * While no node arrives, the replica therefore requests one node per {@link #TIMEOUT_MILLIS} from such
  * sources in rotation. A probe counts as a request that has already timed out. It reserves no node and leaves the backoff
  * unchanged, so a silent source delays nothing, and a response has the same effect as any late response.
  *
  * <p><b>Limits.</b> A request names as many nodes as are expected to fit into {@link #REQUEST_BYTES}. A response
- * exceeds {@link StateServer#ANSWER_BYTES} by at most one node. At most {@link #REQUESTS_MAX} requests are in flight.
+ * exceeds {@link StateServer#RESPONSE_BYTES} by at most one node. At most {@link #REQUESTS_MAX} requests are in flight.
  *
  * <p><b>Changing targets</b> (rule: moving target). The core sets a new target when the peers advance. Nodes that have
  * arrived are not fetched again, and responses in flight are used if they fit the new target. The new target is
  * deferred while enough sources retain the current one or while that one is being installed. Afterwards, only the
  * difference remains to be fetched.
  *
- * <p><b>Throttling.</b> Most of a large state is fetched at the rate that {@link FetchPace} allows, because active
- * replicas may need the same CPUs. {@link FetchHaste} decides when to ignore the throttle.
+ * <p><b>Throttling.</b> Most of a large state is fetched at the rate that {@link TransferThrottle} allows, because active
+ * replicas may need the same CPUs. {@link TransferUrgency} decides when to ignore the throttle.
  *
  * <p>Not thread-safe; used only on the driver's thread.
  */
@@ -81,7 +81,7 @@ public final class StateSync {
     static final int SMALL_REQUEST_BYTES = 32 << 10;
 
     /** Sources count as nearby if their typical round trip is shorter than this. */
-    static final int NEAR_MILLIS = 30;
+    static final int NEARBY_ROUND_TRIP_MILLIS = 30;
 
     /** The lower bound for the number of nodes per request. */
     static final int PATHS_PER_REQUEST_MIN = 8;
@@ -89,41 +89,41 @@ public final class StateSync {
     static final int PATHS_PER_REQUEST_MAX = 256;
 
     /** The assumed node size before the first node arrives. */
-    private static final int NODE_BYTES_FIRST = 1 << 10;
+    private static final int INITIAL_NODE_BYTES = 1 << 10;
 
     /** The maximum number of requests in flight to one source. */
     static final int REQUESTS_PER_SOURCE_MAX = 4;
 
     static final int REQUESTS_MAX = 24;
 
-    /** The upper bound of the request timeout, unless {@link #FAR_FACTOR} typical round trips take longer. */
-    static final int PATIENCE_MILLIS = 500;
+    /** The upper bound of the request timeout, unless {@link #DISTANT_TIMEOUT_FACTOR} typical round trips take longer. */
+    static final int TIMEOUT_MILLIS = 500;
 
-    static final int FAR_FACTOR = 2;
+    static final int DISTANT_TIMEOUT_FACTOR = 2;
 
     /** The lower bound of the request timeout. */
-    static final int LATE_MILLIS_MIN = 100;
+    static final int TIMEOUT_MILLIS_MIN = 100;
 
     /** The request timeout for nearby sources, in typical round trips. */
-    static final int LATE_FACTOR = 8;
+    static final int NEARBY_TIMEOUT_FACTOR = 8;
 
     /** The delay before retrying a source that does not have the checkpoint. */
-    static final int LACKS_MILLIS = 100;
+    static final int RETRY_DELAY_MILLIS = 100;
 
     /** A transfer is reported as stalled after this time without progress, if no source has the missing nodes. */
-    static final int STILL_MILLIS = 10_000;
+    static final int STALL_MILLIS = 10_000;
 
     /** The interval at which that report is repeated. */
-    static final int STILL_AGAIN_MILLIS = 600_000;
+    static final int STALL_REPEAT_MILLIS = 600_000;
 
     /** How long a target is kept despite later ones. Sources retain a checkpoint slightly longer. */
-    static final int KEPT_MILLIS = StateServer.SERVED_MILLIS_MAX - 5_000;
+    static final int TARGET_RETENTION_MILLIS = StateServer.RETENTION_MILLIS_MAX - 5_000;
 
     /** The fraction of the state that must be installed before the remaining time is estimated. */
-    static final double INSTALLED_PART_MIN = 0.01;
+    static final double INSTALLED_FRACTION_MIN = 0.01;
 
     /** The maximum number of times that a source's backoff doubles. */
-    private static final int REST_DOUBLINGS_MAX = 6;
+    private static final int BACKOFF_DOUBLINGS_MAX = 6;
 
     /**
      * A backoff of up to this many doublings is not probed. The source may only be distant, and a probe would make its
@@ -132,30 +132,30 @@ public final class StateSync {
     private static final int UNPROBED_DOUBLINGS = 2;
 
     /** Receives the events of a transfer. */
-    public interface Notes {
-        void note(CoreEvent event, long seq, String detail);
+    public interface EventListener {
+        void onEvent(CoreEvent event, long seq, String detail);
     }
 
     private final Members members;
     private final StateStore store;
     private final Outbox outbox;
-    private final Notes notes;
-    private final Consumer<Input.StateInstalled> installed;
-    private final FetchPace pace;
-    private final FetchHaste haste;
-    private final int liars;
-    private final long patienceTicks;
-    private final long lateTicksMin;
-    private final long lacksTicks;
-    private final long stillTicks;
-    private final long stillAgainTicks;
+    private final EventListener eventListener;
+    private final Consumer<Input.StateInstalled> onInstalled;
+    private final TransferThrottle throttle;
+    private final TransferUrgency urgency;
+    private final int faultyMax;
+    private final long timeoutTicks;
+    private final long timeoutTicksMin;
+    private final long retryDelayTicks;
+    private final long stallTicks;
+    private final long stallRepeatTicks;
 
     private final List<StateSource> sources = new ArrayList<>();
 
     /** The paths of all requests in flight. */
-    private final TreeSet<Bytes> underWay = new TreeSet<>();
+    private final TreeSet<Bytes> pathsInFlight = new TreeSet<>();
 
-    private final MissedPaths missed;
+    private final MissingNodeTracker missingNodes;
 
     private @Nullable StateInstall install;
 
@@ -166,16 +166,16 @@ public final class StateSync {
     private long installTick;
 
     /** The deferred target, if any. */
-    private @Nullable CheckpointCertificate next;
+    private @Nullable CheckpointCertificate deferredTarget;
 
     /** The tick at which a stall will be reported. */
-    private long stillDue;
+    private long stallReportTick;
 
     /** The earliest tick of the next probe. */
-    private long probeDue;
+    private long nextProbeTick;
 
     /** The index of the source that was probed last. */
-    private int probed;
+    private int lastProbedIndex;
 
     private long requestsSent;
     private long nodesReceived;
@@ -193,29 +193,29 @@ public final class StateSync {
             int tickMillis,
             StateStore store,
             Outbox outbox,
-            Notes notes,
-            Consumer<Input.StateInstalled> installed,
-            FetchPace pace) {
+            EventListener eventListener,
+            Consumer<Input.StateInstalled> onInstalled,
+            TransferThrottle throttle) {
         this.members = members;
         this.tickMillis = tickMillis;
         this.store = store;
         this.outbox = outbox;
-        this.notes = notes;
-        this.installed = installed;
-        this.pace = pace;
-        this.haste = new FetchHaste(tickMillis, KEPT_MILLIS);
-        this.liars = members.quorum().faulty();
-        this.patienceTicks = ticks(PATIENCE_MILLIS, tickMillis);
-        this.lateTicksMin = ticks(LATE_MILLIS_MIN, tickMillis);
-        this.lacksTicks = ticks(LACKS_MILLIS, tickMillis);
-        this.stillTicks = ticks(STILL_MILLIS, tickMillis);
-        this.stillAgainTicks = ticks(STILL_AGAIN_MILLIS, tickMillis);
+        this.eventListener = eventListener;
+        this.onInstalled = onInstalled;
+        this.throttle = throttle;
+        this.urgency = new TransferUrgency(tickMillis, TARGET_RETENTION_MILLIS);
+        this.faultyMax = members.quorum().faulty();
+        this.timeoutTicks = ticks(TIMEOUT_MILLIS, tickMillis);
+        this.timeoutTicksMin = ticks(TIMEOUT_MILLIS_MIN, tickMillis);
+        this.retryDelayTicks = ticks(RETRY_DELAY_MILLIS, tickMillis);
+        this.stallTicks = ticks(STALL_MILLIS, tickMillis);
+        this.stallRepeatTicks = ticks(STALL_REPEAT_MILLIS, tickMillis);
         // Rotate the list so that each replica starts with a different source.
         List<Integer> others = new ArrayList<>(
                 members.ids().stream().filter(replica -> replica != self).toList());
         Collections.rotate(
                 others, -(int) others.stream().filter(replica -> replica < self).count());
-        this.missed = new MissedPaths(others.size(), patienceTicks);
+        this.missingNodes = new MissingNodeTracker(others.size(), timeoutTicks);
         others.forEach(replica -> sources.add(new StateSource(replica)));
     }
 
@@ -226,59 +226,61 @@ public final class StateSync {
     /** Sets a new target, which replaces the current one either immediately or after a delay. */
     public void start(CheckpointCertificate target) {
         StateInstall current = install;
-        haste.named(tick);
-        if (installing || (current != null && target.seq() > current.seq() && isKept(current))) {
-            next = target;
+        urgency.onTargetAnnounced(tick);
+        if (installing || (current != null && target.seq() > current.seq() && shouldKeepTarget(current))) {
+            deferredTarget = target;
             return;
         }
-        next = null;
+        deferredTarget = null;
         if (current == null) {
-            haste.begins(tick);
+            urgency.onTransferStarted(tick);
         } else {
             StateInstall.Progress progress = current.progress();
-            haste.onRetarget(tick, progress.entries() == 0 ? -1 : progress.entriesMissing());
+            urgency.onRetarget(tick, progress.entries() == 0 ? -1 : progress.entriesMissing());
         }
         for (StateSource source : sources) {
-            source.lacks = false;
+            source.lacksCheckpoint = false;
             if (install == null) {
-                source.bytes = 0;
-                source.restsUntil = tick;
+                source.bytesReceived = 0;
+                source.backoffUntilTick = tick;
             }
         }
         if (install == null) {
             startedTick = tick;
-            probeDue = tick + patienceTicks;
+            nextProbeTick = tick + timeoutTicks;
         }
-        missed.clear();
-        stillDue = tick + stillTicks;
+        missingNodes.clear();
+        stallReportTick = tick + stallTicks;
         // Checkpoint 0 has no votes, so its certificate contains no root.
-        install = store.install(target.seq(), target.seq() == 0 ? StateStore.ROOT_AT_0 : target.state());
-        proceed();
+        install = store.install(target.seq(), target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state());
+        fetchOrInstall();
     }
 
     /**
      * Returns whether to keep the current target despite a later one. This requires that a correct source still has it,
      * as far as is known. Changes made in the meantime are then fetched once instead of at every checkpoint.
      */
-    private boolean isKept(StateInstall current) {
+    private boolean shouldKeepTarget(StateInstall current) {
         long holders = sources.stream()
-                .filter(source -> source.gave == current.seq() && source.gives && !source.banned)
+                .filter(source ->
+                        source.lastSuppliedSeq == current.seq() && source.stillHasCheckpoint && !source.banned)
                 .count();
-        return haste.allowsToKeep(tick, Math.max(0, usualRoundTrip()) / StateSource.MEAN_WEIGHT) && holders > liars;
+        return urgency.mayKeepTarget(tick, Math.max(0, medianRoundTrip()) / StateSource.MEAN_WEIGHT)
+                && holders > faultyMax;
     }
 
     /** Returns the bytes received since the transfer started, across all targets. */
-    private long bytes() {
-        return sources.stream().mapToLong(source -> source.bytes).sum();
+    private long bytesReceived() {
+        return sources.stream().mapToLong(source -> source.bytesReceived).sum();
     }
 
     /** Returns whether the peers have advanced past the current target, so that a further fetch must follow. */
-    public boolean isOvertaken() {
-        return install != null && next != null;
+    public boolean isTargetOutdated() {
+        return install != null && deferredTarget != null;
     }
 
     /** Returns whether a state is being fetched or installed. */
-    public boolean isAtWork() {
+    public boolean isActive() {
         return install != null;
     }
 
@@ -291,113 +293,115 @@ public final class StateSync {
             return;
         }
         StateSource source = known.get();
-        StateSource.Asked request = answered(source, answer);
+        StateSource.SentRequest request = removeMatchingRequest(source, answer);
         if (request == null || source.banned) {
             return;
         }
         if (!answer.nodes().isEmpty()) {
-            judge(source, request);
+            recordResponseTime(source, request);
         }
         if (!answer.available()) {
-            source.gives &= answer.seq() != current.seq();
+            source.stillHasCheckpoint &= answer.seq() != current.seq();
             if (answer.seq() == current.seq()) {
-                boolean hasOthers = source.gave == current.seq();
-                missed.add(source.replica, request.paths(), tick, hasOthers);
+                boolean hasOthers = source.lastSuppliedSeq == current.seq();
+                missingNodes.recordMissing(source.replica, request.paths(), tick, hasOthers);
                 if (!hasOthers) {
-                    source.lacks = true;
-                    source.restsUntil = tick + lacksTicks;
-                    forget(source);
+                    source.lacksCheckpoint = true;
+                    source.backoffUntilTick = tick + retryDelayTicks;
+                    cancelRequests(source);
                 }
             }
         } else if (answer.seq() == current.seq()) {
-            take(source, answer, current);
-            missed.add(source.replica, request.passedOver(answer), tick, true);
+            acceptNodes(source, answer, current);
+            missingNodes.recordMissing(source.replica, request.skippedPaths(answer), tick, true);
         } else {
             // The response is for an earlier target. Use the nodes that also belong to the current one.
             answer.nodes().forEach(current::offer);
         }
-        proceed();
+        fetchOrInstall();
     }
 
     /** Removes and returns the request that matches {@code answer}. Timed-out requests are older and match first. */
-    private StateSource.@Nullable Asked answered(StateSource source, StateNodes answer) {
-        StateSource.Asked late = StateSource.removeAnswered(source.late, answer);
+    private StateSource.@Nullable SentRequest removeMatchingRequest(StateSource source, StateNodes answer) {
+        StateSource.SentRequest late = StateSource.removeMatching(source.timedOutRequests, answer);
         if (late != null) {
             return late;
         }
-        StateSource.Asked request = StateSource.removeAnswered(source.asked, answer);
+        StateSource.SentRequest request = StateSource.removeMatching(source.requestsInFlight, answer);
         if (request != null) {
-            request.paths().forEach(underWay::remove);
+            request.paths().forEach(pathsInFlight::remove);
         }
         return request;
     }
 
-    private void take(StateSource source, StateNodes answer, StateInstall current) {
+    private void acceptNodes(StateSource source, StateNodes answer, StateInstall current) {
         for (StateNodes.Node node : answer.nodes()) {
             if (!current.offer(node)) {
                 source.banned = true;
-                forget(source);
-                notes.note(
+                cancelRequests(source);
+                eventListener.onEvent(
                         CoreEvent.STATE_SOURCE_BANNED,
                         current.seq(),
                         "replica " + source.replica + " sent a node at path '" + node.path()
                                 + "' that does not match the certified state");
                 return;
             }
-            missed.arrived(node.path());
-            source.gave = current.seq();
-            source.gives = true;
-            stillDue = tick + stillTicks;
-            probeDue = tick + patienceTicks;
+            missingNodes.onArrived(node.path());
+            source.lastSuppliedSeq = current.seq();
+            source.stillHasCheckpoint = true;
+            stallReportTick = tick + stallTicks;
+            nextProbeTick = tick + timeoutTicks;
             nodesReceived++;
             nodeBytesReceived += node.content().size();
-            source.bytes += node.content().size();
+            source.bytesReceived += node.content().size();
         }
         if (answer.nodes().isEmpty()) {
-            forget(source);
-            slow(source, current, "has none of the requested nodes");
+            cancelRequests(source);
+            reportSlowSource(source, current, "has none of the requested nodes");
             return;
         }
     }
 
     /** Records the round trip of a response and whether it was late. */
-    private void judge(StateSource source, StateSource.Asked request) {
+    private void recordResponseTime(StateSource source, StateSource.SentRequest request) {
         long took = tick - request.tick();
-        if (!request.again()) {
-            source.measured(took);
+        if (!request.retransmitted()) {
+            source.recordRoundTrip(took);
         }
         // Use the updated timeout, because this response may be the first sign that all sources are distant.
-        source.answersLate = request.again() || took >= lateTicks();
-        source.misses = source.answersLate ? 1 : 0;
-        source.restsUntil = tick;
-        source.lacks = false;
+        source.lastResponseLate = request.retransmitted() || took >= requestTimeoutTicks();
+        source.consecutiveMisses = source.lastResponseLate ? 1 : 0;
+        source.backoffUntilTick = tick;
+        source.lacksCheckpoint = false;
     }
 
     public void tick() {
         tick++;
         StateInstall current = install;
         if (current != null && installing) {
-            if (current.committed() == 0) {
+            if (current.commitProgress() == 0) {
                 installTick = tick;
             }
             // Notify the installing thread whether the transfer has become urgent.
-            pace.installs(haste.isUnthrottled(tick, bytes()));
+            throttle.onInstallTick(urgency.isUnthrottled(tick, bytesReceived()));
         }
         if (current == null || installing) {
             return;
         }
-        missed.tick(tick);
-        if (tick >= stillDue && !missed.lost().isEmpty()) {
-            current.gap(missed.lost()).filter(gap -> !gap.places().isEmpty()).ifPresent(gap -> sayLost(current, gap));
+        missingNodes.tick(tick);
+        if (tick >= stallReportTick && !missingNodes.lostPaths().isEmpty()) {
+            current.describeGap(missingNodes.lostPaths())
+                    .filter(gap -> !gap.descriptions().isEmpty())
+                    .ifPresent(gap -> reportLostNodes(current, gap));
         }
-        long patience = lateTicks();
+        long patience = requestTimeoutTicks();
         for (StateSource source : sources) {
-            if (source.asked.stream().anyMatch(request -> tick - request.tick() >= patience)) {
-                late(source, current, patience);
+            if (source.requestsInFlight.stream().anyMatch(request -> tick - request.tick() >= patience)) {
+                onRequestTimeout(source, current, patience);
             }
         }
-        CheckpointCertificate later = next;
-        if (later != null && !isKept(current)) {
+        CheckpointCertificate later = deferredTarget;
+        if (later != null && !shouldKeepTarget(current)) {
             start(later);
             return;
         }
@@ -405,39 +409,40 @@ public final class StateSync {
         if (sources.stream().allMatch(source -> source.banned)) {
             sources.forEach(source -> source.banned = false);
         }
-        if (tick >= probeDue) {
+        if (tick >= nextProbeTick) {
             probe(current);
         }
-        proceed();
+        fetchOrInstall();
     }
 
     /** Requests one missing node, which may already be in flight, from the next source in a long backoff. */
     private void probe(StateInstall current) {
-        probeDue = tick + patienceTicks;
+        nextProbeTick = tick + timeoutTicks;
         for (int i = 0; i < sources.size(); i++) {
-            probed = (probed + 1) % sources.size();
-            StateSource source = sources.get(probed);
-            if (source.banned || source.restsUntil - tick <= patienceTicks << UNPROBED_DOUBLINGS) {
+            lastProbedIndex = (lastProbedIndex + 1) % sources.size();
+            StateSource source = sources.get(lastProbedIndex);
+            if (source.banned || source.backoffUntilTick - tick <= timeoutTicks << UNPROBED_DOUBLINGS) {
                 continue;
             }
-            List<Bytes> wanted = new ArrayList<>(current.missing(missed.except(Set.of()), PATHS_PER_REQUEST_MAX));
-            List<Bytes> paths = missed.take(source.replica, wanted, 1);
+            List<Bytes> wanted =
+                    new ArrayList<>(current.missingPaths(missingNodes.excludedPaths(Set.of()), PATHS_PER_REQUEST_MAX));
+            List<Bytes> paths = missingNodes.takePathsFor(source.replica, wanted, 1);
             if (!paths.isEmpty()) {
-                source.addLate(send(source, current, paths));
+                source.addTimedOut(send(source, current, paths));
                 return;
             }
         }
     }
 
-    private void sayLost(StateInstall current, StateInstall.Gap gap) {
+    private void reportLostNodes(StateInstall current, StateInstall.Gap gap) {
         long entries = current.progress().entries();
-        stillDue = tick + stillAgainTicks;
-        notes.note(
+        stallReportTick = tick + stallRepeatTicks;
+        eventListener.onEvent(
                 CoreEvent.STATE_PARTS_LOST,
                 current.seq(),
                 "no replica has " + (entries == 0 ? "any" : gap.entries() + " of the " + entries)
                         + " entries of the certified state, either in use or in quarantine: "
-                        + String.join("; ", gap.places())
+                        + String.join("; ", gap.descriptions())
                         + ". Nothing was deleted, and nothing can be executed without them. Put another copy of a"
                         + " replica's state folder beside that of this one, as state.aside-9, and start it again");
     }
@@ -447,100 +452,102 @@ public final class StateSync {
      * there are no samples. Faulty sources must not raise the timeout, so the f highest means never count. If there are
      * no others, the result can only lower the timeout from its initial value.
      */
-    private long usualRoundTrip() {
+    private long medianRoundTrip() {
         long[] means = sources.stream()
-                .filter(source -> source.roundTrip >= 0)
-                .mapToLong(source -> source.roundTrip)
+                .filter(source -> source.scaledRoundTripTicks >= 0)
+                .mapToLong(source -> source.scaledRoundTripTicks)
                 .sorted()
                 .toArray();
-        if (means.length > liars) {
-            return means[Math.min((means.length - 1) / 2, means.length - 1 - liars)];
+        if (means.length > faultyMax) {
+            return means[Math.min((means.length - 1) / 2, means.length - 1 - faultyMax)];
         }
-        return means.length == 0 ? -1 : Math.min(means[0], patienceTicks * StateSource.MEAN_WEIGHT / FAR_FACTOR);
+        return means.length == 0
+                ? -1
+                : Math.min(means[0], timeoutTicks * StateSource.MEAN_WEIGHT / DISTANT_TIMEOUT_FACTOR);
     }
 
     /** Returns the request timeout, which is derived from the typical round trip. */
-    private long lateTicks() {
-        long usual = usualRoundTrip();
+    private long requestTimeoutTicks() {
+        long usual = medianRoundTrip();
         if (usual < 0) {
-            return patienceTicks;
+            return timeoutTicks;
         }
-        long patience = Math.max(patienceTicks, FAR_FACTOR * usual / StateSource.MEAN_WEIGHT);
-        return Math.max(lateTicksMin, Math.min(patience, LATE_FACTOR * usual / StateSource.MEAN_WEIGHT));
+        long patience = Math.max(timeoutTicks, DISTANT_TIMEOUT_FACTOR * usual / StateSource.MEAN_WEIGHT);
+        return Math.max(timeoutTicksMin, Math.min(patience, NEARBY_TIMEOUT_FACTOR * usual / StateSource.MEAN_WEIGHT));
     }
 
-    private void late(StateSource source, StateInstall current, long patience) {
-        source.asked.forEach(source::addLate);
-        release(source);
-        if (source.answersLate && source.misses <= 1) {
+    private void onRequestTimeout(StateSource source, StateInstall current, long patience) {
+        source.requestsInFlight.forEach(source::addTimedOut);
+        releaseRequests(source);
+        if (source.lastResponseLate && source.consecutiveMisses <= 1) {
             // The source is alive and has already been reported as slow.
-            rest(source);
+            startBackoff(source);
         } else {
-            slow(source, current, "has not responded for " + patience + " ticks");
+            reportSlowSource(source, current, "has not responded for " + patience + " ticks");
         }
     }
 
     /** Starts the source's backoff and returns its length in ticks. */
-    private long rest(StateSource source) {
-        long rest = patienceTicks << Math.min(source.misses, REST_DOUBLINGS_MAX);
-        source.misses++;
-        source.restsUntil = tick + rest;
-        source.lacks = false;
+    private long startBackoff(StateSource source) {
+        long rest = timeoutTicks << Math.min(source.consecutiveMisses, BACKOFF_DOUBLINGS_MAX);
+        source.consecutiveMisses++;
+        source.backoffUntilTick = tick + rest;
+        source.lacksCheckpoint = false;
         return rest;
     }
 
-    private void slow(StateSource source, StateInstall current, String how) {
-        long rest = rest(source);
-        notes.note(
+    private void reportSlowSource(StateSource source, StateInstall current, String how) {
+        long rest = startBackoff(source);
+        eventListener.onEvent(
                 CoreEvent.STATE_SOURCE_SLOW,
                 current.seq(),
                 "replica " + source.replica + " " + how + "; it is skipped for " + rest + " ticks");
     }
 
     /** Allows the nodes requested from this source to be requested from other sources. */
-    private void release(StateSource source) {
-        source.asked.forEach(request -> request.paths().forEach(underWay::remove));
-        source.asked.clear();
+    private void releaseRequests(StateSource source) {
+        source.requestsInFlight.forEach(request -> request.paths().forEach(pathsInFlight::remove));
+        source.requestsInFlight.clear();
     }
 
     /** Releases the source's requests and stops accepting responses to them. */
-    private void forget(StateSource source) {
-        release(source);
-        source.late.clear();
+    private void cancelRequests(StateSource source) {
+        releaseRequests(source);
+        source.timedOutRequests.clear();
     }
 
-    private void proceed() {
+    private void fetchOrInstall() {
         StateInstall current = install;
         if (current == null) {
             return;
         }
-        ask(current);
-        if (current.complete()) {
+        requestMissingNodes(current);
+        if (current.isComplete()) {
             installing = true;
             installTick = tick;
-            sources.forEach(this::forget);
-            current.commit(this::ended);
+            sources.forEach(this::cancelRequests);
+            current.commit(this::onInstallEnded);
         }
     }
 
     /** Stops fetching. An installation in progress is not reported when it completes. */
     public void stop() {
         install = null;
-        next = null;
+        deferredTarget = null;
     }
 
     /** Handles the end of an installation. {@code whole} is true if the complete state is present. */
-    private void ended(boolean whole) {
+    private void onInstallEnded(boolean whole) {
         if (install == null) {
             return;
         }
         installing = false;
-        CheckpointCertificate target = next;
-        next = null;
+        CheckpointCertificate target = deferredTarget;
+        deferredTarget = null;
         if (whole) {
             install = null;
-            haste.installed(tick);
-            installed.accept(new Input.StateInstalled(store.seq(), store.root(), store.systemEntries()));
+            urgency.onTransferFinished(tick);
+            onInstalled.accept(new Input.StateInstalled(store.seq(), store.root(), store.systemEntries()));
             if (install != null) {
                 // The callback has already started a transfer of a later checkpoint.
                 return;
@@ -549,15 +556,17 @@ public final class StateSync {
         if (target != null) {
             start(target);
         } else {
-            proceed();
+            fetchOrInstall();
         }
     }
 
     /** Sends requests for unrequested nodes to every source that has capacity. */
-    private void ask(StateInstall current) {
-        int perSource = Math.min(REQUESTS_PER_SOURCE_MAX, pace.requestsPerSource(haste.isUnthrottled(tick, bytes())));
-        long nodeBytes = nodesReceived == 0 ? NODE_BYTES_FIRST : nodeBytesReceived / nodesReceived + 1;
-        boolean isSmall = perSource == 1 && usualRoundTrip() * tickMillis < NEAR_MILLIS * StateSource.MEAN_WEIGHT;
+    private void requestMissingNodes(StateInstall current) {
+        int perSource = Math.min(
+                REQUESTS_PER_SOURCE_MAX, throttle.requestsPerSource(urgency.isUnthrottled(tick, bytesReceived())));
+        long nodeBytes = nodesReceived == 0 ? INITIAL_NODE_BYTES : nodeBytesReceived / nodesReceived + 1;
+        boolean isSmall =
+                perSource == 1 && medianRoundTrip() * tickMillis < NEARBY_ROUND_TRIP_MILLIS * StateSource.MEAN_WEIGHT;
         long fitting = (isSmall ? SMALL_REQUEST_BYTES : REQUEST_BYTES) / nodeBytes;
         int perRequest = (int) Math.max(PATHS_PER_REQUEST_MIN, Math.min(PATHS_PER_REQUEST_MAX, fitting));
         if (perSource == 0) {
@@ -566,44 +575,46 @@ public final class StateSync {
         List<StateSource> free = new ArrayList<>();
         int requests = 0;
         for (StateSource source : sources) {
-            requests += source.asked.size();
-            boolean rests = source.banned || source.restsUntil > tick;
-            if (!rests && source.asked.size() < perSource) {
+            requests += source.requestsInFlight.size();
+            boolean rests = source.banned || source.backoffUntilTick > tick;
+            if (!rests && source.requestsInFlight.size() < perSource) {
                 free.add(source);
             }
         }
         free.sort(Comparator.comparingLong(source -> source.lastRequest));
         int room = Math.min(free.size(), REQUESTS_MAX - requests);
-        List<Bytes> wanted = new ArrayList<>(current.missing(missed.except(underWay), Math.max(0, room) * perRequest));
+        List<Bytes> wanted = new ArrayList<>(
+                current.missingPaths(missingNodes.excludedPaths(pathsInFlight), Math.max(0, room) * perRequest));
         int share = Math.min(
                 perRequest, Math.max(PATHS_PER_REQUEST_MIN, -Math.floorDiv(-wanted.size(), Math.max(1, room))));
         for (StateSource source : free) {
             // After a timeout, a source gets one request at a time until it recovers.
-            boolean onTrial = source.misses > 0 && !source.asked.isEmpty();
-            List<Bytes> paths = onTrial ? List.of() : missed.take(source.replica, wanted, share);
+            boolean onTrial = source.consecutiveMisses > 0 && !source.requestsInFlight.isEmpty();
+            List<Bytes> paths = onTrial ? List.of() : missingNodes.takePathsFor(source.replica, wanted, share);
             if (paths.isEmpty()) {
                 continue;
             }
-            source.asked.add(send(source, current, paths));
-            underWay.addAll(paths);
+            source.requestsInFlight.add(send(source, current, paths));
+            pathsInFlight.addAll(paths);
         }
     }
 
     /** Sends a request, which replaces the timed-out requests to the same source that it overlaps. */
-    private StateSource.Asked send(StateSource source, StateInstall current, List<Bytes> paths) {
+    private StateSource.SentRequest send(StateSource source, StateInstall current, List<Bytes> paths) {
         Set<Bytes> these = new TreeSet<>(paths);
-        boolean again = source.late.removeIf(request -> request.paths().stream().anyMatch(these::contains));
+        boolean again = source.timedOutRequests.removeIf(
+                request -> request.paths().stream().anyMatch(these::contains));
         source.lastRequest = ++requestsSent;
         outbox.send(NodeId.replica(source.replica), new StateFetch(current.seq(), paths));
-        return new StateSource.Asked(current.seq(), paths, tick, again);
+        return new StateSource.SentRequest(current.seq(), paths, tick, again);
     }
 
     /** Estimates the remaining time of the current phase from its rate so far. */
     private long secondsLeft(StateInstall current, StateInstall.Progress progress) {
-        double done = installing ? current.committed() : bytes();
+        double done = installing ? current.commitProgress() : bytesReceived();
         double left = installing ? 1 - done : progress.bytesExpected() - progress.bytesReceived();
         long millis = (tick - (installing ? installTick : startedTick)) * tickMillis;
-        boolean isKnown = installing ? done >= INSTALLED_PART_MIN : done > 0;
+        boolean isKnown = installing ? done >= INSTALLED_FRACTION_MIN : done > 0;
         return !isKnown || left <= 0 ? 0 : 1 + Math.round(millis * left / done / 1_000);
     }
 
@@ -614,9 +625,10 @@ public final class StateSync {
             return Optional.empty();
         }
         StateInstall.Progress progress = current.progress();
-        TransferReport.Source[] byReplica = new TransferReport.Source[members.end()];
+        TransferReport.Source[] byReplica = new TransferReport.Source[members.idLimit()];
         for (StateSource source : sources) {
-            byReplica[source.replica] = new TransferReport.Source(source.replica, source.state(tick), source.bytes);
+            byReplica[source.replica] =
+                    new TransferReport.Source(source.replica, source.state(tick), source.bytesReceived);
         }
         return Optional.of(new TransferReport(
                 current.seq(),

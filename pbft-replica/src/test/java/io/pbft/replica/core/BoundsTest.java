@@ -22,8 +22,8 @@ import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
-import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.ResponseQuota;
 import io.pbft.replica.core.state.Slot;
 import io.pbft.replica.core.state.VoteTable;
 import java.util.ArrayList;
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the limits on the memory, traffic and work that a faulty replica or client can cause. */
 class BoundsTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final Batch batch = world.batch("a");
 
     private void alone() {
@@ -49,7 +49,7 @@ class BoundsTest {
     void requestsOfEvictedSessionsLeaveAllQueues() {
         List<Request> requests = new ArrayList<>();
         for (int process = 0; process < 100; process++) {
-            requests.add(new Request(0, CoreWorld.EPOCH + process, 1, 1, -1, List.of(Bytes.utf8("x"))));
+            requests.add(new Request(0, CoreHarness.EPOCH + process, 1, 1, -1, List.of(Bytes.utf8("x"))));
         }
         Collections.shuffle(requests, new Random(1));
         for (Request request : requests) {
@@ -60,7 +60,7 @@ class BoundsTest {
         world.deliver();
         for (int number = 1; number <= 200; number++) {
             world.submit(1, number, "other", world.all());
-            Request next = new Request(0, CoreWorld.EPOCH + 1_000, number, number, -1, List.of(Bytes.utf8("y")));
+            Request next = new Request(0, CoreHarness.EPOCH + 1_000, number, number, -1, List.of(Bytes.utf8("y")));
             world.step(0, new Input.Received(world.verified(NodeId.client(0), world.request(next))));
             world.tick(5);
         }
@@ -75,10 +75,10 @@ class BoundsTest {
     void redundantRequestsCountAsQueuedAndDecay() {
         world.submit(0, 1, "x", world.all());
         world.deliver();
-        int times = RedundantRequestMeter.FORGOTTEN_PER_SECOND;
+        int times = RedundantRequestMeter.DECAY_PER_SECOND;
         for (int i = 0; i < times; i++) {
             world.submit(0, 1, "x", 1);
-            world.mail.add(new CoreWorld.Letter(NodeId.replica(3), 2, world.request(0, 1, "x")));
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.replica(3), 2, world.request(0, 1, "x")));
         }
         world.deliver();
         assertThat(world.node(1).core.waitingOf(0)).isEqualTo(times);
@@ -103,10 +103,10 @@ class BoundsTest {
             read(0, nonce, large);
         }
         read(1, 1, Bytes.utf8("q"));
-        assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.RunQuery.class)).isEmpty();
         world.receive(3, 0, world.decision(0, 1, batch));
-        assertThat(world.node(3).effects(Effect.Query.class))
-                .extracting(Effect.Query::client)
+        assertThat(world.node(3).effects(Effect.RunQuery.class))
+                .extracting(Effect.RunQuery::client)
                 .hasSize(15 + 1)
                 .endsWith(1);
     }
@@ -156,7 +156,7 @@ class BoundsTest {
         Signed<ViewChange> other =
                 world.viewChange(1, 9, CheckpointCertificate.GENESIS, world.preparedCertificate(0, 1, batch));
         world.receive(3, 1, other);
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(1);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
 
     @Test
@@ -186,7 +186,7 @@ class BoundsTest {
     @Test
     void newPrimaryProposesNothingDuringStateTransfer() {
         // Use a pipeline that is too deep to be the reason for not proposing.
-        CoreWorld other = new CoreWorld(
+        CoreHarness other = new CoreHarness(
                 4,
                 new ProtocolParameters(
                         4, 12, 12, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20));
@@ -199,7 +199,7 @@ class BoundsTest {
         other.receive(1, 2, other.viewChange(2, 1, CheckpointCertificate.GENESIS));
         assertThat(other.node(1).report().primary()).isTrue();
         assertThat(other.node(1).effects(Effect.InstallState.class)).hasSize(1);
-        assertThat(other.node(1).promises(Promise.Propose.class)).isEmpty();
+        assertThat(other.node(1).promises(Promise.SendPrePrepare.class)).isEmpty();
     }
 
     @Test
@@ -213,7 +213,7 @@ class BoundsTest {
             world.receive(3, 1, new BatchFetch(List.of(batch.digest())));
         }
         assertThat(world.node(3).effects(Effect.Send.class).size() - before).isLessThanOrEqualTo(8);
-        assertThat(world.node(3).report().ignored()).containsKey("STATUS asks too often");
+        assertThat(world.node(3).report().ignoredMessages()).containsKey("STATUS asks too often");
     }
 
     @Test
@@ -232,31 +232,31 @@ class BoundsTest {
     }
 
     /** Executes six batches of about one megabyte each, with equally large results. */
-    private static CoreWorld withLargeBatches(List<Digest> digests) {
-        CoreWorld world = new CoreWorld(4, ProtocolParameters.DEFAULT);
+    private static CoreHarness withLargeBatches(List<Digest> digests) {
+        CoreHarness world = new CoreHarness(4, ProtocolParameters.DEFAULT);
         for (int b = 0; b < 6; b++) {
             List<Bytes> operations = new ArrayList<>();
             for (int i = 0; i < 240; i++) {
                 operations.add(Bytes.utf8((b + "/" + i + " ").repeat(1_400).substring(0, 4_000)));
             }
-            Signed<Request> request = world.request(new Request(0, CoreWorld.EPOCH, 1, 1 + 240L * b, -1, operations));
-            world.mail.add(new CoreWorld.Letter(NodeId.client(0), 0, request));
+            Signed<Request> request = world.request(new Request(0, CoreHarness.EPOCH, 1, 1 + 240L * b, -1, operations));
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), 0, request));
             world.deliver();
         }
-        for (Promise.Propose proposed : world.node(0).promises(Promise.Propose.class)) {
+        for (Promise.SendPrePrepare proposed : world.node(0).promises(Promise.SendPrePrepare.class)) {
             digests.add(proposed.batch().digest());
         }
         return world;
     }
 
     private static long largest(int millis) {
-        return AnswerQuota.BYTES_MAX + millis * AnswerQuota.BYTES_PER_MILLI + (2 << 20);
+        return ResponseQuota.BURST_BYTES + millis * ResponseQuota.BYTES_PER_MILLI + (2 << 20);
     }
 
     @Test
     void catchUpResponsesAreLimitedByQuota() {
         List<Digest> digests = new ArrayList<>();
-        CoreWorld large = withLargeBatches(digests);
+        CoreHarness large = withLargeBatches(digests);
         assertThat(digests).hasSize(6);
         large.link = letter -> false;
         int ticks = 50;
@@ -277,13 +277,13 @@ class BoundsTest {
         }
         assertThat(bytes)
                 .as("a correct replica can still catch up")
-                .isGreaterThan(AnswerQuota.BYTES_MAX)
+                .isGreaterThan(ResponseQuota.BURST_BYTES)
                 .isLessThan(largest(ticks * large.parameters.tickMillis()));
     }
 
     @Test
     void replyFetchesAreLimitedByQuota() {
-        CoreWorld large = withLargeBatches(new ArrayList<>());
+        CoreHarness large = withLargeBatches(new ArrayList<>());
         int before = large.node(1).effects.size();
         for (int tick = 0; tick < 50; tick++) {
             for (int i = 0; i < 1_000; i++) {
@@ -294,18 +294,18 @@ class BoundsTest {
         long bytes = 0;
         for (Effect effect :
                 large.node(1).effects.subList(before, large.node(1).effects.size())) {
-            if (effect instanceof Effect.Reply reply) {
-                for (Effect.UnsignedReply answer : reply.answers()) {
+            if (effect instanceof Effect.SendReplies reply) {
+                for (Effect.UnsignedReply answer : reply.replies()) {
                     bytes += answer.result().size();
                 }
             }
         }
-        assertThat(bytes).isGreaterThan(AnswerQuota.BYTES_MAX / 2).isLessThan(largest(500));
-        assertThat(large.node(1).report().ignored()).containsKey("REPLY-FETCH asks for too much");
+        assertThat(bytes).isGreaterThan(ResponseQuota.BURST_BYTES / 2).isLessThan(largest(500));
+        assertThat(large.node(1).report().ignoredMessages()).containsKey("REPLY-FETCH asks for too much");
     }
 
-    private static Input fetched(CoreWorld large, long number) {
-        return new Input.Received(large.verified(NodeId.client(0), new ReplyFetch(CoreWorld.EPOCH, number)));
+    private static Input fetched(CoreHarness large, long number) {
+        return new Input.Received(large.verified(NodeId.client(0), new ReplyFetch(CoreHarness.EPOCH, number)));
     }
 
     private long decisionsSentBy(int replica) {
@@ -322,13 +322,13 @@ class BoundsTest {
             world.receive(3, 1, world.prepare(1, 0, seq, world.batch("b")));
             world.receive(3, 1, world.prepare(1, 0, seq, world.batch("c")));
         }
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(1);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
         world.receive(3, 1, world.commit(1, 0, 1, batch));
         world.receive(3, 1, world.commit(1, 0, 1, world.batch("b")));
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(2);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(2);
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
         world.receive(3, 2, world.prepare(2, 0, 1, world.batch("b")));
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(3);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(3);
         world.receive(
                 3,
                 1,
@@ -341,8 +341,8 @@ class BoundsTest {
                         1));
         world.receive(3, 1, world.commit(1, 1, 1, batch));
         world.receive(3, 1, world.commit(1, 1, 1, world.batch("b")));
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(4);
-        assertThat(world.node(3).report().ignored().get("contradicts an earlier statement of its sender"))
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(4);
+        assertThat(world.node(3).report().ignoredMessages().get("contradicts an earlier statement of its sender"))
                 .isEqualTo(23);
     }
 
@@ -350,7 +350,7 @@ class BoundsTest {
     void sameInputsProduceSameEffects() {
         List<List<Effect>> lives = new ArrayList<>();
         for (int life = 0; life < 2; life++) {
-            CoreWorld other = new CoreWorld(4);
+            CoreHarness other = new CoreHarness(4);
             for (int i = 1; i <= 12; i++) {
                 other.submit(i % 3, 1 + i / 3, "op" + i, other.all());
                 other.deliver();
@@ -371,28 +371,29 @@ class BoundsTest {
 
     @Test
     void replyFetchesForShortResultsAreChargedForTheirSignatures() {
-        world.mail.add(new CoreWorld.Letter(NodeId.client(0), 0, world.request(0, 1, "a")));
+        world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), 0, world.request(0, 1, "a")));
         world.deliver();
-        int before = world.node(1).effects(Effect.Reply.class).size();
+        int before = world.node(1).effects(Effect.SendReplies.class).size();
         for (int i = 0; i < 1_000; i++) {
             world.step(1, fetched(world, 1));
         }
-        assertThat(world.node(1).effects(Effect.Reply.class).size() - before)
-                .isBetween(100, (int) (AnswerQuota.BYTES_MAX / Replies.SIGNATURE_BYTES));
+        assertThat(world.node(1).effects(Effect.SendReplies.class).size() - before)
+                .isBetween(100, (int) (ResponseQuota.BURST_BYTES / Replies.SIGNING_COST_BYTES));
     }
 
     @Test
     void repeatedRequestsAreChargedForResultsThatAreOnlyHashed() {
         String operation = "x".repeat(200_000);
         List<Bytes> operations = Collections.nCopies(4, Bytes.utf8(operation));
-        CoreWorld large = new CoreWorld(4, ProtocolParameters.DEFAULT);
-        Signed<Request> request = large.request(new Request(0, CoreWorld.EPOCH, 1, 1, 2, operations));
-        large.mail.add(new CoreWorld.Letter(NodeId.client(0), 0, request));
+        CoreHarness large = new CoreHarness(4, ProtocolParameters.DEFAULT);
+        Signed<Request> request = large.request(new Request(0, CoreHarness.EPOCH, 1, 1, 2, operations));
+        large.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), 0, request));
         large.deliver();
-        int before = large.node(1).effects(Effect.Reply.class).size();
-        for (int i = 0; i < Replies.ANSWERS_AGAIN_PER_TICK; i++) {
+        int before = large.node(1).effects(Effect.SendReplies.class).size();
+        for (int i = 0; i < Replies.RESENDS_PER_TICK; i++) {
             large.step(1, new Input.Received(large.verified(NodeId.client(0), request)));
         }
-        assertThat(large.node(1).effects(Effect.Reply.class).size() - before).isEqualTo(6);
+        assertThat(large.node(1).effects(Effect.SendReplies.class).size() - before)
+                .isEqualTo(6);
     }
 }

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checkpoints, garbage collection and state transfer (TOCS'02, sections 2.3.4 and 2.5). */
 class CheckpointTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
 
     private void order(int first, int last) {
         for (int i = first; i <= last; i++) {
@@ -47,7 +47,7 @@ class CheckpointTest {
     @Test
     @DisplayName("A later checkpoint of a diverged state is not trusted, even if it happens to match")
     void temporarilyDivergedStateIsStillReplaced() {
-        world.link = letter -> letter.to() != 3 || !CoreWorld.carries(letter, Checkpoint.class);
+        world.link = letter -> letter.to() != 3 || !CoreHarness.carries(letter, Checkpoint.class);
         order(1, 2);
         world.node(3).executed.add("wrong for a while");
         order(3, 4);
@@ -73,7 +73,7 @@ class CheckpointTest {
 
     @Test
     void orderingContinuesWhileCheckpointIsWritten() {
-        CoreWorld usual = new CoreWorld(4, ProtocolParameters.DEFAULT);
+        CoreHarness usual = new CoreHarness(4, ProtocolParameters.DEFAULT);
         usual.nodes.forEach(node -> node.store = false);
         int interval = usual.parameters.checkpointInterval();
         for (int i = 1; i <= 2 * interval; i++) {
@@ -124,28 +124,28 @@ class CheckpointTest {
                     new Input.Received(
                             world.verified(NodeId.client(0), new ReadRequest(i, i == 1, true, Bytes.utf8("q")))));
         }
-        assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.RunQuery.class)).isEmpty();
         world.holdSnapshots = false;
         world.tick(200);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
-        assertThat(world.node(3).effects(Effect.Query.class)).hasSize(2).allMatch(query -> query.seq() >= 4);
+        assertThat(world.node(3).effects(Effect.RunQuery.class)).hasSize(2).allMatch(query -> query.seq() >= 4);
     }
 
     @Test
     void repairedReplicaDoesNotSignCheckpointTwice() {
         world.link = letter -> !(letter.to() == 3
-                && CoreWorld.carries(letter, Checkpoint.class)
+                && CoreHarness.carries(letter, Checkpoint.class)
                 && !letter.from().equals(NodeId.replica(3)));
         order(1, 2);
         world.node(3).executed.add("a bit flipped");
         order(3, 9);
-        assertThat(world.node(3).promises(Promise.Vouch.class)).hasSize(2);
+        assertThat(world.node(3).promises(Promise.SendCheckpoint.class)).hasSize(2);
         world.link = letter -> true;
         world.receive(3, 0, new StableProof(certificateAt(4)));
         world.deliver();
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
         RestartTest.neverContradictsItself(world.node(3));
-        assertThat(world.node(3).promises(Promise.Vouch.class)).hasSize(2);
+        assertThat(world.node(3).promises(Promise.SendCheckpoint.class)).hasSize(2);
         world.crash(3);
         world.restart(3);
         world.tick(100);
@@ -171,7 +171,7 @@ class CheckpointTest {
         Digest other = Digest.of(Bytes.utf8("other"));
         world.receive(3, 0, world.checkpoint(0, 4, one));
         world.receive(3, 0, world.checkpoint(0, 4, other));
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(1);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
         world.receive(3, 1, world.checkpoint(1, 4, other));
         world.receive(3, 2, world.checkpoint(2, 4, other));
         world.tick(200);
@@ -226,7 +226,7 @@ class CheckpointTest {
         assertThat(world.node(2).report().stableCheckpoint()).isEqualTo(4);
         world.step(2, new Input.CheckpointAwaited(6));
         world.tick(quiet);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.report().stableCheckpoint()).isEqualTo(8);
             assertThat(node.report().lastExecuted()).isEqualTo(8);
         }
@@ -271,12 +271,12 @@ class CheckpointTest {
     @DisplayName("A replica that gets no decisions or votes fetches a state that f + 1 peers have signed")
     void stateSignedByWeakQuorumIsFetchedAsFallback() {
         world.link = letter -> letter.to() != 3
-                && !(letter.from().equals(NodeId.replica(2)) && CoreWorld.carries(letter, Checkpoint.class));
+                && !(letter.from().equals(NodeId.replica(2)) && CoreHarness.carries(letter, Checkpoint.class));
         order(1, 4);
         assertThat(world.node(0).report().stableCheckpoint()).isZero();
         world.crash(2);
         world.link = letter ->
-                letter.to() != 3 || letter.message() instanceof Status || CoreWorld.carries(letter, Checkpoint.class);
+                letter.to() != 3 || letter.message() instanceof Status || CoreHarness.carries(letter, Checkpoint.class);
         world.tick(400);
         assertThat(world.node(3).effects(Effect.InstallState.class)).hasSize(1);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed).hasSize(4);
@@ -292,7 +292,7 @@ class CheckpointTest {
         world.tick(60);
         assertThat(world.node(3).effects(Effect.InstallState.class)).isNotEmpty();
         order(21, 40);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             node.snapshots.headMap(40L).clear();
         }
         world.holdSnapshots = false;
@@ -308,10 +308,10 @@ class CheckpointTest {
         world.holdSnapshots = true;
         world.tick(100);
         assertThat(world.node(3).effects(Effect.InstallState.class)).isNotEmpty();
-        assertThat(world.node(3).effects(Effect.Truncate.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.TruncateJournal.class)).isEmpty();
         world.holdSnapshots = false;
         world.tick(2);
-        assertThat(world.node(3).effects(Effect.Truncate.class)).isNotEmpty();
+        assertThat(world.node(3).effects(Effect.TruncateJournal.class)).isNotEmpty();
     }
 
     @Test
@@ -321,10 +321,10 @@ class CheckpointTest {
         world.link = letter -> true;
         world.tick(200);
         assertThat(world.node(3).report().lastExecuted()).isEqualTo(20);
-        int replies = world.node(3).effects(Effect.Reply.class).size();
+        int replies = world.node(3).effects(Effect.SendReplies.class).size();
         world.submit(0, 20, "op20", 3);
         world.deliver();
-        assertThat(world.node(3).effects(Effect.Reply.class)).hasSize(replies + 1);
+        assertThat(world.node(3).effects(Effect.SendReplies.class)).hasSize(replies + 1);
         // Ordering the request again has no effect.
         Batch again = new Batch(1, List.of(world.request(0, 20, "op20")));
         Decision decision = world.decision(0, 21, again);
@@ -335,7 +335,7 @@ class CheckpointTest {
                         .effects(Effect.Execute.class)
                         .get(world.node(3).effects(Effect.Execute.class).size() - 1)
                         .timeMillis())
-                .isGreaterThanOrEqualTo(CoreWorld.START_MILLIS);
+                .isGreaterThanOrEqualTo(CoreHarness.START_MILLIS);
     }
 
     @Test
@@ -345,11 +345,11 @@ class CheckpointTest {
         world.receive(1, 0, proposal);
         world.receive(1, 2, world.prepare(2, 0, beyond, proposal.batch()));
         world.receive(1, 3, world.commit(3, 0, beyond, proposal.batch()));
-        assertThat(world.node(1).promises(Promise.AgreeTo.class)).isEmpty();
+        assertThat(world.node(1).promises(Promise.SendPrepare.class)).isEmpty();
         assertThat(world.node(1).report().logSlots()).isZero();
         long near = beyond - 1 - world.parameters.checkpointInterval();
         world.receive(1, 0, world.proposal(0, near, world.batch("near")));
-        assertThat(world.node(1).promises(Promise.AgreeTo.class)).hasSize(1);
+        assertThat(world.node(1).promises(Promise.SendPrepare.class)).hasSize(1);
     }
 
     @Test
@@ -362,12 +362,12 @@ class CheckpointTest {
         order(1, 20);
         assertThat(world.node(0).report().stableCheckpoint()).isEqualTo(4);
         assertThat(world.node(3).report().stableCheckpoint()).isZero();
-        for (CoreWorld.Node node : world.nodes) {
-            assertThat(node.report().ignored()).doesNotContainKey("PRE-PREPARE outside of the window");
+        for (CoreHarness.Node node : world.nodes) {
+            assertThat(node.report().ignoredMessages()).doesNotContainKey("PRE-PREPARE outside of the window");
         }
         world.link = letter -> true;
         world.tick(200);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.executed).hasSize(20);
             assertThat(node.report().view()).isZero();
         }
@@ -387,14 +387,14 @@ class CheckpointTest {
     @Test
     void slowSnapshotCausesNoStateTransferInNewView() {
         viewThatBeginsWhileTheStoreIsSlow();
-        CoreWorld.Node slow = world.node(3);
+        CoreHarness.Node slow = world.node(3);
         assertThat(slow.report().view()).isEqualTo(1);
         assertThat(slow.report().stableCheckpoint()).isEqualTo(4);
         assertThat(slow.effects(Effect.InstallState.class)).isEmpty();
-        assertThat(slow.effects(Effect.Truncate.class)).isEmpty();
+        assertThat(slow.effects(Effect.TruncateJournal.class)).isEmpty();
         assertThat(slow.executed).isEqualTo(world.node(1).executed).contains("next");
-        world.keepSnapshots(slow);
-        assertThat(slow.effects(Effect.Truncate.class))
+        world.persistSnapshots(slow);
+        assertThat(slow.effects(Effect.TruncateJournal.class))
                 .extracting(truncate -> truncate.stable().seq())
                 .containsExactly(4L);
         slow.store = true;
@@ -411,9 +411,9 @@ class CheckpointTest {
     void slowSnapshotWithDivergedStateIsReplaced() {
         world.node(3).executed.add("a bit flipped");
         viewThatBeginsWhileTheStoreIsSlow();
-        CoreWorld.Node slow = world.node(3);
+        CoreHarness.Node slow = world.node(3);
         assertThat(slow.effects(Effect.InstallState.class)).isEmpty();
-        world.keepSnapshots(slow);
+        world.persistSnapshots(slow);
         slow.store = true;
         world.tick(50);
         assertThat(slow.notes(CoreEvent.CHECKPOINT_DIVERGED)).hasSize(1);
@@ -436,8 +436,9 @@ class CheckpointTest {
     void stateCertifiedDuringTransferIsInstalledOnce() {
         // Replica 3 receives CHECKPOINTs only from replicas 0 and 1, and receives no decisions.
         world.link = letter -> letter.to() != 3
-                ? !CoreWorld.carries(letter, Checkpoint.class)
-                : (CoreWorld.carries(letter, Checkpoint.class) && !letter.from().equals(NodeId.replica(2)))
+                ? !CoreHarness.carries(letter, Checkpoint.class)
+                : (CoreHarness.carries(letter, Checkpoint.class)
+                                && !letter.from().equals(NodeId.replica(2)))
                         || letter.message() instanceof Status;
         order(1, 9);
         world.holdSnapshots = true;

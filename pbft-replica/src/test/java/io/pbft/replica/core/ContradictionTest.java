@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class ContradictionTest {
     private static final int LIAR = 2;
 
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
 
     private void noViewChanged() {
         for (int id : world.all()) {
@@ -31,12 +31,12 @@ class ContradictionTest {
         world.deliver();
         world.tick(3 * world.ticks(world.parameters.requestTimeoutMillis()));
         for (int id : world.all()) {
-            assertThat(world.node(id).effects(Effect.Contradicts.class))
+            assertThat(world.node(id).effects(Effect.ReportClientConflict.class))
                     .as("replica %s", id)
                     .isNotEmpty()
-                    .containsOnly(new Effect.Contradicts(LIAR));
+                    .containsOnly(new Effect.ReportClientConflict(LIAR));
             assertThat(world.node(id).executed).containsExactly("to replica 0");
-            assertThat(world.node(id).report().queued()).isZero();
+            assertThat(world.node(id).report().queuedRequests()).isZero();
         }
         noViewChanged();
     }
@@ -45,11 +45,12 @@ class ContradictionTest {
     void conflictingRequestGetsNoCachedReply() {
         world.submit(LIAR, 1, "the first", world.all());
         world.deliver();
-        int answers = world.node(1).effects(Effect.Reply.class).size();
+        int answers = world.node(1).effects(Effect.SendReplies.class).size();
         world.submit(LIAR, 1, "the second", 1);
         world.deliver();
-        assertThat(world.node(1).effects(Effect.Reply.class)).hasSize(answers);
-        assertThat(world.node(1).effects(Effect.Contradicts.class)).containsExactly(new Effect.Contradicts(LIAR));
+        assertThat(world.node(1).effects(Effect.SendReplies.class)).hasSize(answers);
+        assertThat(world.node(1).effects(Effect.ReportClientConflict.class))
+                .containsExactly(new Effect.ReportClientConflict(LIAR));
     }
 
     @Test
@@ -57,14 +58,15 @@ class ContradictionTest {
         Signed<Request> request = world.submit(0, 1, "again and again", world.all());
         for (int id : world.all()) {
             for (int from : world.all()) {
-                world.mail.add(new CoreWorld.Letter(NodeId.replica(from), id, request));
+                world.inFlight.add(new CoreHarness.Envelope(NodeId.replica(from), id, request));
             }
         }
         world.deliver();
         world.submit(0, 1, "again and again", world.all());
         world.deliver();
         for (int id : world.all()) {
-            assertThat(world.node(id).effects(Effect.Contradicts.class)).isEmpty();
+            assertThat(world.node(id).effects(Effect.ReportClientConflict.class))
+                    .isEmpty();
             assertThat(world.node(id).executed).containsExactly("again and again");
         }
     }

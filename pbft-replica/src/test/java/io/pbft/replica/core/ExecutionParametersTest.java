@@ -5,18 +5,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.Quorum;
-import io.pbft.replica.core.replicated.KeptResults;
+import io.pbft.replica.core.replicated.ResultUsage;
 import java.util.List;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests that execution parameters change at a fixed sequence number, including during re-execution. */
 class ExecutionParametersTest {
-    private static final ExecutionParameters FIRST = ExecutionParameters.of(0, 8, CoreWorld.PARAMETERS);
+    private static final ExecutionParameters FIRST = ExecutionParameters.of(0, 8, CoreHarness.PARAMETERS);
 
     @Test
     void reExecutionUsesOriginalParameters() {
-        CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
+        CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters());
         for (int number = 1; number <= 3; number++) {
             world.submit(0, number, "op" + number, world.all());
             world.deliver();
@@ -48,10 +48,10 @@ class ExecutionParametersTest {
                         assertThat(node.notes(CoreEvent.CHECKPOINT_DIVERGED)).isEmpty());
     }
 
-    private static List<Outcome> outcomes(CoreWorld world, long number) {
+    private static List<Outcome> outcomes(CoreHarness world, long number) {
         return world.nodes.stream()
-                .flatMap(node -> node.effects(Effect.Reply.class).stream())
-                .flatMap(reply -> reply.answers().stream())
+                .flatMap(node -> node.effects(Effect.SendReplies.class).stream())
+                .flatMap(reply -> reply.replies().stream())
                 .filter(answer -> answer.number() == number)
                 .map(Effect.UnsignedReply::outcome)
                 .toList();
@@ -59,9 +59,9 @@ class ExecutionParametersTest {
 
     @Test
     void latestParametersBelowSequenceNumberApply() {
-        List<ExecutionParameters> terms = List.of(FIRST, FIRST.after(10), FIRST.after(20));
+        List<ExecutionParameters> terms = List.of(FIRST, FIRST.withAfterSeq(10), FIRST.withAfterSeq(20));
         assertThat(LongStream.of(1, 10, 11, 20, 21, 1_000)
-                        .map(seq -> ExecutionParameters.at(terms, seq).after()))
+                        .map(seq -> ExecutionParameters.activeAt(terms, seq).afterSeq()))
                 .containsExactly(0L, 0L, 10L, 10L, 20L, 20L);
     }
 
@@ -69,22 +69,23 @@ class ExecutionParametersTest {
     void parametersMustStartAtZeroAndAscend() {
         for (List<ExecutionParameters> wrong : List.of(
                 List.<ExecutionParameters>of(),
-                List.of(FIRST.after(1)),
+                List.of(FIRST.withAfterSeq(1)),
                 List.of(FIRST, FIRST),
-                List.of(FIRST, FIRST.after(2), FIRST.after(1)))) {
-            assertThatThrownBy(() -> new Config(0, new Quorum(4), 8, CoreWorld.PARAMETERS, wrong, GenesisRegistry.NONE))
+                List.of(FIRST, FIRST.withAfterSeq(2), FIRST.withAfterSeq(1)))) {
+            assertThatThrownBy(
+                            () -> new Config(0, new Quorum(4), 8, CoreHarness.PARAMETERS, wrong, GenesisRegistry.NONE))
                     .isInstanceOf(IllegalArgumentException.class);
         }
     }
 
     @Test
     void changedResultLimitsRecomputePoolUsage() {
-        KeptResults results = new KeptResults(8_000, 1);
+        ResultUsage results = new ResultUsage(8_000, 1);
         results.add(0, 4_000);
         // The share was 4,000 bytes with one client. With two it is 2,000, and the rest is charged to the pool.
-        results.bounds(8_000, 2);
-        assertThat(results.room(java.util.Set.of(0)).pooled()).isEqualTo(2_000);
+        results.setLimits(8_000, 2);
+        assertThat(results.budget(java.util.Set.of(0)).poolBytesUsed()).isEqualTo(2_000);
         results.remove(0, 4_000);
-        assertThat(results.room(java.util.Set.of(0)).pooled()).isZero();
+        assertThat(results.budget(java.util.Set.of(0)).poolBytesUsed()).isZero();
     }
 }

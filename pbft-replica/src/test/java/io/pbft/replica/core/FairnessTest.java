@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that starving a client causes a view change and serving it does not (Aardvark, NSDI'09, section 4.3). */
 class FairnessTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private long seq;
 
     /** The test plays the primary, replica 0, and the real backups vote. */
@@ -163,7 +163,7 @@ class FairnessTest {
         world.link = letter -> true;
         order(of(world.request(0, 1, "last")));
         // The CHECKPOINTs were lost too, so the write throttle delays the batch by up to a quarter of the timeout.
-        world.tick(CoreWorld.PARAMETERS.requestTimeoutMillis() / CoreWorld.PARAMETERS.tickMillis() / 4);
+        world.tick(CoreHarness.PARAMETERS.requestTimeoutMillis() / CoreHarness.PARAMETERS.tickMillis() / 4);
         assertThat(viewChanged()).isFalse();
         assertThat(world.node(1).executed).endsWith("last");
     }
@@ -172,13 +172,13 @@ class FairnessTest {
     void conflictingRequestsCauseNoViewChange() {
         // The client sends different operations with the same numbers to the backups and to the primary.
         world.submit(0, 1, "to the backups", 1, 2, 3);
-        world.mail.add(
-                new CoreWorld.Letter(io.pbft.protocol.NodeId.client(0), 1, world.request(0, 2, "two of a kind")));
+        world.inFlight.add(
+                new CoreHarness.Envelope(io.pbft.protocol.NodeId.client(0), 1, world.request(0, 2, "two of a kind")));
         world.deliver();
         order(of(world.request(0, 1, "to the primary", "two under one signature")));
         world.tick(3 * world.ticks(world.parameters.requestTimeoutMillis()));
         assertThat(viewChanged()).isFalse();
-        assertThat(world.node(1).report().queued()).isZero();
+        assertThat(world.node(1).report().queuedRequests()).isZero();
         assertThat(world.node(1).executed).containsExactly("to the primary", "two under one signature");
     }
 
@@ -192,9 +192,9 @@ class FairnessTest {
         assertThat(world.node(1).executed).isEmpty();
         assertThat(world.node(1).report().lastExecuted()).isEqualTo(1);
         assertThat(world.node(1)
-                        .effects(Effect.Reply.class)
+                        .effects(Effect.SendReplies.class)
                         .get(0)
-                        .answers()
+                        .replies()
                         .get(0)
                         .outcome())
                 .isEqualTo(io.pbft.protocol.Outcome.OUT_OF_WINDOW);
@@ -216,7 +216,7 @@ class FairnessTest {
         }
         assertThat(300 * 2).isGreaterThan(fairnessTicks());
         assertThat(viewChanged()).isFalse();
-        assertThat(world.node(1).report().queued()).isEqualTo(1);
+        assertThat(world.node(1).report().queuedRequests()).isEqualTo(1);
     }
 
     @Test
@@ -230,13 +230,13 @@ class FairnessTest {
         world.deliver();
         world.submit(0, beyond - 1, "one too many", 0);
         world.deliver();
-        assertThat(world.node(0).report().ignored()).containsEntry("request refused: OVERLOADED", 1L);
+        assertThat(world.node(0).report().ignoredMessages()).containsEntry("request refused: OVERLOADED", 1L);
 
         // Only the backups receive the valid request.
         world.link = letter -> true;
         world.submit(0, 1, "waits", 1, 2, 3);
         world.deliver();
-        assertThat(world.node(0).report().ignored()).containsEntry("request refused: OVERLOADED", 1L);
+        assertThat(world.node(0).report().ignoredMessages()).containsEntry("request refused: OVERLOADED", 1L);
         world.tick(world.ticks(world.parameters.requestTimeoutMillis()));
         assertThat(world.node(0).executed).containsExactly("waits");
         assertThat(viewChanged()).isFalse();

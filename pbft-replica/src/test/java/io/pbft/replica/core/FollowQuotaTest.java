@@ -8,10 +8,10 @@ import io.pbft.protocol.Place;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.replica.core.execution.EventSubscriptions;
-import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.ResponseQuota;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -28,7 +28,7 @@ class FollowQuotaTest {
     private final EventSubscriptions followers = new EventSubscriptions(state);
 
     FollowQuotaTest() {
-        state.events.under(16 << 20, 1);
+        state.events.setRetention(16 << 20, 1);
         for (int i = 0; i < BATCHES; i++) {
             execute(Collections.nCopies(100, event("other")));
         }
@@ -44,9 +44,9 @@ class FollowQuotaTest {
     }
 
     private List<Effect.Send> follow(int client, long id, Place after) {
-        followers.onFollow(
+        followers.onSubscribe(
                 NodeId.client(client),
-                new Follow(id, 1, Bytes.utf8("rare"), Bytes.EMPTY, after, Long.MAX_VALUE, false, false));
+                new SubscribeRequest(id, 1, Bytes.utf8("rare"), Bytes.EMPTY, after, Long.MAX_VALUE, false, false));
         return answers();
     }
 
@@ -58,7 +58,7 @@ class FollowQuotaTest {
 
     private List<Effect.Send> answers() {
         Effects out = new Effects();
-        followers.answer(out);
+        followers.sendResponses(out);
         return out.drain().stream().map(Effect.Send.class::cast).toList();
     }
 
@@ -67,7 +67,7 @@ class FollowQuotaTest {
         for (int id = 0; id < 25; id++) {
             follow(1, id, Place.START);
         }
-        assertThat(state.events.decodedBytes()).isBetween(ONE_TURN, AnswerQuota.BYTES_MAX + ONE_TURN);
+        assertThat(state.events.decodedBytes()).isBetween(ONE_TURN, ResponseQuota.BURST_BYTES + ONE_TURN);
         assertThat(follow(2, 0, Place.START)).as("a second client is served").hasSize(1);
     }
 
@@ -78,7 +78,7 @@ class FollowQuotaTest {
             follow(client, 0, Place.START).forEach(send -> served.add(send.to()));
         }
         assertThat(state.events.decodedBytes())
-                .isLessThan(EventSubscriptions.SHARED_QUOTAS * AnswerQuota.BYTES_MAX + ONE_TURN);
+                .isLessThan(EventSubscriptions.SHARED_QUOTA_SCALE * ResponseQuota.BURST_BYTES + ONE_TURN);
         for (int i = 0; i < 10; i++) {
             // The clients that were served first keep asking.
             follow(0, 0, Place.START).forEach(send -> served.add(send.to()));
@@ -102,7 +102,7 @@ class FollowQuotaTest {
             assertThat(last.upTo()).isGreaterThan(after);
             after = last.upTo();
         } while (last.marks().isEmpty());
-        assertThat(last.marks()).extracting(Events.Mark::place).containsExactly(new Place(BATCHES + 1, 0));
+        assertThat(last.marks()).extracting(Events.ChainMark::position).containsExactly(new Place(BATCHES + 1, 0));
         assertThat(state.events.decodedBytes()).as("no batch is read twice").isLessThan(BATCHES * 103_000L);
     }
 }

@@ -14,7 +14,7 @@ import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
-import io.pbft.replica.DriverBench;
+import io.pbft.replica.DriverFixture;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
 import java.util.ArrayList;
@@ -22,7 +22,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Tests reads that are queued in the driver, using the effects of a real core. */
-class LateReadsTest extends ChangingCluster {
+class LateReadsTest extends ReconfigurableCluster {
     private static final Bytes SECRET = Bytes.utf8("secret");
 
     /** Every ordered operation writes a new secret, which only clients with permission for its key may read. */
@@ -44,17 +44,17 @@ class LateReadsTest extends ChangingCluster {
 
     private int passed;
 
-    private final DriverBench bench =
-            new DriverBench(input -> input instanceof Input.Connection ? wanted() : List.of(), GUARDED);
+    private final DriverFixture bench =
+            new DriverFixture(input -> input instanceof Input.ConnectionChanged ? wanted() : List.of(), GUARDED);
 
     /** Returns the relevant effects that replica 0 has emitted since the last call. */
     private List<Effect> wanted() {
         List<Effect> all = world.node(0).effects;
         List<Effect> news = new ArrayList<>(all.subList(passed, all.size()));
         passed = all.size();
-        news.removeIf(effect -> !(effect instanceof Effect.Query
+        news.removeIf(effect -> !(effect instanceof Effect.RunQuery
                 || effect instanceof Effect.Execute
-                || effect instanceof Effect.Serve));
+                || effect instanceof Effect.PublishClientKeys));
         return news;
     }
 
@@ -63,7 +63,7 @@ class LateReadsTest extends ChangingCluster {
     }
 
     private void carryOut() {
-        bench.driver.handle(new Input.Connection(1, true));
+        bench.driver.handle(new Input.ConnectionChanged(1, true));
     }
 
     @Test
@@ -80,10 +80,10 @@ class LateReadsTest extends ChangingCluster {
                 "",
                 new Rights(false, List.of(Bytes.utf8("own/"))),
                 true,
-                GenesisRegistry.FIRST_NUMBER);
+                GenesisRegistry.FIRST_CONFIGURATION);
         Change.Approved change = new Change(less, world.wallMillis + HOUR)
-                .approve(CoreWorld.CLUSTER, List.of(signer(world, "client " + ADMIN)));
-        AdminResult.Made made = (AdminResult.Made) ask(new AdminOperation.Make(change));
+                .approve(CoreHarness.CLUSTER, List.of(signer(world, "client " + ADMIN)));
+        AdminResult.ChangeResult made = (AdminResult.ChangeResult) ask(new AdminOperation.ChangeRegistration(change));
         assertThat(made.verdict()).isEqualTo(AdminResult.Verdict.DONE);
         carryOut();
         long since = world.node(0).report().lastExecuted();
@@ -93,7 +93,7 @@ class LateReadsTest extends ChangingCluster {
         carryOut();
         bench.core.mayRead = world.node(0).core.mayRead(1);
         for (int i = 0; i < 8; i++) {
-            bench.driver.handle(DriverBench.TICK);
+            bench.driver.handle(DriverFixture.TICK);
         }
         List<ReadReply> replies = bench.sent.stream()
                 .filter(sent -> sent.to().equals("client-1") && sent.message() instanceof ReadReply)

@@ -18,26 +18,26 @@ class NormalCaseTest {
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 6, 7, 10, 13})
     void aRequestToThePrimaryIsExecutedByAll(int n) {
-        CoreWorld world = new CoreWorld(n);
+        CoreHarness world = new CoreHarness(n);
         world.submit(0, 1, "a", 0);
         world.deliver();
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.executed).containsExactly("a");
             assertThat(node.report().lastExecuted()).isEqualTo(1);
-            assertThat(node.effects(Effect.Reply.class)).hasSize(1);
+            assertThat(node.effects(Effect.SendReplies.class)).hasSize(1);
         }
     }
 
     @Test
     void manyRequestsAreExecutedInOneOrderAndCheckpointsMoveTheWindow() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         for (int i = 1; i <= 40; i++) {
             world.submit(i % 3, 1 + (i - 1) / 3, "op" + i, 0);
             world.deliver();
         }
         List<String> order = world.node(0).executed;
         assertThat(order).hasSize(40);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.executed).isEqualTo(order);
             assertThat(node.report().stableCheckpoint()).isEqualTo(40);
             assertThat(node.report().view()).isZero();
@@ -49,8 +49,8 @@ class NormalCaseTest {
      */
     @Test
     void queuedRequestsShareOneBatchOncePipelineIsEmpty() {
-        CoreWorld world = new CoreWorld(4);
-        CoreWorld.Node primary = world.node(0);
+        CoreHarness world = new CoreHarness(4);
+        CoreHarness.Node primary = world.node(0);
         receive(world, 1, "a");
         assertThat(proposedOperations(primary)).containsExactly(1);
         receive(world, 2, "b", "c");
@@ -64,29 +64,29 @@ class NormalCaseTest {
 
     @Test
     void largeBacklogIsProposedImmediately() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         receive(world, 1, "a");
-        String[] many = new String[Pipeline.WORTH_OPERATIONS];
+        String[] many = new String[Pipeline.OVERLAP_OPERATIONS_MIN];
         Arrays.fill(many, "b");
         receive(world, 2, many);
         assertThat(proposedOperations(world.node(0))).containsExactly(1, many.length);
     }
 
     /** Delivers a request to the primary without delivering the primary's messages. */
-    private static void receive(CoreWorld world, long number, String... operations) {
+    private static void receive(CoreHarness world, long number, String... operations) {
         Signed<Request> request = world.request(0, number, operations);
         world.step(0, new Input.Received(world.verified(NodeId.client(0), request)));
     }
 
-    private static List<Integer> proposedOperations(CoreWorld.Node node) {
-        return node.promises(Promise.Propose.class).stream()
-                .map(proposal -> proposal.batch().operations())
+    private static List<Integer> proposedOperations(CoreHarness.Node node) {
+        return node.promises(Promise.SendPrePrepare.class).stream()
+                .map(proposal -> proposal.batch().operationCount())
                 .toList();
     }
 
     @Test
     void votesAreNotSentBeforeTheyAreDurable() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.node(1).disk = false;
         world.submit(0, 1, "a", 0);
         world.deliver();
@@ -95,7 +95,7 @@ class NormalCaseTest {
                         && letter.message() instanceof io.pbft.protocol.message.Signed<?> signed
                         && (signed.statement() instanceof Prepare || signed.statement() instanceof Commit));
         world.node(1).disk = true;
-        world.keepPromises(world.node(1));
+        world.persistPromises(world.node(1));
         world.deliver();
         world.tick(1);
         assertThat(world.node(1).executed).containsExactly("a");
@@ -103,7 +103,7 @@ class NormalCaseTest {
 
     @Test
     void aDeadPrimaryIsReplaced() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.submit(0, 1, "a", 0);
         world.deliver();
         world.crash(0);

@@ -23,11 +23,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests each rule of the normal case (TOCS'02, sections 2.3 and 2.4; OSDI'99, sections 4.1 and 4.2). */
 class PaperNormalCaseTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final Batch batch = world.batch("a");
     private final Proposal proposal = world.proposal(0, 1, batch);
 
-    private CoreWorld.Node backup() {
+    private CoreHarness.Node backup() {
         return world.node(3);
     }
 
@@ -39,7 +39,7 @@ class PaperNormalCaseTest {
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 7, 10})
     void thePrimaryIsTheViewModuloTheNumberOfReplicas(int n) {
-        CoreWorld other = new CoreWorld(n);
+        CoreHarness other = new CoreHarness(n);
         for (int id = 0; id < n; id++) {
             assertThat(other.node(id).report().primary()).isEqualTo(id == 0);
         }
@@ -60,11 +60,11 @@ class PaperNormalCaseTest {
     void aBackupPreparesAPrePrepareOfItsView() {
         alone();
         world.receive(3, 0, proposal);
-        assertThat(backup().promises(Promise.AgreeTo.class))
+        assertThat(backup().promises(Promise.SendPrepare.class))
                 .extracting(promise -> promise.prepare().digest())
                 .containsExactly(batch.digest());
         world.receive(3, 1, world.proposal(1, 2, world.batch("of a later view")));
-        assertThat(backup().promises(Promise.AgreeTo.class)).hasSize(1);
+        assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
     }
 
     /** OSDI'99, section 4.2: a backup accepts only one digest per view and sequence number. */
@@ -73,9 +73,10 @@ class PaperNormalCaseTest {
         alone();
         world.receive(3, 0, proposal);
         world.receive(3, 0, world.proposal(0, 1, world.batch("b")));
-        assertThat(backup().promises(Promise.AgreeTo.class)).hasSize(1);
-        assertThat(backup().effects(Effect.Accuse.class)).hasSize(1);
-        Effect.Accuse evidence = backup().effects(Effect.Accuse.class).get(0);
+        assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
+        assertThat(backup().effects(Effect.StoreEvidence.class)).hasSize(1);
+        Effect.StoreEvidence evidence =
+                backup().effects(Effect.StoreEvidence.class).get(0);
         assertThat(((PrePrepare) evidence.first().statement()).digest()).isEqualTo(batch.digest());
     }
 
@@ -85,13 +86,13 @@ class PaperNormalCaseTest {
         alone();
         long high = world.parameters.window();
         world.receive(3, 0, world.proposal(0, high + 1, world.batch("above")));
-        assertThat(backup().promises(Promise.AgreeTo.class)).isEmpty();
+        assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
         world.receive(3, 0, world.proposal(0, high, world.batch("at H")));
         // A proposal in the last checkpoint interval is deferred until the primary proves that its window has advanced.
-        assertThat(backup().promises(Promise.AgreeTo.class)).isEmpty();
+        assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
         long first = world.parameters.checkpointInterval();
         world.receive(3, 0, new StableProof(world.checkpointCertificate(first, Digest.of(Bytes.utf8("state")))));
-        assertThat(backup().promises(Promise.AgreeTo.class)).hasSize(1);
+        assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
     }
 
     /** TOCS'02, section 2.3.2: prepared(m, v, n, i) needs the PRE-PREPARE and 2f PREPAREs of different backups for it. */
@@ -99,7 +100,7 @@ class PaperNormalCaseTest {
     @ValueSource(ints = {4, 5, 6, 7, 8, 10, 13})
     @DisplayName("Prepared needs matching PREPAREs from distinct backups that form a quorum with the primary")
     void preparedNeedsMatchingPreparesFromDistinctBackups(int n) {
-        CoreWorld other = new CoreWorld(n);
+        CoreHarness other = new CoreHarness(n);
         other.link = letter -> letter.from().isClient();
         int needed = new io.pbft.protocol.Quorum(n).prepares();
         Batch wrong = other.batch("wrong");
@@ -110,12 +111,12 @@ class PaperNormalCaseTest {
         other.receive(n - 1, 2, other.prepare(2, 0, 1, batch));
         // So far only its own vote and that of replica 1 count. The second vote of replica 2 does not.
         for (int sender = 3; sender < n - 1 && sender < needed + 1; sender++) {
-            assertThat(other.node(n - 1).promises(Promise.CommitTo.class)).isEmpty();
+            assertThat(other.node(n - 1).promises(Promise.SendCommit.class)).isEmpty();
             other.receive(n - 1, sender, other.prepare(sender, 0, 1, batch));
         }
         int matching = 2 + Math.min(needed + 1, n - 1) - 3;
-        assertThat(other.node(n - 1).promises(Promise.CommitTo.class)).hasSize(matching >= needed ? 1 : 0);
-        assertThat(other.node(n - 1).effects(Effect.Accuse.class)).hasSize(1);
+        assertThat(other.node(n - 1).promises(Promise.SendCommit.class)).hasSize(matching >= needed ? 1 : 0);
+        assertThat(other.node(n - 1).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
 
     /** OSDI'99, section 4.2: PREPAREs may come before the PRE-PREPARE that they are for. */
@@ -124,9 +125,9 @@ class PaperNormalCaseTest {
         alone();
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
-        assertThat(backup().promises(Promise.CommitTo.class)).isEmpty();
+        assertThat(backup().promises(Promise.SendCommit.class)).isEmpty();
         world.receive(3, 0, proposal);
-        assertThat(backup().promises(Promise.CommitTo.class)).hasSize(1);
+        assertThat(backup().promises(Promise.SendCommit.class)).hasSize(1);
     }
 
     /**
@@ -135,7 +136,7 @@ class PaperNormalCaseTest {
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 6, 7, 8, 10, 13})
     void committedNeedsQuorumOfMatchingCommitsFromDistinctReplicas(int n) {
-        CoreWorld other = new CoreWorld(n);
+        CoreHarness other = new CoreHarness(n);
         other.link = letter -> letter.from().isClient();
         int quorum = new io.pbft.protocol.Quorum(n).quorum();
         other.receive(n - 1, 0, other.proposal(0, 1, batch));
@@ -174,12 +175,12 @@ class PaperNormalCaseTest {
     void retransmittedRequestIsAnsweredFromCache() {
         Signed<Request> request = world.submit(0, 1, "a", 0);
         world.deliver();
-        world.mail.add(new CoreWorld.Letter(NodeId.client(0), 3, request));
+        world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), 3, request));
         world.deliver();
         assertThat(backup().executed).containsExactly("a");
-        List<Effect.Reply> replies = backup().effects(Effect.Reply.class);
+        List<Effect.SendReplies> replies = backup().effects(Effect.SendReplies.class);
         assertThat(replies).hasSize(2);
-        assertThat(replies.get(1).answers()).isEqualTo(replies.get(0).answers());
+        assertThat(replies.get(1).replies()).isEqualTo(replies.get(0).replies());
     }
 
     /** TOCS'02, section 2.3.1: a backup forwards a request that it has not executed to the primary. */
@@ -210,10 +211,10 @@ class PaperNormalCaseTest {
         assertThat(backup().effects(Effect.TakeSnapshot.class))
                 .extracting(Effect.TakeSnapshot::seq)
                 .containsExactly(4L, 8L);
-        assertThat(backup().effects(Effect.Truncate.class))
+        assertThat(backup().effects(Effect.TruncateJournal.class))
                 .extracting(truncate -> truncate.stable().seq())
                 .containsExactly(4L, 8L);
-        for (Effect.Truncate truncate : backup().effects(Effect.Truncate.class)) {
+        for (Effect.TruncateJournal truncate : backup().effects(Effect.TruncateJournal.class)) {
             assertThat(truncate.stable().proof()).hasSize(3);
         }
         assertThat(backup().report().logSlots())
@@ -229,9 +230,9 @@ class PaperNormalCaseTest {
         Signed<Request> one = world.request(0, 1, "a");
         world.receive(3, 0, world.proposal(0, 1, new Batch(world.wallMillis() + skew + 1, List.of(one))));
         world.receive(3, 0, world.proposal(0, 1, new Batch(world.wallMillis() - skew - 1, List.of(one))));
-        assertThat(backup().promises(Promise.AgreeTo.class)).isEmpty();
+        assertThat(backup().promises(Promise.SendPrepare.class)).isEmpty();
         world.receive(3, 0, world.proposal(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
-        assertThat(backup().promises(Promise.AgreeTo.class)).hasSize(1);
+        assertThat(backup().promises(Promise.SendPrepare.class)).hasSize(1);
         world.receive(3, 0, world.decision(0, 1, new Batch(world.wallMillis() + skew, List.of(one))));
         world.receive(3, 0, world.decision(0, 2, new Batch(world.wallMillis(), List.of(world.request(0, 2, "b")))));
         world.receive(3, 0, world.decision(0, 3, Batch.NULL));
@@ -246,21 +247,21 @@ class PaperNormalCaseTest {
         alone();
         world.receive(3, 0, proposal);
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
-        assertThat(backup().promises(Promise.CommitTo.class)).hasSize(1);
+        assertThat(backup().promises(Promise.SendCommit.class)).hasSize(1);
         world.step(
                 3,
                 new Input.Received(world.verified(NodeId.client(0), new ReadRequest(1, true, true, Bytes.utf8("q")))));
         world.step(
                 3,
                 new Input.Received(world.verified(NodeId.client(0), new ReadRequest(2, false, true, Bytes.utf8("q")))));
-        assertThat(backup().effects(Effect.Query.class))
-                .extracting(Effect.Query::nonce)
+        assertThat(backup().effects(Effect.RunQuery.class))
+                .extracting(Effect.RunQuery::nonce)
                 .containsExactly(2L);
         world.receive(3, 0, world.decision(0, 1, batch));
-        assertThat(backup().effects(Effect.Query.class))
-                .extracting(Effect.Query::nonce)
+        assertThat(backup().effects(Effect.RunQuery.class))
+                .extracting(Effect.RunQuery::nonce)
                 .containsExactly(2L, 1L);
-        assertThat(backup().effects(Effect.Query.class).get(1).seq()).isEqualTo(1);
+        assertThat(backup().effects(Effect.RunQuery.class).get(1).seq()).isEqualTo(1);
     }
 
     @Test
@@ -273,7 +274,7 @@ class PaperNormalCaseTest {
         world.step(
                 3,
                 new Input.Received(world.verified(NodeId.client(0), new ReadRequest(1, true, true, Bytes.utf8("q")))));
-        assertThat(backup().effects(Effect.Query.class)).isEmpty();
+        assertThat(backup().effects(Effect.RunQuery.class)).isEmpty();
     }
 
     /** TOCS'02, section 5.2: lost messages are retransmitted, so that loss by itself causes no view change. */
@@ -288,7 +289,7 @@ class PaperNormalCaseTest {
         assertThat(backup().executed).isEmpty();
         world.link = letter -> true;
         world.tick(world.ticks(world.parameters.statusIntervalMillis()) * 3);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.executed).containsExactly("a");
             assertThat(node.report().view()).isZero();
         }
@@ -301,13 +302,13 @@ class PaperNormalCaseTest {
         world.receive(3, 1, world.newView(1, viewChanges(1), 1));
         Batch batch = world.batch("a");
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
-        assertThat(world.node(3).report().ignored()).containsEntry("PREPARE of an earlier view", 1L);
+        assertThat(world.node(3).report().ignoredMessages()).containsEntry("PREPARE of an earlier view", 1L);
         assertThat(world.node(3).report().logSlots()).isZero();
         world.receive(3, 0, world.prepare(0, 2, 1, batch));
         world.receive(3, 1, world.prepare(1, 2, 1, batch));
         world.receive(3, 2, world.newView(2, viewChanges(2), 1));
         world.receive(3, 2, world.proposal(2, 1, batch));
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(1);
     }
 
     private List<Signed<ViewChange>> viewChanges(long view) {
@@ -323,16 +324,16 @@ class PaperNormalCaseTest {
         alone();
         world.submit(0, 1, "first", 0);
         // The batch is slow although it runs alone, so the primary assumes high latency.
-        world.tick(Pipeline.FAR_TICKS + 1);
+        world.tick(Pipeline.HIGH_LATENCY_TICKS + 1);
         decide(1);
         for (int i = 2; i <= 20; i++) {
             world.submit(0, i, "op" + i, 0);
             world.tick(1);
         }
         int depth = world.parameters.pipelineDepth();
-        assertThat(world.node(0).promises(Promise.Propose.class)).hasSize(1 + depth);
+        assertThat(world.node(0).promises(Promise.SendPrePrepare.class)).hasSize(1 + depth);
         decide(2);
-        assertThat(world.node(0).promises(Promise.Propose.class)).hasSize(1 + depth + 1);
+        assertThat(world.node(0).promises(Promise.SendPrePrepare.class)).hasSize(1 + depth + 1);
     }
 
     private void decide(int seq) {
@@ -352,7 +353,7 @@ class PaperNormalCaseTest {
         for (int sender = 0; sender < 3; sender++) {
             world.receive(3, sender, world.commit(sender, 0, 1, batch));
         }
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).isEmpty();
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).isEmpty();
         assertThat(world.node(3).executed).containsExactly("a");
     }
 }

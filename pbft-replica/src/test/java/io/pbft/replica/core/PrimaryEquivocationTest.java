@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that backups obtain evidence against a primary that proposes different batches to different replicas. */
 class PrimaryEquivocationTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final Batch one = world.batch("one");
     private final Batch two = world.batch("two");
 
@@ -30,7 +30,7 @@ class PrimaryEquivocationTest {
     }
 
     /** Returns the PRE-PREPAREs without batches that {@code from} sent to {@code to}. */
-    private List<Signed<PrePrepare>> shown(CoreWorld in, int from, int to) {
+    private List<Signed<PrePrepare>> shown(CoreHarness in, int from, int to) {
         return in.sent.stream()
                 .filter(letter -> letter.from().equals(NodeId.replica(from)) && letter.to() == to)
                 .filter(letter ->
@@ -39,11 +39,11 @@ class PrimaryEquivocationTest {
                 .toList();
     }
 
-    private static void proves(CoreWorld in, CoreWorld.Node holder, Proposal first, Proposal second) {
-        assertThat(holder.effects(Effect.Accuse.class))
+    private static void proves(CoreHarness in, CoreHarness.Node holder, Proposal first, Proposal second) {
+        assertThat(holder.effects(Effect.StoreEvidence.class))
                 .as("of replica %d", holder.id)
                 .hasSize(1);
-        Effect.Accuse accuse = holder.effects(Effect.Accuse.class).get(0);
+        Effect.StoreEvidence accuse = holder.effects(Effect.StoreEvidence.class).get(0);
         assertThat(List.of(accuse.first(), accuse.second()))
                 .containsExactlyInAnyOrder(first.prePrepare(), second.prePrepare());
         Equivocation evidence = new Equivocation(accuse.first(), accuse.second());
@@ -54,7 +54,7 @@ class PrimaryEquivocationTest {
     @ParameterizedTest
     @ValueSource(ints = {4, 5, 7, 10})
     void backupsWithDifferentProposalsExchangeEvidence(int n) {
-        CoreWorld other = new CoreWorld(n);
+        CoreHarness other = new CoreHarness(n);
         other.link = world.link;
         Proposal first = other.proposal(0, 1, one);
         Proposal second = other.proposal(0, 1, two);
@@ -117,7 +117,7 @@ class PrimaryEquivocationTest {
         assertThat(shown(world, 3, 3)).isEmpty();
         world.submit(0, 1, "three", 0);
         world.deliver();
-        assertThat(world.node(0).promises(Promise.Propose.class)).hasSize(1);
+        assertThat(world.node(0).promises(Promise.SendPrePrepare.class)).hasSize(1);
         world.receive(0, 1, world.prepare(1, 0, 1, two));
         assertThat(shown(world, 0, 1)).isEmpty();
     }
@@ -131,13 +131,13 @@ class PrimaryEquivocationTest {
         world.receive(3, 1, world.prepare(1, 0, 1, one));
         world.receive(3, 2, world.prepare(2, 0, 1, one));
         world.receive(3, 0, proposal.prePrepare());
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).isEmpty();
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).isEmpty();
-        assertThat(world.node(3).report().ignored()).containsEntry("PRE-PREPARE without its batch", 2L);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).isEmpty();
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).isEmpty();
+        assertThat(world.node(3).report().ignoredMessages()).containsEntry("PRE-PREPARE without its batch", 2L);
         world.receive(3, 0, proposal);
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(1);
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).hasSize(1);
-        assertThat(world.node(3).effects(Effect.Accuse.class)).isEmpty();
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(1);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).isEmpty();
     }
 
     @Test
@@ -149,9 +149,9 @@ class PrimaryEquivocationTest {
         world.receive(3, 2, world.proposal(0, 2, two).prePrepare());
         world.receive(3, 2, world.proposal(1, 1, two).prePrepare());
         world.receive(3, 2, world.proposal(4, 1, two).prePrepare());
-        assertThat(world.node(3).effects(Effect.Accuse.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).isEmpty();
         world.receive(3, 2, world.proposal(0, 2, one).prePrepare());
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(1);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
 
     @Test

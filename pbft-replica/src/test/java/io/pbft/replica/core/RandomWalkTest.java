@@ -58,7 +58,7 @@ class RandomWalkTest {
     }
 
     private static final class Walk {
-        private final CoreWorld world;
+        private final CoreHarness world;
         private final Random random;
         private final double loss;
         private final double crashes;
@@ -69,7 +69,7 @@ class RandomWalkTest {
         private final Map<Long, Digest> history = new TreeMap<>();
 
         Walk(int n, int seed) {
-            world = new CoreWorld(n);
+            world = new CoreHarness(n);
             random = new Random(seed);
             loss = random.nextInt(3) * 0.05;
             crashes = random.nextInt(3) * 0.002;
@@ -93,11 +93,11 @@ class RandomWalkTest {
                 crashOrRestart();
             }
             if (random.nextDouble() < stalls) {
-                CoreWorld.Node node = world.node(random.nextInt(world.n));
+                CoreHarness.Node node = world.node(random.nextInt(world.n));
                 node.disk = !node.disk;
                 if (node.disk && node.up) {
-                    world.keepPromises(node);
-                    world.step(node.id, new Input.Connection((node.id + 1) % world.n, true));
+                    world.persistPromises(node);
+                    world.step(node.id, new Input.ConnectionChanged((node.id + 1) % world.n, true));
                 }
             }
             if (random.nextInt(800) == 0) {
@@ -118,7 +118,7 @@ class RandomWalkTest {
 
         private void crashOrRestart() {
             List<Integer> down = new ArrayList<>();
-            for (CoreWorld.Node node : world.nodes) {
+            for (CoreHarness.Node node : world.nodes) {
                 if (!node.up) {
                     down.add(node.id);
                 }
@@ -133,7 +133,7 @@ class RandomWalkTest {
         }
 
         private void tickSome() {
-            for (CoreWorld.Node node : world.nodes) {
+            for (CoreHarness.Node node : world.nodes) {
                 if (node.up && random.nextInt(4) != 0) {
                     world.step(node.id, new Input.Tick(world.wallMillis() + submitted));
                 }
@@ -141,16 +141,16 @@ class RandomWalkTest {
         }
 
         private void deliverOne() {
-            if (world.mail.isEmpty()) {
+            if (world.inFlight.isEmpty()) {
                 return;
             }
-            List<CoreWorld.Letter> mail = new ArrayList<>(world.mail);
-            CoreWorld.Letter letter = mail.remove(random.nextInt(Math.min(mail.size(), 30)));
+            List<CoreHarness.Envelope> mail = new ArrayList<>(world.inFlight);
+            CoreHarness.Envelope letter = mail.remove(random.nextInt(Math.min(mail.size(), 30)));
             if (random.nextInt(50) == 0) {
                 mail.add(letter);
             }
-            world.mail.clear();
-            world.mail.addAll(mail);
+            world.inFlight.clear();
+            world.inFlight.addAll(mail);
             boolean cut =
                     cutOff >= 0 && (letter.to() == cutOff) != (letter.from().index() == cutOff);
             if (world.node(letter.to()).up && !cut && random.nextDouble() >= loss) {
@@ -159,10 +159,10 @@ class RandomWalkTest {
         }
 
         private void heal() {
-            for (CoreWorld.Node node : world.nodes) {
+            for (CoreHarness.Node node : world.nodes) {
                 node.disk = true;
                 if (node.up) {
-                    world.keepPromises(node);
+                    world.persistPromises(node);
                 } else {
                     world.restart(node.id);
                 }
@@ -179,10 +179,10 @@ class RandomWalkTest {
             List<String> order = world.node(0).executed;
             assertThat(order).hasSize(submitted);
             assertThat(new HashSet<>(order)).hasSize(submitted);
-            for (CoreWorld.Node node : world.nodes) {
+            for (CoreHarness.Node node : world.nodes) {
                 assertThat(node.executed).as("replica %d", node.id).isEqualTo(order);
                 // All replicas are correct, so no crash may produce evidence of equivocation.
-                assertThat(node.effects(Effect.Accuse.class))
+                assertThat(node.effects(Effect.StoreEvidence.class))
                         .as("replica %d", node.id)
                         .isEmpty();
                 for (Effect.Execute execute : node.effects(Effect.Execute.class)) {

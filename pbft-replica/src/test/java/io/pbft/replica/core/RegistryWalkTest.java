@@ -49,7 +49,7 @@ class RegistryWalkTest {
     private static final class Client {
         final List<String> keys = new ArrayList<>();
         long number;
-        long since = GenesisRegistry.FIRST_NUMBER;
+        long since = GenesisRegistry.FIRST_CONFIGURATION;
 
         String key() {
             return keys.get(keys.size() - 1);
@@ -58,25 +58,25 @@ class RegistryWalkTest {
 
     private static final class Walk {
         private final Random random;
-        private final CoreWorld world;
+        private final CoreHarness world;
         private final TreeMap<Integer, Client> clients = new TreeMap<>();
         private final double loss;
-        private long changes = GenesisRegistry.FIRST_NUMBER;
+        private long changes = GenesisRegistry.FIRST_CONFIGURATION;
         private long proposed;
 
         Walk(int seed) {
             random = new Random(seed);
             loss = random.nextInt(3) * 0.05;
-            CoreWorld keys = new CoreWorld(4);
+            CoreHarness keys = new CoreHarness(4);
             List<Registration> founders = new ArrayList<>();
             for (int id = 0; id < 3; id++) {
                 Client client = new Client();
                 client.keys.add("client " + id);
                 clients.put(id, client);
-                founders.add(registration(id, key(keys, client.key()), GenesisRegistry.FIRST_NUMBER));
+                founders.add(registration(id, key(keys, client.key()), GenesisRegistry.FIRST_CONFIGURATION));
             }
-            founders.add(registration(ADMIN, key(keys, "admin"), GenesisRegistry.FIRST_NUMBER));
-            world = new CoreWorld(4, CoreWorld.PARAMETERS, new GenesisRegistry(1, founders, List.of()));
+            founders.add(registration(ADMIN, key(keys, "admin"), GenesisRegistry.FIRST_CONFIGURATION));
+            world = new CoreHarness(4, CoreHarness.PARAMETERS, new GenesisRegistry(1, founders, List.of()));
             world.crash(LIAR);
             world.link = letter -> random.nextDouble() >= loss;
         }
@@ -85,23 +85,23 @@ class RegistryWalkTest {
             return new Registration(id, key, "", Rights.ALL, true, number);
         }
 
-        private static Signer signer(CoreWorld world, String seed) {
+        private static Signer signer(CoreHarness world, String seed) {
             return world.scheme.signer(Digest.of(Bytes.utf8(seed)).toBytes());
         }
 
-        private static PublicKey key(CoreWorld world, String seed) {
+        private static PublicKey key(CoreHarness world, String seed) {
             return signer(world, seed).publicKey();
         }
 
         private Signed<Request> request(int client, String key, long number, Bytes operation) {
-            return new Sealer(CoreWorld.CLUSTER, NodeId.client(client), signer(world, key))
-                    .seal(new Request(client, CoreWorld.EPOCH, 1, number, -1, List.of(operation)))
+            return new Sealer(CoreHarness.CLUSTER, NodeId.client(client), signer(world, key))
+                    .seal(new Request(client, CoreHarness.EPOCH, 1, number, -1, List.of(operation)))
                     .message();
         }
 
         private void send(Signed<Request> request) {
             for (int replica = 1; replica < 4; replica++) {
-                world.mail.add(new CoreWorld.Letter(request.statement().signer(), replica, request));
+                world.inFlight.add(new CoreHarness.Envelope(request.statement().signer(), replica, request));
             }
         }
 
@@ -162,8 +162,9 @@ class RegistryWalkTest {
             String next = "client " + id + " key " + client.keys.size();
             Registration wanted = registration(id, key(world, next), fresh ? 0 : client.since);
             Change.Approved approved = new Change(wanted, world.wallMillis + 3_600_000)
-                    .approve(CoreWorld.CLUSTER, List.of(signer(world, "admin")));
-            Signed<Request> request = request(ADMIN, "admin", changes, new AdminOperation.Make(approved).encode());
+                    .approve(CoreHarness.CLUSTER, List.of(signer(world, "admin")));
+            Signed<Request> request =
+                    request(ADMIN, "admin", changes, new AdminOperation.ChangeRegistration(approved).encode());
             for (int round = 0; !isServed(id, wanted.key()); round++) {
                 assertThat(round).as("the change is eventually applied").isLessThan(1_000);
                 send(request);
@@ -176,7 +177,7 @@ class RegistryWalkTest {
         }
 
         private boolean isServed(int id, PublicKey key) {
-            return world.nodes.stream().skip(1).anyMatch(node -> key.equals(node.served.get(id)));
+            return world.nodes.stream().skip(1).anyMatch(node -> key.equals(node.publishedKeys.get(id)));
         }
 
         // Sends a forged request that is signed with a replaced key.
@@ -227,7 +228,7 @@ class RegistryWalkTest {
                 assertThat(world.node(replica).executed).isEqualTo(executed);
                 assertThat(world.node(replica).notes(CoreEvent.CHECKPOINT_DIVERGED))
                         .isEmpty();
-                assertThat(world.node(replica).served).isEqualTo(world.node(1).served);
+                assertThat(world.node(replica).publishedKeys).isEqualTo(world.node(1).publishedKeys);
             }
         }
     }

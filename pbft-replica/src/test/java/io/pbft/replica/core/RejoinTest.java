@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that a replica that lost its disk votes only above all of its possible earlier votes (rule: lost disk). */
 class RejoinTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private int submitted;
 
     private void order(int count) {
@@ -34,14 +34,14 @@ class RejoinTest {
     private void loseDiskOf(int id) {
         world.crash(id);
         world.loseDisk(id);
-        world.node(id).signedEver.clear();
+        world.node(id).signedStatements.clear();
         world.restart(id, true);
         world.deliver();
     }
 
     private long highestVoteBeforeTheLoss(int id) {
         long highest = 0;
-        for (Statement statement : world.node(id).signedEver) {
+        for (Statement statement : world.node(id).signedStatements) {
             if (statement instanceof Prepare prepare) {
                 highest = Math.max(highest, prepare.seq());
             } else if (statement instanceof Commit commit) {
@@ -64,9 +64,9 @@ class RejoinTest {
         }
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
         assertThat(world.node(3).executed).isEqualTo(world.node(0).executed);
-        assertThat(world.node(3).signedEver).isNotEmpty();
+        assertThat(world.node(3).signedStatements).isNotEmpty();
         long bound = world.parameters.window();
-        for (Statement statement : world.node(3).signedEver) {
+        for (Statement statement : world.node(3).signedStatements) {
             if (statement instanceof Prepare prepare) {
                 assertThat(prepare.seq()).isGreaterThan(before + bound);
             } else if (statement instanceof Commit commit) {
@@ -96,18 +96,18 @@ class RejoinTest {
         assertThat(world.node(3).report().stableCheckpoint()).isLessThan(bound);
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.REJOINING);
         assertThat(world.node(3).core.mayRead(0)).isEmpty();
-        assertThat(world.node(3).signedEver).isEmpty();
+        assertThat(world.node(3).signedStatements).isEmpty();
         world.link = letter -> true;
         world.tick(50);
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
     }
 
     /** Returns the checkpoint that a message proves or votes for, or 0 for any other message. */
-    private static long provenCheckpoint(CoreWorld.Letter letter) {
+    private static long provenCheckpoint(CoreHarness.Envelope letter) {
         if (letter.message() instanceof StableProof proof) {
             return proof.certificate().seq();
         }
-        boolean votes = CoreWorld.carries(letter, Checkpoint.class);
+        boolean votes = CoreHarness.carries(letter, Checkpoint.class);
         return votes
                 ? ((Signed<?>) letter.message())
                         .as(Checkpoint.class)
@@ -146,8 +146,8 @@ class RejoinTest {
                         io.pbft.protocol.NodeId.client(0),
                         new io.pbft.protocol.message.client.ReadRequest(
                                 1, true, true, io.pbft.crypto.Bytes.utf8("read")))));
-        assertThat(world.node(3).signedEver).isEmpty();
-        assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
+        assertThat(world.node(3).signedStatements).isEmpty();
+        assertThat(world.node(3).effects(Effect.RunQuery.class)).isEmpty();
     }
 
     @Test
@@ -163,11 +163,11 @@ class RejoinTest {
         world.crash(3);
         world.restart(3, true);
         assertThat(world.node(3).report().status()).isEqualTo(ReplicaReport.Status.REJOINING);
-        world.node(3).signedEver.clear();
+        world.node(3).signedStatements.clear();
         Batch batch = world.batch("voted against in the life that is lost");
         world.receive(3, 1, world.newView(1, viewChangesFor(1), 1));
         world.receive(3, 1, world.proposal(1, 3, batch));
-        assertThat(world.node(3).signedEver).isEmpty();
+        assertThat(world.node(3).signedStatements).isEmpty();
     }
 
     private List<Signed<ViewChange>> viewChangesFor(long view) {
@@ -211,7 +211,7 @@ class RejoinTest {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.viewChange(0, 3, CheckpointCertificate.GENESIS));
         world.receive(3, 1, world.viewChange(1, 3, CheckpointCertificate.GENESIS));
-        assertThat(world.node(3).promises(Promise.LeadView.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendNewView.class)).hasSize(1);
         world.deliver();
         world.crash(3);
         // The journal copy dates from just before the NEW-VIEW.
@@ -227,22 +227,22 @@ class RejoinTest {
         assertThat(world.node(3).effects)
                 .filteredOn(effect -> leaves(effect, 4) || changesStatusTo(effect, ReplicaReport.Status.VIEW_CHANGE))
                 .last()
-                .isInstanceOf(Effect.Note.class);
+                .isInstanceOf(Effect.ReportEvent.class);
         world.receive(3, 0, world.viewChange(0, 3, world.node(0).stable));
         world.receive(3, 2, world.viewChange(2, 3, world.node(0).stable));
-        assertThat(world.node(3).promises(Promise.LeadView.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendNewView.class)).hasSize(1);
         assertThat(world.node(3).report().view()).isEqualTo(4);
         RestartTest.neverContradictsItself(world.node(3));
     }
 
     private static boolean leaves(Effect effect, long view) {
-        return effect instanceof Effect.Bind bind
-                && bind.promise() instanceof Promise.LeaveView leave
+        return effect instanceof Effect.JournalAndSend bind
+                && bind.promise() instanceof Promise.SendViewChange leave
                 && leave.viewChange().view() == view;
     }
 
     private static boolean changesStatusTo(Effect effect, ReplicaReport.Status status) {
-        return effect instanceof Effect.Note note
+        return effect instanceof Effect.ReportEvent note
                 && note.event() == CoreEvent.STATUS_CHANGED
                 && note.detail().startsWith(status + ":");
     }
@@ -307,7 +307,7 @@ class RejoinTest {
 
     private long nullRequestsProposed() {
         return world.nodes.stream()
-                .flatMap(node -> node.promises(Promise.Propose.class).stream())
+                .flatMap(node -> node.promises(Promise.SendPrePrepare.class).stream())
                 .filter(propose -> propose.batch().requests().isEmpty())
                 .count();
     }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that a replica never contradicts votes that it may have lost in a crash (rule: reserved votes). */
 class ReservationTest {
-    private final CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
+    private final CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters());
 
     private void restarted(int replica, long upTo) {
         world.crash(replica);
@@ -31,7 +31,7 @@ class ReservationTest {
         for (long seq = 1; seq <= 3; seq++) {
             world.receive(3, 0, world.proposal(0, seq, world.batch("at " + seq)));
         }
-        assertThat(world.node(3).promises(Promise.AgreeTo.class))
+        assertThat(world.node(3).promises(Promise.SendPrepare.class))
                 .extracting(promise -> promise.prepare().seq())
                 .containsExactly(3L);
     }
@@ -47,7 +47,7 @@ class ReservationTest {
             world.receive(3, 1, world.prepare(1, 0, seq, batch));
             world.receive(3, 2, world.prepare(2, 0, seq, batch));
             boolean alone = seq == 1;
-            assertThat(world.node(3).promises(Promise.CommitTo.class))
+            assertThat(world.node(3).promises(Promise.SendCommit.class))
                     .last()
                     .satisfies(promise -> assertThat(promise.proposal().filter(proposal::equals))
                             .isEqualTo(promise.proposal())
@@ -62,11 +62,11 @@ class ReservationTest {
         restarted(0, 8);
         world.submit(0, 2, "b", world.all());
         world.tick(3);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.report().view()).isEqualTo(1);
             assertThat(node.executed).containsExactly("a", "b");
         }
-        assertThat(world.node(0).promises(Promise.Propose.class))
+        assertThat(world.node(0).promises(Promise.SendPrePrepare.class))
                 .extracting(promise -> promise.prePrepare().seq())
                 .containsExactly(1L);
     }

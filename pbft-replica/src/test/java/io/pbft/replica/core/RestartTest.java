@@ -37,11 +37,11 @@ public class RestartTest {
      * Runs a workload with a view change, in which each replica in {@code dying} crashes after {@code promises}
      * promises.
      */
-    private static CoreWorld livesUntil(int promises, boolean lastWords, int... dying) {
-        CoreWorld world = new CoreWorld(4);
+    private static CoreHarness livesUntil(int promises, boolean lastWords, int... dying) {
+        CoreHarness world = new CoreHarness(4);
         for (int id : dying) {
-            world.node(id).promisesToLive = promises;
-            world.node(id).lastWords = lastWords;
+            world.node(id).promisesUntilCrash = promises;
+            world.node(id).sendsLastPromise = lastWords;
         }
         for (int i = 1; i <= OPERATIONS; i++) {
             world.submit(0, i, "op" + i, world.all());
@@ -59,12 +59,12 @@ public class RestartTest {
         return world;
     }
 
-    private static void revive(CoreWorld world) {
+    private static void revive(CoreHarness world) {
         world.link = letter -> true;
-        for (CoreWorld.Node node : world.nodes) {
-            node.promisesToLive = Integer.MAX_VALUE;
+        for (CoreHarness.Node node : world.nodes) {
+            node.promisesUntilCrash = Integer.MAX_VALUE;
         }
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             if (!node.up) {
                 world.restart(node.id);
             }
@@ -78,10 +78,10 @@ public class RestartTest {
         world.tick(600);
     }
 
-    public static void neverContradictsItself(CoreWorld.Node node) {
+    public static void neverContradictsItself(CoreHarness.Node node) {
         Map<String, Object> said = new TreeMap<>();
         long left = 0;
-        for (Statement statement : node.signedEver) {
+        for (Statement statement : node.signedStatements) {
             String about = statement.type().name();
             Object what = statement;
             if (statement instanceof Vote vote) {
@@ -106,10 +106,10 @@ public class RestartTest {
         }
     }
 
-    private static void allIsWell(CoreWorld world, String when) {
+    private static void allIsWell(CoreHarness world, String when) {
         List<String> order = world.node(0).executed;
         assertThat(new HashSet<>(order)).as(when).hasSize(OPERATIONS + 1);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.executed).as("%s, replica %d", when, node.id).isEqualTo(order);
             assertThat(order).as(when).hasSize(OPERATIONS + 1);
             neverContradictsItself(node);
@@ -121,7 +121,7 @@ public class RestartTest {
     void crashAfterAnyPromiseCausesNoConflictingVote(int replica) {
         for (int promises = 1; promises <= 60; promises += 2) {
             for (boolean lastWords : new boolean[] {true, false}) {
-                CoreWorld world = livesUntil(promises, lastWords, replica);
+                CoreHarness world = livesUntil(promises, lastWords, replica);
                 revive(world);
                 allIsWell(world, "replica " + replica + " died after promise " + promises);
             }
@@ -131,7 +131,7 @@ public class RestartTest {
     @Test
     void clusterRecoversFromPowerLossAfterAnyPromise() {
         for (int promises = 1; promises <= 60; promises++) {
-            CoreWorld world = livesUntil(promises, promises % 2 == 0, 0, 1, 2, 3);
+            CoreHarness world = livesUntil(promises, promises % 2 == 0, 0, 1, 2, 3);
             revive(world);
             allIsWell(world, "all died after promise " + promises);
         }
@@ -140,27 +140,28 @@ public class RestartTest {
     @ParameterizedTest
     @CsvSource({"4", "8", "12"})
     void durableCheckpointIsSignedAfterRestart(int seq) {
-        CoreWorld world = new CoreWorld(4, withWindow(2));
+        CoreHarness world = new CoreHarness(4, withWindow(2));
         for (int i = 1; i < seq; i++) {
             world.submit(0, i, "op" + i, 0);
             world.deliver();
         }
         // The snapshot becomes durable immediately, but the CHECKPOINT promise that follows it does not.
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             node.disk = node.id == 3;
         }
         world.submit(0, seq, "op" + seq, 0);
         world.deliver();
         for (int round = 0; round < 3; round++) {
             // Persist the votes for the last sequence number one at a time, but not the CHECKPOINT.
-            for (CoreWorld.Node node : world.nodes) {
-                while (!node.unkept.isEmpty() && !(node.unkept.peek() instanceof Promise.Vouch)) {
-                    world.keepNext(node);
+            for (CoreHarness.Node node : world.nodes) {
+                while (!node.pendingPromises.isEmpty()
+                        && !(node.pendingPromises.peek() instanceof Promise.SendCheckpoint)) {
+                    world.persistNextPromise(node);
                 }
             }
             world.deliver();
         }
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.snapshots).containsKey((long) seq);
             assertThat(node.report().stableCheckpoint()).isLessThan(seq);
         }
@@ -174,7 +175,7 @@ public class RestartTest {
             world.submit(0, i, "op" + i, world.all());
         }
         world.tick(300);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.executed).hasSize(seq + 11);
             neverContradictsItself(node);
         }
@@ -187,7 +188,7 @@ public class RestartTest {
 
     @Test
     void promisesMadeDuringStateTransferSurviveRestart() {
-        CoreWorld world = new CoreWorld(4, withWindow(2));
+        CoreHarness world = new CoreHarness(4, withWindow(2));
         world.link = letter -> letter.to() != 3;
         for (int i = 1; i <= 12; i++) {
             world.submit(0, i, "op" + i, 0);
@@ -196,7 +197,7 @@ public class RestartTest {
         world.link = letter -> true;
         world.holdSnapshots = true;
         world.tick(100);
-        CoreWorld.Node late = world.node(3);
+        CoreHarness.Node late = world.node(3);
         assertThat(late.report().stableCheckpoint()).isEqualTo(12);
         assertThat(late.report().lastExecuted()).isZero();
         world.submit(0, 13, "op13", 0);
@@ -209,7 +210,7 @@ public class RestartTest {
         CheckpointCertificate stable = world.node(1).stable;
         world.receive(3, 1, world.viewChange(1, 1, stable));
         world.receive(3, 2, world.viewChange(2, 1, stable));
-        ViewChange shown = late.promises(Promise.LeaveView.class).get(0).viewChange();
+        ViewChange shown = late.promises(Promise.SendViewChange.class).get(0).viewChange();
         assertThat(shown.stable().seq()).isEqualTo(12);
         assertThat(shown.prepared()).extracting(PreparedCertificate::seq).containsExactly(13L);
     }
@@ -218,15 +219,15 @@ public class RestartTest {
      * Restarts a backup that crashed after entering view 1 and before voting. The NEW-VIEW proposes {@code carried} at
      * 1.
      */
-    private static CoreWorld enteredAndDied(Batch carried) {
-        CoreWorld world = new CoreWorld(4);
+    private static CoreHarness enteredAndDied(Batch carried) {
+        CoreHarness world = new CoreHarness(4);
         world.receive(3, 0, world.proposal(0, 1, carried));
         PreparedCertificate prepared = world.preparedCertificate(0, 1, carried);
         List<Signed<ViewChange>> v = List.of(
                 world.viewChange(0, 1, CheckpointCertificate.GENESIS, prepared),
                 world.viewChange(1, 1, CheckpointCertificate.GENESIS),
                 world.viewChange(2, 1, CheckpointCertificate.GENESIS));
-        world.node(3).promisesToLive = 1;
+        world.node(3).promisesUntilCrash = 1;
         world.receive(3, 1, world.newView(1, v, 1, carried.digest()));
         assertThat(world.node(3).up).isFalse();
         world.restart(3);
@@ -236,7 +237,7 @@ public class RestartTest {
 
     @Test
     void newViewStillBindsPrimaryAfterRestart() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         Batch carried = world.batch("carried");
         world = enteredAndDied(carried);
         Proposal other = world.proposal(1, 1, world.batch("another"));
@@ -254,7 +255,7 @@ public class RestartTest {
 
     @Test
     void carriedOverBatchIsAcceptedDespiteOldTimestamp() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         Batch carried = world.batch("carried");
         world = enteredAndDied(carried);
         world.step(3, new Input.Tick(world.wallMillis() + 10L * world.parameters.clockSkewMillis()));
@@ -266,7 +267,7 @@ public class RestartTest {
 
     @Test
     void restartedReplicaDoesNotVoteBelowNewViewCheckpoint() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         CheckpointCertificate stable = world.checkpointCertificate(4, Digest.of(Bytes.utf8("state at 4")));
         List<Signed<ViewChange>> v = List.of(
                 world.viewChange(0, 1, CheckpointCertificate.GENESIS),
@@ -284,7 +285,7 @@ public class RestartTest {
 
     @Test
     void readWaitsForPromisedCommitAfterRestartDuringStateTransfer() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.holdSnapshots = true;
         world.link = letter -> letter.from().isClient();
         Batch batch = world.batch("a write that its client was told of");
@@ -304,24 +305,24 @@ public class RestartTest {
                 3,
                 new Input.Received(
                         world.verified(NodeId.client(0), new ReadRequest(1, true, true, Bytes.utf8("read")))));
-        assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.RunQuery.class)).isEmpty();
     }
 
     @Test
     void proposalThatConflictsWithPreCrashVoteIsEvidence() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, world.batch("a")));
         world.crash(3);
         world.restart(3);
         world.receive(3, 0, world.proposal(0, 1, world.batch("b")));
         assertThat(world.node(3).prepares).hasSize(1);
-        assertThat(world.node(3).effects(Effect.Accuse.class)).hasSize(1);
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).hasSize(1);
     }
 
     @Test
     void viewChangeContainsCertificatesFromBeforeRestart() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.link = letter -> letter.from().isClient();
         Batch batch = world.batch("a");
         world.receive(3, 0, world.proposal(0, 1, batch));
@@ -331,7 +332,7 @@ public class RestartTest {
         world.receive(3, 1, world.viewChange(1, 1, CheckpointCertificate.GENESIS));
         world.receive(3, 2, world.viewChange(2, 1, CheckpointCertificate.GENESIS));
         ViewChange shown =
-                world.node(3).promises(Promise.LeaveView.class).get(0).viewChange();
+                world.node(3).promises(Promise.SendViewChange.class).get(0).viewChange();
         assertThat(shown.prepared())
                 .extracting(certificate -> certificate.digest())
                 .containsExactly(batch.digest());

@@ -6,9 +6,9 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.ordering.RequestForwarder;
@@ -16,10 +16,12 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that a large message is sent only once, unless its receiver requests it. */
 class SlowLinksTest {
-    private static final String LARGE = "x".repeat(CoreWorld.PARAMETERS.batchBytesMax() / 16 + 1);
-    private static final int TIMEOUT = CoreWorld.PARAMETERS.requestTimeoutMillis() / CoreWorld.PARAMETERS.tickMillis();
+    private static final String LARGE = "x".repeat(CoreHarness.PARAMETERS.batchBytesMax() / 16 + 1);
+    private static final int TIMEOUT =
+            CoreHarness.PARAMETERS.requestTimeoutMillis() / CoreHarness.PARAMETERS.tickMillis();
 
-    private CoreWorld world = new CoreWorld(4, CoreWorld.keeping(1 << 30), ChangingCluster.founders());
+    private CoreHarness world =
+            new CoreHarness(4, CoreHarness.withResultBytesMax(1 << 30), ReconfigurableCluster.founders());
 
     private long sent(MessageType type) {
         return world.sent.stream()
@@ -72,7 +74,7 @@ class SlowLinksTest {
 
     /** Leaves the backups with a queued request that a different request has settled. */
     private void settleBehindTheBackups() {
-        world.mail.add(new CoreWorld.Letter(NodeId.client(1), 0, world.request(1, 1, "a", "b")));
+        world.inFlight.add(new CoreHarness.Envelope(NodeId.client(1), 0, world.request(1, 1, "a", "b")));
         world.submit(1, 2, "b", 1, 2, 3);
         world.deliver();
     }
@@ -92,13 +94,13 @@ class SlowLinksTest {
             world.submit(1, number, LARGE + LARGE, 1, 2, 3);
         }
         world.deliver();
-        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DIVISOR);
+        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DELAY_DIVISOR);
         assertThat(sent(MessageType.REQUEST)).isEqualTo(3 * 60);
     }
 
     @Test
     void requestFromPeerIsForwardedInFullWhenIdle() {
-        world.mail.add(new CoreWorld.Letter(NodeId.replica(3), 2, world.request(1, 1, LARGE)));
+        world.inFlight.add(new CoreHarness.Envelope(NodeId.replica(3), 2, world.request(1, 1, LARGE)));
         world.tick(TIMEOUT);
         allHaveExecuted(1);
         assertThat(sent(MessageType.NOTICE)).isZero();
@@ -122,7 +124,7 @@ class SlowLinksTest {
             world.submit(client, 1, LARGE, 2);
         }
         world.deliver();
-        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DIVISOR);
+        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DELAY_DIVISOR);
         allHaveExecuted(5);
         assertThat(sent(MessageType.REQUEST)).isEqualTo(5);
     }
@@ -131,7 +133,7 @@ class SlowLinksTest {
     void primaryDoesNotFetchExecutedRequest() {
         Signed<Request> request = world.submit(1, 1, LARGE, 0);
         world.deliver();
-        world.receive(0, 2, Notice.of(request.statement()));
+        world.receive(0, 2, RequestNotice.of(request.statement()));
         assertThat(sent(MessageType.NOTICE)).isZero();
     }
 
@@ -139,11 +141,12 @@ class SlowLinksTest {
     void backupServesOnlyThePrimaryOncePerNotice() {
         world.link = letter -> letter.from().isClient();
         world.submit(1, 1, "first", 2);
-        Notice wanted = Notice.of(world.submit(2, 1, LARGE, 2).statement()).asWanted();
+        RequestNotice wanted =
+                RequestNotice.of(world.submit(2, 1, LARGE, 2).statement()).asFetch();
         world.deliver();
         world.sent.clear();
         world.receive(2, 0, wanted);
-        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DIVISOR);
+        world.tick(1 + TIMEOUT / RequestForwarder.NOTICE_DELAY_DIVISOR);
         world.receive(2, 3, wanted);
         assertThat(sent(MessageType.REQUEST)).isZero();
         world.receive(2, 0, wanted);
@@ -159,14 +162,14 @@ class SlowLinksTest {
         }
         world.deliver();
         world.link = letter -> true;
-        world.step(0, new Input.Stopping());
+        world.step(0, new Input.ShutdownRequested());
         world.deliver();
         assertThat(world.node(1).executed).hasSize(5);
     }
 
     @Test
     void version1ClusterUsesNoOutlinesOrNotices() {
-        world = new CoreWorld(4);
+        world = new CoreHarness(4);
         world.link = letter -> letter.from().isClient();
         world.submit(1, 1, LARGE, world.all());
         world.submit(2, 1, LARGE, world.all());

@@ -21,13 +21,13 @@ class StateSplitWalkTest {
     /** One random scenario, which its seed determines. */
     private static final class Walk {
         private final Random random;
-        private final CoreWorld world;
+        private final CoreHarness world;
         private final int faulty;
         private int operations;
 
         Walk(long seed) {
             this.random = new Random(seed);
-            this.world = new CoreWorld(List.of(4, 5, 7).get(random.nextInt(3)), PARAMETERS);
+            this.world = new CoreHarness(List.of(4, 5, 7).get(random.nextInt(3)), PARAMETERS);
             this.faulty = (world.n - 1) / 3;
         }
 
@@ -66,7 +66,7 @@ class StateSplitWalkTest {
 
         private void step() {
             int id = random.nextInt(world.n);
-            CoreWorld.Node node = world.node(id);
+            CoreHarness.Node node = world.node(id);
             switch (random.nextInt(8)) {
                 case 0, 1 -> start(id, random.nextBoolean() ? "" : " of another version");
                 case 2 -> {
@@ -74,12 +74,12 @@ class StateSplitWalkTest {
                         world.crash(id);
                     }
                 }
-                case 3 -> node.promisesToLive = gone().size() < faulty ? 1 + random.nextInt(6) : Integer.MAX_VALUE;
+                case 3 -> node.promisesUntilCrash = gone().size() < faulty ? 1 + random.nextInt(6) : Integer.MAX_VALUE;
                 case 4 -> loses(random.nextInt(3) * 0.2);
                 case 5 -> {
                     node.store = !node.store;
                     if (node.up && node.store) {
-                        world.keepSnapshots(node);
+                        world.persistSnapshots(node);
                     }
                 }
                 default -> waitIntervals(random.nextInt(8));
@@ -113,11 +113,11 @@ class StateSplitWalkTest {
 
         private void goesOn() {
             world.link = letter -> true;
-            for (CoreWorld.Node node : world.nodes) {
-                node.promisesToLive = Integer.MAX_VALUE;
+            for (CoreHarness.Node node : world.nodes) {
+                node.promisesUntilCrash = Integer.MAX_VALUE;
                 node.store = true;
                 if (node.up) {
-                    world.keepSnapshots(node);
+                    world.persistSnapshots(node);
                 }
             }
             List<Integer> wrong = new ArrayList<>();
@@ -140,7 +140,7 @@ class StateSplitWalkTest {
                 submit(operation);
             }
             waitIntervals(300);
-            List<CoreWorld.Node> up =
+            List<CoreHarness.Node> up =
                     world.nodes.stream().filter(node -> node.up).toList();
             String where = up.stream()
                     .map(node -> node.id + ": " + node.report().status() + " view "
@@ -149,7 +149,7 @@ class StateSplitWalkTest {
                             + node.report().stableCheckpoint())
                     .toList()
                     .toString();
-            for (CoreWorld.Node node : up) {
+            for (CoreHarness.Node node : up) {
                 assertThat(node.executed).as(where).hasSize(operations).isEqualTo(up.get(0).executed);
                 RestartTest.neverContradictsItself(node);
             }

@@ -14,7 +14,7 @@ import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.server.disk.RejoinMark;
+import io.pbft.replica.server.disk.RejoinMarker;
 import io.pbft.replica.server.disk.StartupRecovery;
 import io.pbft.replica.server.disk.Storage;
 import java.io.IOException;
@@ -83,7 +83,7 @@ class CorruptionTest {
     private int refusedInAll;
 
     /** A way to corrupt a file. */
-    private interface Damage {
+    private interface FileCorruption {
         void apply(Path file, Random random) throws IOException;
     }
 
@@ -104,7 +104,7 @@ class CorruptionTest {
         copy(ReplicaFolder.of(directory, ID).path(), whole);
         verifier = new Verifier(VerifierContext.of(cluster).withSelf(NodeId.replica(ID)), new Ed25519(), 50_000);
         copy(whole, trial);
-        StartupRecovery.Start start = start(false);
+        StartupRecovery.RecoveredStorage start = start(false);
         promised = start.recovered();
         state = start.disk().store().state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000);
         start.disk().close();
@@ -155,14 +155,14 @@ class CorruptionTest {
         }
     }
 
-    private StartupRecovery.Start start(boolean rejoin) {
+    private StartupRecovery.RecoveredStorage start(boolean rejoin) {
         return start(trial, rejoin);
     }
 
-    private StartupRecovery.Start start(Path path, boolean rejoin) {
+    private StartupRecovery.RecoveredStorage start(Path path, boolean rejoin) {
         ReplicaFolder folder = new ReplicaFolder(path);
         Config config = new Config(ID, cluster.quorum(), cluster.clients().size(), cluster.parameters());
-        return new StartupRecovery(ID, folder, Storage.ON_DISK, new RejoinMark(folder))
+        return new StartupRecovery(ID, folder, Storage.ON_DISK, new RejoinMarker(folder))
                 .start(config, verifier, rejoin, Runnable::run, failure -> {});
     }
 
@@ -205,7 +205,7 @@ class CorruptionTest {
     /** Starts from the corrupted directory and checks for one of the allowed outcomes. */
     private void check(String what) {
         tried++;
-        StartupRecovery.Start start;
+        StartupRecovery.RecoveredStorage start;
         try {
             start = start(false);
         } catch (StorageFailure failure) {
@@ -230,7 +230,7 @@ class CorruptionTest {
         }
     }
 
-    private void checkState(StartupRecovery.Start start, String what) {
+    private void checkState(StartupRecovery.RecoveredStorage start, String what) {
         if (start.recovered().stateSeq() == 0) {
             fetched++;
             return;
@@ -246,7 +246,7 @@ class CorruptionTest {
         }
     }
 
-    private void forEachFile(String name, int cases, Damage damage) throws IOException {
+    private void forEachFile(String name, int cases, FileCorruption damage) throws IOException {
         for (Path file : files()) {
             for (int i = 0; i < cases; i++) {
                 copy(whole, trial);
@@ -358,7 +358,7 @@ class CorruptionTest {
 
         copy(whole, trial);
         copy(older.resolve("state"), trial.resolve("state"));
-        StartupRecovery.Start behind = start(false);
+        StartupRecovery.RecoveredStorage behind = start(false);
         assertThat(behind.recovered().stateSeq()).isLessThan(promised.stateSeq());
         assertThat(behind.recovered().commits()).isEqualTo(promised.commits());
         behind.disk().close();
@@ -367,7 +367,7 @@ class CorruptionTest {
     /** With the rejoin option, the replica starts after any journal corruption and does not vote. */
     @Test
     void rejoinStartsAfterAnyJournalCorruption() throws IOException {
-        List<Damage> damages = new ArrayList<>();
+        List<FileCorruption> damages = new ArrayList<>();
         damages.add((folder, random) -> delete(folder.resolve("journal")));
         damages.add((folder, random) -> Files.delete(segment(folder)));
         damages.add((folder, random) -> {
@@ -380,13 +380,13 @@ class CorruptionTest {
             delete(folder.resolve("state"));
             Files.delete(folder.resolve("journal.mark"));
         });
-        for (Damage damage : damages) {
+        for (FileCorruption damage : damages) {
             copy(whole, trial);
             damage.apply(trial, new Random(1));
             assertThatThrownBy(() -> start(false))
                     .isInstanceOf(StorageFailure.class)
                     .hasMessageContaining("--rejoin");
-            StartupRecovery.Start start = start(true);
+            StartupRecovery.RecoveredStorage start = start(true);
             assertThat(start.recovered().rejoining()).isTrue();
             start.disk().close();
             start = start(false);
@@ -396,22 +396,22 @@ class CorruptionTest {
     }
 
     /** Checks the next start after a killed one. */
-    private interface Afterwards {
+    private interface RestartCheck {
         void check(String cut) throws IOException;
     }
 
     /** Prepares the directory with {@code made}, and kills the startup before each of its steps in turn. */
-    private void cutEverywhere(Damage made, boolean rejoin, Afterwards afterwards) throws IOException {
+    private void cutEverywhere(FileCorruption made, boolean rejoin, RestartCheck afterwards) throws IOException {
         int steps = 0;
         boolean cut = true;
         while (cut) {
             copy(whole, trial);
             made.apply(trial, new Random(1));
-            CutFileSystem dying = new CutFileSystem(steps);
+            CrashingFileSystem dying = new CrashingFileSystem(steps);
             try {
                 start(dying.path(trial), rejoin).disk().close();
                 cut = false;
-            } catch (CutFileSystem.Cut atStep) {
+            } catch (CrashingFileSystem.SimulatedCrash atStep) {
                 steps++;
             }
             afterwards.check("after " + dying.done());
@@ -440,7 +440,7 @@ class CorruptionTest {
     void interruptedRejoinRemainsARejoin() throws IOException {
         byte[] damaged = zeroed(Files.copy(segment(whole), directory.resolve("damaged")));
         cutEverywhere((folder, random) -> zeroed(segment(folder)), true, cut -> {
-            StartupRecovery.Start start;
+            StartupRecovery.RecoveredStorage start;
             try {
                 start = start(false);
             } catch (StorageFailure failure) {
@@ -460,14 +460,14 @@ class CorruptionTest {
     void interruptedStateQuarantineIsResumed() throws IOException {
         Path copy = directory.resolve("damaged.mdb");
         byte[] damaged = zeroedState(Files.copy(whole.resolve("state/data.mdb"), copy));
-        List<Damage> damages =
+        List<FileCorruption> damages =
                 List.of((folder, random) -> zeroedState(folder.resolve("state/data.mdb")), (folder, random) -> {
                     zeroedState(folder.resolve("state/data.mdb"));
-                    FolderMarkers.setStateDamaged(new ReplicaFolder(folder), true);
+                    DirectoryMarkers.setStateCorrupt(new ReplicaFolder(folder), true);
                 });
-        for (Damage damage : damages) {
+        for (FileCorruption damage : damages) {
             cutEverywhere(damage, false, cut -> {
-                StartupRecovery.Start start = start(false);
+                StartupRecovery.RecoveredStorage start = start(false);
                 assertThat(start.recovered().stateSeq()).as(cut).isZero();
                 assertThat(start.recovered().commits()).as(cut).isEqualTo(promised.commits());
                 start.disk().close();
@@ -478,17 +478,17 @@ class CorruptionTest {
 
     @Test
     void firstStartKilledAtAnyStepCanBeRepeated() throws IOException {
-        Damage anew = (folder, random) -> {
+        FileCorruption anew = (folder, random) -> {
             delete(folder);
             Files.createDirectories(folder);
             new ReplicaFolder(folder).markNew();
         };
         cutEverywhere(anew, false, cut -> {
-            StartupRecovery.Start start = start(false);
+            StartupRecovery.RecoveredStorage start = start(false);
             assertThat(start.recovered().rejoining()).as(cut).isFalse();
             assertThat(start.recovered().commits()).as(cut).isEmpty();
             start.disk().close();
-            assertThat(FolderMarkers.isNew(new ReplicaFolder(trial))).as(cut).isFalse();
+            assertThat(DirectoryMarkers.isNew(new ReplicaFolder(trial))).as(cut).isFalse();
         });
     }
 
@@ -510,13 +510,13 @@ class CorruptionTest {
         for (Path file : all) {
             copy(rejoining, trial);
             delete(trial.resolve(file));
-            StartupRecovery.Start start = start(false);
+            StartupRecovery.RecoveredStorage start = start(false);
             assertThat(start.recovered().rejoining()).as("without %s", file).isTrue();
             start.disk().close();
         }
         copy(rejoining, trial);
-        new RejoinMark(new ReplicaFolder(trial)).remove();
-        StartupRecovery.Start start = start(false);
+        new RejoinMarker(new ReplicaFolder(trial)).remove();
+        StartupRecovery.RecoveredStorage start = start(false);
         assertThat(start.recovered().rejoining()).isFalse();
         start.disk().close();
     }
@@ -526,7 +526,7 @@ class CorruptionTest {
     void unreadableFileCountsAsCorrupt() throws IOException {
         copy(whole, trial);
         unreadable(trial.resolve("state/data.mdb"));
-        StartupRecovery.Start start = start(false);
+        StartupRecovery.RecoveredStorage start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
         start.disk().close();
@@ -567,7 +567,7 @@ class CorruptionTest {
                 .hasMessageContaining("is not marked as new")
                 .hasMessageContaining("--rejoin");
         new ReplicaFolder(trial).markNew();
-        StartupRecovery.Start first = start(false);
+        StartupRecovery.RecoveredStorage first = start(false);
         assertThat(first.recovered().rejoining()).isFalse();
         first.disk().close();
         start(false).disk().close();
@@ -579,7 +579,7 @@ class CorruptionTest {
     /** A replica that is killed during its first start has no promises yet. */
     @Test
     void firstStartRecoversFromPartiallyCreatedFiles() throws IOException {
-        List<Damage> cuts = List.of(
+        List<FileCorruption> cuts = List.of(
                 (folder, random) -> Files.createDirectory(folder.resolve("journal")),
                 (folder, random) -> Files.write(segmentOne(folder), new byte[0]),
                 (folder, random) -> Files.write(segmentOne(folder), new byte[17]),
@@ -591,13 +591,13 @@ class CorruptionTest {
             delete(trial);
             Files.createDirectories(trial);
             new ReplicaFolder(trial).markNew();
-            for (Damage cut : cuts.subList(0, done)) {
+            for (FileCorruption cut : cuts.subList(0, done)) {
                 cut.apply(trial, new Random(done));
             }
-            StartupRecovery.Start first = start(false);
+            StartupRecovery.RecoveredStorage first = start(false);
             assertThat(first.recovered().rejoining()).isFalse();
             first.disk().close();
-            assertThat(FolderMarkers.isNew(new ReplicaFolder(trial))).isFalse();
+            assertThat(DirectoryMarkers.isNew(new ReplicaFolder(trial))).isFalse();
         }
     }
 
@@ -608,13 +608,13 @@ class CorruptionTest {
     @Test
     void stateMarkedAsCorruptIsQuarantinedAtTheNextStart() throws IOException {
         copy(whole, trial);
-        FolderMarkers.setStateDamaged(new ReplicaFolder(trial), true);
-        StartupRecovery.Start start = start(false);
+        DirectoryMarkers.setStateCorrupt(new ReplicaFolder(trial), true);
+        StartupRecovery.RecoveredStorage start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
         start.disk().close();
         assertThat(trial.resolve("state.aside/data.mdb")).exists();
-        assertThat(FolderMarkers.isStateDamaged(new ReplicaFolder(trial))).isFalse();
+        assertThat(DirectoryMarkers.isStateCorrupt(new ReplicaFolder(trial))).isFalse();
     }
 
     /**

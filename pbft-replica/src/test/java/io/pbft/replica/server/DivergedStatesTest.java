@@ -31,7 +31,7 @@ class DivergedStatesTest {
     Path directory;
 
     /** Returns the same results as the correct version, but writes an extra key. */
-    private static final class OtherVersion implements StateMachine {
+    private static final class DivergingStateMachine implements StateMachine {
         private final KvStateMachine right = new KvStateMachine();
 
         @Override
@@ -54,7 +54,7 @@ class DivergedStatesTest {
         for (int id : replicas) {
             cluster.stop(id);
             if (withoutState) {
-                LmdbStateStore.putAside(ReplicaFolder.of(directory, id).path());
+                LmdbStateStore.quarantine(ReplicaFolder.of(directory, id).path());
             }
             cluster.start(id);
         }
@@ -89,8 +89,8 @@ class DivergedStatesTest {
                 put(cluster, i);
             }
             await(() -> all(cluster, status -> status.stableCheckpoint() == 8));
-            cluster.applications.put(2, new OtherVersion());
-            cluster.applications.put(3, new OtherVersion());
+            cluster.applications.put(2, new DivergingStateMachine());
+            cluster.applications.put(3, new DivergingStateMachine());
             startAgain(cluster, false, 2, 3);
             int[] put = {10};
             CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {

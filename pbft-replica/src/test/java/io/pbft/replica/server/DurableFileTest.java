@@ -22,7 +22,7 @@ class DurableFileTest {
     void interruptedThreadCompletesTheWriteAndStaysInterrupted() throws IOException {
         Path file = folder.resolve("below/mark");
         Thread.currentThread().interrupt();
-        DurableFile.make(file);
+        DurableFile.createMarker(file);
         assertThat(Thread.currentThread().isInterrupted()).isTrue();
         DurableFile.write(file, new byte[] {1, 2, 3});
         assertThat(Thread.interrupted()).isTrue();

@@ -8,9 +8,9 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.RecentEvents;
-import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.doctor.ClusterHealth;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -45,7 +45,7 @@ class PageTest {
     private String look(List<ProbeResult> seen, ClusterConfig cluster) throws IOException, InterruptedException {
         Optional<Path> browser = chromium();
         assumeTrue(browser.isPresent(), "there is no chromium on the PATH: the page was not tried");
-        ReplicaNews own = seen.get(0).news();
+        HealthReport own = seen.get(0).news();
         assertThat(own).isNotNull();
         RecentEvents events = new RecentEvents();
         events.add(true, "<b>event</b> stays text");
@@ -59,7 +59,7 @@ class PageTest {
                 own::status,
                 () -> "",
                 () -> own,
-                () -> ClusterPicture.of(0, cluster, seen),
+                () -> ClusterHealth.of(0, cluster, seen),
                 () -> {
                     throw new IllegalStateException("no backup is taken here");
                 },
@@ -98,8 +98,8 @@ class PageTest {
     private static ProbeResult working(int id, String notReady) {
         String status = "{\"id\":" + id + ",\"state\":\"NORMAL\",\"role\":\"backup\",\"lastExecuted\":1234567,"
                 + "\"connectedReplicas\":[0,1,2,3]}";
-        ReplicaNews news =
-                new ReplicaNews(ReplicaStatus.parse(status), notReady.isEmpty(), notReady, "1", 0, 1L << 40, List.of());
+        HealthReport news = new HealthReport(
+                ReplicaStatus.parse(status), notReady.isEmpty(), notReady, "1", 0, 1L << 40, List.of());
         return ProbeResult.of(id, "host" + id + ":7000", news, 0, 1);
     }
 
@@ -111,14 +111,14 @@ class PageTest {
         List<ProbeResult> seen = new ArrayList<>(
                 IntStream.range(0, 3).mapToObj(id -> working(id, "")).toList());
         seen.set(2, working(2, "<i>text</i> stays text"));
-        seen.add(ProbeResult.none(3, "host3:7000", "there is no connection with it"));
+        seen.add(ProbeResult.unreachable(3, "host3:7000", "there is no connection with it"));
         assertThat(look(seen, cluster))
                 .contains("The cluster is available and cannot lose another replica.")
                 .contains("Replica 3 is unreachable.")
                 .contains("class=\"warn\"><b>Degraded: </b>", "<code>REPLICA_UNREACHABLE</code>")
                 .contains("1,234,567", "1,099.5 GB", "<b id=\"latency\">25</b>", "&lt;b&gt;event&lt;/b&gt; stays text")
                 .contains("&lt;i&gt;text&lt;/i&gt; stays text");
-        seen.set(2, ProbeResult.none(2, "host2:7000", "there is no connection with it"));
+        seen.set(2, ProbeResult.unreachable(2, "host2:7000", "there is no connection with it"));
         assertThat(look(seen, cluster)).contains("class=\"bad\"><b>Outage: </b>");
     }
 }

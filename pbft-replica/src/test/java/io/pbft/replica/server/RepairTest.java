@@ -6,7 +6,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.kv.KvResult;
-import io.pbft.replica.server.disk.FolderInspection;
+import io.pbft.replica.server.disk.DirectoryInspection;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -64,7 +64,7 @@ class RepairTest {
     }
 
     /** Causes corruption that halts a replica, and makes the replica encounter it. */
-    enum Damage {
+    enum CorruptionScenario {
         /** A large value that a read needs. */
         LARGE_VALUE {
             @Override
@@ -112,8 +112,8 @@ class RepairTest {
     @ParameterizedTest
     @EnumSource
     @Tag("slow")
-    void corruptionThatHaltsTheReplicaIsRepairedByARestart(Damage damage) throws Exception {
-        Duration scrub = damage == Damage.PAGE ? Duration.ofMillis(50) : Duration.ZERO;
+    void corruptionThatHaltsTheReplicaIsRepairedByARestart(CorruptionScenario damage) throws Exception {
+        Duration scrub = damage == CorruptionScenario.PAGE ? Duration.ofMillis(50) : Duration.ZERO;
         try (TestCluster cluster = new TestCluster(directory, true, scrub)) {
             for (int i = 0; i < KEYS; i++) {
                 cluster.run(new KvOperation.Put(key(i), value(i)).encode());
@@ -137,7 +137,7 @@ class RepairTest {
             await(cluster, status -> status.stableCheckpoint() > KEYS);
             cluster.stop(ID);
             ReplicaFolder folder = ReplicaFolder.of(directory, ID);
-            assertThat(FolderInspection.of(cluster.config, ID, folder).damages())
+            assertThat(DirectoryInspection.of(cluster.config, ID, folder).corruptions())
                     .isEmpty();
             assertThat(folder.path().resolve("state.aside/data.mdb")).exists();
         }
@@ -183,8 +183,8 @@ class RepairTest {
             }
             assertThat(cluster.halts.get(ID)).isNotDone();
             cluster.stop(ID);
-            assertThat(FolderInspection.of(cluster.config, ID, ReplicaFolder.of(directory, ID))
-                            .damages())
+            assertThat(DirectoryInspection.of(cluster.config, ID, ReplicaFolder.of(directory, ID))
+                            .corruptions())
                     .isEmpty();
         }
     }

@@ -15,8 +15,8 @@ import io.pbft.replica.Stage;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.disk.MemoryStorage;
-import io.pbft.replica.server.disk.RejoinMark;
-import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.disk.RejoinMarker;
+import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.transport.TransportException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -70,7 +70,7 @@ class ReplicaServerTest {
                 assertThat(run(cluster, new KvOperation.Increment(KEY, 1))).isEqualTo(new KvResult.Incremented(i));
             }
             AdminEndpoint.Address address =
-                    AdminEndpoint.locate(ReplicaFolder.of(directory, 0).admin());
+                    AdminEndpoint.readAddress(ReplicaFolder.of(directory, 0).admin());
             assertThat(address.pid()).isEqualTo(ProcessHandle.current().pid());
             assertThat(address.port()).isEqualTo(cluster.servers.get(0).adminPort());
             HttpResponse<String> response = get(address.port(), "/status");
@@ -108,8 +108,8 @@ class ReplicaServerTest {
                             "pbft_clock_ahead_seconds{peer=\"1\"}",
                             "pbft_agreement_seconds_bucket",
                             "pbft_build_info{");
-            ClusterPicture picture =
-                    new ObjectMapper().readValue(get(port, "/cluster").body(), ClusterPicture.class);
+            ClusterHealth picture =
+                    new ObjectMapper().readValue(get(port, "/cluster").body(), ClusterHealth.class);
             assertThat(picture.replicas()).hasSize(TestCluster.REPLICAS);
             cluster.stop(2);
             cluster.stop(3);
@@ -213,10 +213,10 @@ class ReplicaServerTest {
             assertThat(folder.joinsAt()).isEmpty();
             cluster.stop(3);
             cluster.disks.set(3, new MemoryStorage());
-            new RejoinMark(folder).remove();
+            new RejoinMarker(folder).remove();
             folder.markNew();
             folder.markJoining("127.0.0.1:7000");
-            FolderMarkers.setReady(folder);
+            DirectoryMarkers.setReady(folder);
             cluster.start(3);
             assertThat(cluster.servers.get(3).status().state())
                     .as("a learner that was ready joins normally")
@@ -340,7 +340,7 @@ class ReplicaServerTest {
         refused(config, 1, ConfigException.class, "not the private key of replica 1");
 
         Files.delete(key);
-        FolderMarkers.setStarted(ReplicaFolder.of(directory, 1));
+        DirectoryMarkers.setStarted(ReplicaFolder.of(directory, 1));
         Files.delete(key.getParent());
         refused(config, 1, ConfigException.class, "no such directory");
         Files.writeString(key.getParent(), "");

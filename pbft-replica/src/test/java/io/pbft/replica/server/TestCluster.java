@@ -98,7 +98,7 @@ public final class TestCluster implements AutoCloseable {
     /** Creates keys under {@code directory} and returns a configuration with free ports. */
     static ClusterConfig config(Path directory) throws IOException {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
-        List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", REPLICAS);
         for (int id = 0; id < REPLICAS; id++) {
             ReplicaFolder folder = ReplicaFolder.of(directory, id);
             Files.createDirectories(folder.path());

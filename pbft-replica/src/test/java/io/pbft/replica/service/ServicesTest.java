@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class ServicesTest {
     /** Stores each payload as a key and returns all keys that it can see. */
-    private static final class Keeper implements StateMachine {
+    private static final class KeyListingService implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
             state.put(operation.payload(), Bytes.utf8("kept"));
@@ -38,8 +38,9 @@ class ServicesTest {
         }
     }
 
-    private final Services services =
-            Services.of(new Keeper()).with("a", new Keeper()).with("ab", new Keeper());
+    private final Services services = Services.of(new KeyListingService())
+            .with("a", new KeyListingService())
+            .with("ab", new KeyListingService());
     private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
     @Test
@@ -60,7 +61,7 @@ class ServicesTest {
             apply("a", "named" + i);
         }
         AccessCounter counter = new AccessCounter();
-        StateView unnamed = OwnState.ofService(counter.wrap(state), Bytes.EMPTY, false);
+        StateView unnamed = ServiceState.ofService(counter.wrap(state), Bytes.EMPTY, false);
         for (int own = 0; own < 40; own++) {
             for (int limit : new int[] {0, 1, 4, 5, 16, Integer.MAX_VALUE}) {
                 counter.entriesScanned = 0;

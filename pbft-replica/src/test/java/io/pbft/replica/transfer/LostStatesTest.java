@@ -14,14 +14,14 @@ import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
 /** All replicas have lost parts of their states. */
-class LostStatesTest extends StateSyncBench {
+class LostStatesTest extends StateSyncFixture {
     /** Returns a store for replica {@code id} that has salvaged everything except the subtrees in {@code lost}. */
     private MemoryStateStore loseState(int id, Set<Integer> lost) {
         MemoryStateStore before = stores.get(id == 3 ? 0 : id);
         MemoryStateStore after = new MemoryStateStore(new MemoryStateStore.Disk());
         StateInstall saved = after.install(SEQ, root);
         Set<Bytes> left = new TreeSet<>();
-        List<Bytes> missing = saved.missing(left, 100);
+        List<Bytes> missing = saved.missingPaths(left, 100);
         while (!missing.isEmpty()) {
             for (Bytes path : missing) {
                 if (!path.isEmpty() && lost.contains((int) path.get(0))) {
@@ -30,7 +30,7 @@ class LostStatesTest extends StateSyncBench {
                     saved.offer(before.node(SEQ, path).orElseThrow());
                 }
             }
-            missing = saved.missing(left, 100);
+            missing = saved.missingPaths(left, 100);
         }
         return after;
     }
@@ -69,7 +69,7 @@ class LostStatesTest extends StateSyncBench {
                 .asReadOnlyBuffer()
                 .getLong(3 + 3 * 40);
         allLoseTheirStates(List.of(Set.of(0, 3), Set.of(1, 3), Set.of(2, 3), Set.of(3, 4)));
-        for (int i = 0; i < 2 * StateSync.STILL_MILLIS / TICK_MILLIS; i++) {
+        for (int i = 0; i < 2 * StateSync.STALL_MILLIS / TICK_MILLIS; i++) {
             tick();
         }
         assertThat(installed).isEmpty();

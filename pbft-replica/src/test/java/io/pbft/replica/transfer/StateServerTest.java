@@ -21,16 +21,16 @@ class StateServerTest {
     private static final long SEQ = 128;
     private static final int VALUE_BYTES = 100_000;
 
-    private record Sent(int to, StateNodes nodes) {}
+    private record SentNodes(int to, StateNodes nodes) {}
 
     private final MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
-    private final List<Sent> sent = new ArrayList<>();
+    private final List<SentNodes> sent = new ArrayList<>();
     private final StateServer server = new StateServer(
             store,
             new Outbox() {
                 @Override
                 public void send(NodeId to, Message message) {
-                    sent.add(new Sent(to.index(), (StateNodes) message));
+                    sent.add(new SentNodes(to.index(), (StateNodes) message));
                 }
 
                 @Override
@@ -80,7 +80,8 @@ class StateServerTest {
                         (long) seconds * StateServer.BYTES_PER_SECOND / 2,
                         (long) seconds * StateServer.BYTES_PER_SECOND + 2 * VALUE_BYTES);
         // Replica 1 asked first, and had the budget of the first tick to itself.
-        List<Sent> shared = sent.stream().dropWhile(answer -> answer.to() == 1).toList();
+        List<SentNodes> shared =
+                sent.stream().dropWhile(answer -> answer.to() == 1).toList();
         int answers = shared.size();
         for (int from = 1; from < 4; from++) {
             int to = from;
@@ -98,14 +99,14 @@ class StateServerTest {
         server.onFetch(2, value());
         ticks(2_000);
         assertThat(sent.stream().filter(answer -> answer.to() == 1).count())
-                .isBetween((long) StateServer.WAITING_MAX, StateServer.WAITING_MAX + 4L);
+                .isBetween((long) StateServer.QUEUED_REQUESTS_MAX, StateServer.QUEUED_REQUESTS_MAX + 4L);
         assertThat(sent.stream().filter(answer -> answer.to() == 2)).hasSize(1);
     }
 
     @Test
     void unknownCheckpointIsReportedAsUnavailable() {
         server.onFetch(2, new StateFetch(7 * SEQ, List.of(Bytes.EMPTY)));
-        assertThat(sent).containsExactly(new Sent(2, new StateNodes(7 * SEQ, false, List.of())));
+        assertThat(sent).containsExactly(new SentNodes(2, new StateNodes(7 * SEQ, false, List.of())));
         server.onFetch(2, new StateFetch(SEQ, List.of(Bytes.fromHex("0102"), Bytes.fromHex("ff"))));
         assertThat(sent.get(1).nodes()).isEqualTo(new StateNodes(SEQ, true, List.of()));
     }
@@ -117,17 +118,17 @@ class StateServerTest {
             checkpoint(i * SEQ);
             server.release(new CheckpointCertificate(i * SEQ, store.root(), List.of()));
         }
-        assertThat(store.holds(SEQ)).isTrue();
-        assertThat(store.holds(2 * SEQ)).isFalse();
+        assertThat(store.hasCheckpoint(SEQ)).isTrue();
+        assertThat(store.hasCheckpoint(2 * SEQ)).isFalse();
         ticks(StateServer.IDLE_MILLIS + 2 * TICK_MILLIS);
         server.release(new CheckpointCertificate(6 * SEQ, store.root(), List.of()));
-        assertThat(store.holds(SEQ)).isFalse();
-        assertThat(store.holds(5 * SEQ)).isTrue();
+        assertThat(store.hasCheckpoint(SEQ)).isFalse();
+        assertThat(store.hasCheckpoint(5 * SEQ)).isTrue();
     }
 
     @Test
     void retentionOfAServedCheckpointIsLimited() {
-        for (int millis = 0; millis <= StateServer.SERVED_MILLIS_MAX; millis += 1_000) {
+        for (int millis = 0; millis <= StateServer.RETENTION_MILLIS_MAX; millis += 1_000) {
             server.onFetch(2, value());
             ticks(1_000);
         }
@@ -135,7 +136,7 @@ class StateServerTest {
             checkpoint(i * SEQ);
             server.release(new CheckpointCertificate(i * SEQ, store.root(), List.of()));
         }
-        assertThat(store.holds(SEQ)).isFalse();
+        assertThat(store.hasCheckpoint(SEQ)).isFalse();
     }
 
     @Test

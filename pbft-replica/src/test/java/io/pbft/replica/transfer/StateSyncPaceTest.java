@@ -8,7 +8,7 @@ import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.replica.TransferReport;
-import io.pbft.replica.core.checkpoint.FetchHaste;
+import io.pbft.replica.core.checkpoint.TransferUrgency;
 import java.lang.reflect.Proxy;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -20,7 +20,7 @@ import org.assertj.core.data.Offset;
 import org.junit.jupiter.api.Test;
 
 /** Tests the throttling and the time estimates of a state transfer. */
-class StateSyncPaceTest extends StateSyncBench {
+class StateSyncPaceTest extends StateSyncFixture {
     @Test
     void bulkOfALargeStateIsThrottledWhilePeersAdvance() {
         becomesLarge(2 * SEQ);
@@ -82,7 +82,7 @@ class StateSyncPaceTest extends StateSyncBench {
             });
         }
         fetch(2 * SEQ);
-        Deque<List<Letter>> underWay = new ArrayDeque<>(Collections.nCopies(oneWayTicks, List.of()));
+        Deque<List<MessageInFlight>> underWay = new ArrayDeque<>(Collections.nCopies(oneWayTicks, List.of()));
         for (int i = 0; i < 10_000 && installed.isEmpty(); i++) {
             tickFarAway(underWay);
         }
@@ -162,7 +162,7 @@ class StateSyncPaceTest extends StateSyncBench {
         installPaces.clear();
         tick();
         assertThat(installPaces).as("peers are advancing").containsExactly(false);
-        for (int i = 0; i < FetchHaste.ALONE_MILLIS / TICK_MILLIS; i++) {
+        for (int i = 0; i < TransferUrgency.PEERS_IDLE_MILLIS / TICK_MILLIS; i++) {
             tick();
         }
         assertThat(installPaces).as("peers have stalled").contains(true);

@@ -24,7 +24,7 @@ import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
-class StateSyncTest extends StateSyncBench {
+class StateSyncTest extends StateSyncFixture {
     /** Returns a live count of the nodes sent to replica 3 from now on. */
     private int[] countNodes() {
         int[] nodes = {0};
@@ -44,9 +44,9 @@ class StateSyncTest extends StateSyncBench {
         int[] most = {0, 0, 0};
         fetch(SEQ);
         while (!letters.isEmpty()) {
-            List<Letter> requests = new ArrayList<>();
+            List<MessageInFlight> requests = new ArrayList<>();
             while (!letters.isEmpty() && letters.peek().message() instanceof StateFetch) {
-                Letter letter = letters.remove();
+                MessageInFlight letter = letters.remove();
                 requests.add(letter);
                 sources.add(letter.to());
                 most[letter.to()] = Math.max(most[letter.to()], ++waiting[letter.to()]);
@@ -103,10 +103,10 @@ class StateSyncTest extends StateSyncBench {
         lies.set(1, message -> new StateNodes(SEQ, true, ((StateNodes) message).nodes()));
         fetch(SEQ);
         while (installed.isEmpty() && !letters.isEmpty()) {
-            Letter letter = letters.remove();
+            MessageInFlight letter = letters.remove();
             deliver(
                     letter.to() == 1 && letter.message() instanceof StateFetch asked
-                            ? new Letter(3, 1, new StateFetch(2 * SEQ, asked.paths()))
+                            ? new MessageInFlight(3, 1, new StateFetch(2 * SEQ, asked.paths()))
                             : letter);
         }
         run(1_000);
@@ -149,7 +149,7 @@ class StateSyncTest extends StateSyncBench {
             });
         }
         fetch(SEQ);
-        int probeTicks = StateSync.PATIENCE_MILLIS / TICK_MILLIS;
+        int probeTicks = StateSync.TIMEOUT_MILLIS / TICK_MILLIS;
         for (int i = 0; i < 80 * probeTicks; i++) {
             tick();
         }
@@ -174,13 +174,13 @@ class StateSyncTest extends StateSyncBench {
 
     @Test
     void aSourceFarSlowerThanTheOthersLosesItsRequests() {
-        List<Letter> held = new ArrayList<>();
+        List<MessageInFlight> held = new ArrayList<>();
         fetch(SEQ);
         for (int i = 0; i < 200 && installed.isEmpty(); i++) {
             syncs.forEach(StateSync::tick);
             servers.forEach(StateServer::tick);
             while (!letters.isEmpty()) {
-                Letter letter = letters.remove();
+                MessageInFlight letter = letters.remove();
                 if (letter.from() == 2) {
                     held.add(letter);
                 } else {
@@ -198,7 +198,7 @@ class StateSyncTest extends StateSyncBench {
     void twoSlowSourcesCannotKeepTheRootFromTheOthers() {
         members = 7;
         start(3, stores.get(3));
-        int delay = StateSync.PATIENCE_MILLIS / TICK_MILLIS - 1;
+        int delay = StateSync.TIMEOUT_MILLIS / TICK_MILLIS - 1;
         Map<Integer, Integer> deniesAt = new HashMap<>();
         fetch(SEQ);
         for (int now = 0; now < 10 * delay && installed.isEmpty(); now++) {
@@ -207,7 +207,7 @@ class StateSyncTest extends StateSyncBench {
                 syncs.get(3).onNodes(denier, new StateNodes(SEQ, false, List.of()));
             }
             while (!letters.isEmpty()) {
-                Letter letter = letters.remove();
+                MessageInFlight letter = letters.remove();
                 if (letter.to() < REPLICAS) {
                     deliver(letter);
                 } else {
@@ -223,8 +223,8 @@ class StateSyncTest extends StateSyncBench {
     /** Replica 0 is queried first. Its responses are valid and in time, but the target has always changed meanwhile. */
     @Test
     void slowSourceCannotKeepAMovingTargetFromTheOthers() {
-        int delay = StateSync.PATIENCE_MILLIS / TICK_MILLIS - 1;
-        Map<Integer, List<Letter>> due = new HashMap<>();
+        int delay = StateSync.TIMEOUT_MILLIS / TICK_MILLIS - 1;
+        Map<Integer, List<MessageInFlight>> due = new HashMap<>();
         long seq = SEQ;
         fetch(seq);
         for (int now = 0; now < 20 * delay && installed.isEmpty(); now++) {
@@ -234,7 +234,7 @@ class StateSyncTest extends StateSyncBench {
             }
             due.getOrDefault(now, List.of()).forEach(this::deliver);
             while (!letters.isEmpty()) {
-                Letter letter = letters.remove();
+                MessageInFlight letter = letters.remove();
                 if (letter.from() == 0) {
                     due.computeIfAbsent(now + delay, tick -> new ArrayList<>()).add(letter);
                 } else {
@@ -249,7 +249,7 @@ class StateSyncTest extends StateSyncBench {
 
     @Test
     void singleSourceCannotRaiseTheTimeout() {
-        int patience = StateSync.PATIENCE_MILLIS / TICK_MILLIS;
+        int patience = StateSync.TIMEOUT_MILLIS / TICK_MILLIS;
         fetch(SEQ);
         for (int i = 0; i < patience - 1; i++) {
             syncs.get(3).tick();
@@ -264,14 +264,14 @@ class StateSyncTest extends StateSyncBench {
 
     /** Runs until replica 3 has the state, with a one-way delay of {@code ticks} to and from {@code far}. */
     private int runWithDelay(Set<Integer> far, int ticks, int limit) {
-        List<List<Letter>> due = new ArrayList<>();
+        List<List<MessageInFlight>> due = new ArrayList<>();
         for (int now = 0; now < limit; now++) {
             while (due.size() <= now + ticks) {
                 due.add(new ArrayList<>());
             }
             letters.addAll(due.get(now));
             while (!letters.isEmpty()) {
-                Letter letter = letters.remove();
+                MessageInFlight letter = letters.remove();
                 boolean delayed = far.contains(letter.from()) || far.contains(letter.to());
                 if (delayed && !due.get(now).remove(letter)) {
                     due.get(now + ticks).add(letter);
@@ -375,19 +375,19 @@ class StateSyncTest extends StateSyncBench {
         deliver(40);
         othersGoOnTo(2 * SEQ);
         assertThat(syncs.get(3).report().orElseThrow().seq()).isEqualTo(SEQ);
-        assertThat(syncs.get(3).isOvertaken()).isTrue();
+        assertThat(syncs.get(3).isTargetOutdated()).isTrue();
         run(100);
         assertThat(installed).extracting(Input.StateInstalled::seq).containsExactly(SEQ, 2 * SEQ);
         installed.remove(0);
         isInstalled(2 * SEQ);
-        assertThat(syncs.get(3).isOvertaken()).isFalse();
+        assertThat(syncs.get(3).isTargetOutdated()).isFalse();
     }
 
     /** Each tree level takes a round trip, and not all levels fit into the time between two targets. */
     @Test
     void movingTargetIsReachedWithDistantSources() {
         int betweenTargets = 60;
-        Deque<List<Letter>> underWay = new ArrayDeque<>(Collections.nCopies(12, List.of()));
+        Deque<List<MessageInFlight>> underWay = new ArrayDeque<>(Collections.nCopies(12, List.of()));
         long seq = SEQ;
         for (int i = 0; i < 20 * betweenTargets; i++) {
             if (i % betweenTargets == 0) {
@@ -512,7 +512,7 @@ class StateSyncTest extends StateSyncBench {
         stores.get(0).state().put(Bytes.utf8("extra"), Bytes.utf8("of another version"));
         stores.get(0).checkpoint(2 * SEQ, Map.of(), digest -> {});
         StateInstall back = stores.get(0).install(SEQ, before);
-        assertThat(back.complete()).isTrue();
+        assertThat(back.isComplete()).isTrue();
         back.commit(done -> {});
         change(0, 100, "later");
         checkpoint(2 * SEQ, Map.of());

@@ -94,7 +94,7 @@ public final class ClusterConfigJson {
         Members members = new Members(replicas.stream().map(ReplicaInfo::id).toList());
         try {
             RecoveryPolicy recovery = recovery(join(path, "recovery"), node.get("recovery"));
-            recovery.requireFits(replicas);
+            recovery.checkAgents(replicas);
             return new Era(
                     number,
                     id,
@@ -200,7 +200,7 @@ public final class ClusterConfigJson {
         } catch (NumberFormatException e) {
             return isLong(text)
                     ? JsonNodeFactory.instance.numberNode(Long.parseLong(text))
-                    : JsonNodeFactory.instance.pojoNode(new Unfit(text));
+                    : JsonNodeFactory.instance.pojoNode(new InvalidNumber(text));
         }
     }
 
@@ -209,7 +209,7 @@ public final class ClusterConfigJson {
     }
 
     /** A number that is not an integer or is too large. */
-    private record Unfit(String text) {
+    private record InvalidNumber(String text) {
         @Override
         public String toString() {
             return text;

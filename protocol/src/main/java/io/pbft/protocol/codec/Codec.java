@@ -16,22 +16,22 @@ import io.pbft.protocol.membership.RecoveryAgents;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.Operations;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
@@ -40,7 +40,7 @@ import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Reply.Item;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.wire.EncodedSizes;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -93,7 +93,7 @@ public final class Codec {
      * @throws IllegalArgumentException if the message does not fit in a frame, or a number does not fit in its field
      */
     public static byte[] encode(Message message) {
-        return encoded(message).toByteArray();
+        return encodeToScratch(message).toByteArray();
     }
 
     /**
@@ -104,20 +104,20 @@ public final class Codec {
      */
     public static void encode(Message message, Consumer<ByteBuffer> sink) {
         if (message instanceof Decision decision) {
-            Bytes batch = decision.batch().encodingAtHand();
+            Bytes batch = decision.batch().cachedEncoding();
             if (batch != null && batch.size() <= Limits.BATCH_BYTES_MAX) {
                 WireWriter head = WireWriter.scratch();
                 head.raw(MessageType.DECISION.code());
                 StatementCodec.putCommitCertificate(head, decision.certificate());
-                sink.accept(head.written());
+                sink.accept(head.asByteBuffer());
                 sink.accept(batch.asReadOnlyBuffer());
                 return;
             }
         }
-        sink.accept(encoded(message).written());
+        sink.accept(encodeToScratch(message).asByteBuffer());
     }
 
-    private static WireWriter encoded(Message message) {
+    private static WireWriter encodeToScratch(Message message) {
         WireWriter out = WireWriter.scratch();
         out.raw(message.type().code());
         put(out, message);
@@ -139,13 +139,13 @@ public final class Codec {
         WireWriter head = WireWriter.scratch();
         head.raw(MessageType.PROPOSAL.code());
         StatementCodec.putSigned(head, proposal.prePrepare());
-        Bytes known = proposal.batch().frame();
+        Bytes known = proposal.batch().cachedFrame();
         // The cached frame may belong to a proposal of the same batch in a different view.
         if (known != null && known.startsWith(head.toBytes())) {
             return known;
         }
         Bytes made = Bytes.wrap(encode(message));
-        proposal.batch().madeFrame(made);
+        proposal.batch().cacheEncodedFrame(made);
         return made;
     }
 
@@ -187,10 +187,10 @@ public final class Codec {
         if (type == null) {
             throw in.malformed(Reason.UNKNOWN_TYPE, "type", "the code of a message type", code & 0xff);
         }
-        Message message = get(in, type);
-        in.end();
+        Message message = readMessage(in, type);
+        in.requireEnd();
         if (message instanceof Proposal proposal) {
-            in.whole().ifPresent(proposal.batch()::cameIn);
+            in.immutableSource().ifPresent(proposal.batch()::retainReceivedFrame);
         }
         return message;
     }
@@ -211,8 +211,8 @@ public final class Codec {
 
     public static PreparedCertificate decodePreparedCertificate(Bytes encoding) {
         WireReader in = new WireReader(encoding);
-        PreparedCertificate certificate = StatementCodec.prepared(in);
-        in.end();
+        PreparedCertificate certificate = StatementCodec.readPrepared(in);
+        in.requireEnd();
         return certificate;
     }
 
@@ -224,8 +224,8 @@ public final class Codec {
 
     public static CheckpointCertificate decodeCheckpointCertificate(Bytes encoding) {
         WireReader in = new WireReader(encoding);
-        CheckpointCertificate certificate = StatementCodec.checkpointCertificate(in);
-        in.end();
+        CheckpointCertificate certificate = StatementCodec.readCheckpointCertificate(in);
+        in.requireEnd();
         return certificate;
     }
 
@@ -255,7 +255,7 @@ public final class Codec {
 
     /** Returns the encoded size of a signed request in a batch. */
     public static int size(Signed<Request> request) {
-        Operations operations = request.statement().packed();
+        Operations operations = request.statement().packedOperations();
         return EncodedSizes.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.bytes();
     }
 
@@ -285,8 +285,8 @@ public final class Codec {
             case READ_REQUEST -> {
                 ReadRequest request = (ReadRequest) message;
                 out.i64(request.nonce());
-                out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? EraFlag.ERA_NAMED : 0));
-                out.bool(request.full());
+                out.u8((request.upToDate() ? 1 : 0) + (request.era() > 0 ? EraFlag.HAS_ERA : 0));
+                out.bool(request.fullResult());
                 if (request.era() > 0) {
                     out.i64(request.era());
                 }
@@ -309,38 +309,38 @@ public final class Codec {
                 link.plan().put(out);
                 StatementCodec.putCheckpointCertificate(out, link.border());
             }
-            case SPREAD -> StatementCodec.putSigned(out, ((Spread) message).request());
-            case HELD -> out.digest(((Held) message).request());
+            case SPREAD -> StatementCodec.putSigned(out, ((BroadcastRequest) message).request());
+            case HELD -> out.digest(((BroadcastAck) message).request());
             case OUTLINE -> putOutline(out, (Outline) message);
-            case NOTICE -> ((Notice) message).put(out);
-            case FOLLOW -> EventsCodec.put(out, (Follow) message);
+            case NOTICE -> ((RequestNotice) message).put(out);
+            case FOLLOW -> EventsCodec.put(out, (SubscribeRequest) message);
             case EVENTS -> EventsCodec.put(out, (Events) message);
         }
     }
 
-    private static Message get(WireReader in, MessageType type) {
+    private static Message readMessage(WireReader in, MessageType type) {
         return switch (type) {
-            case REQUEST -> StatementCodec.signedRequest(in);
-            case PRE_PREPARE -> StatementCodec.signedPrePrepare(in);
-            case PREPARE -> StatementCodec.signedPrepare(in);
-            case COMMIT -> StatementCodec.signedCommit(in);
-            case CHECKPOINT -> StatementCodec.signedCheckpoint(in);
-            case VIEW_CHANGE -> StatementCodec.signedViewChange(in);
-            case NEW_VIEW -> StatementCodec.signedNewView(in);
-            case REPLY_ROOT -> StatementCodec.signedReplyRoot(in);
-            case PROPOSAL -> new Proposal(StatementCodec.signedPrePrepare(in), Batch.read(in));
-            case REPLY -> reply(in);
+            case REQUEST -> StatementCodec.readSignedRequest(in);
+            case PRE_PREPARE -> StatementCodec.readSignedPrePrepare(in);
+            case PREPARE -> StatementCodec.readSignedPrepare(in);
+            case COMMIT -> StatementCodec.readSignedCommit(in);
+            case CHECKPOINT -> StatementCodec.readSignedCheckpoint(in);
+            case VIEW_CHANGE -> StatementCodec.readSignedViewChange(in);
+            case NEW_VIEW -> StatementCodec.readSignedNewView(in);
+            case REPLY_ROOT -> StatementCodec.readSignedReplyRoot(in);
+            case PROPOSAL -> new Proposal(StatementCodec.readSignedPrePrepare(in), Batch.read(in));
+            case REPLY -> readReply(in);
             case REPLY_FETCH -> new ReplyFetch(in.i64("epoch"), in.i64("number"));
-            case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), code(in, "reason", REFUSAL_BY_CODE));
-            case READ_REQUEST -> readRequest(in);
+            case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), readCode(in, "reason", REFUSAL_BY_CODE));
+            case READ_REQUEST -> readReadRequest(in);
             case READ_REPLY ->
                 new ReadReply(
                         in.anyI64("nonce"),
                         in.i64("seq"),
                         in.i64("timeMillis"),
-                        code(in, "outcome", OUTCOME_BY_CODE),
+                        readCode(in, "outcome", OUTCOME_BY_CODE),
                         in.digest("digest"),
-                        result(in));
+                        readResult(in));
             case STATUS ->
                 new Status(
                         in.i64("view"),
@@ -349,34 +349,36 @@ public final class Codec {
                         in.i64("stable"),
                         in.bool("answer"),
                         in.i64("awaited"));
-            case DECISION -> new Decision(StatementCodec.commitCertificate(in), Batch.read(in));
-            case STABLE_PROOF -> new StableProof(StatementCodec.checkpointCertificate(in));
-            case BATCH_FETCH -> new BatchFetch(digests(in, Limits.FETCH_BATCHES_MAX));
+            case DECISION -> new Decision(StatementCodec.readCommitCertificate(in), Batch.read(in));
+            case STABLE_PROOF -> new StableProof(StatementCodec.readCheckpointCertificate(in));
+            case BATCH_FETCH -> new BatchFetch(readDigests(in, Limits.FETCH_BATCHES_MAX));
             case BATCH_BODY -> new BatchBody(Batch.read(in));
-            case STATE_FETCH -> stateFetch(in);
-            case STATE_NODES -> stateNodes(in);
-            case LINK -> new Link(Plan.Approved.read(in), StatementCodec.checkpointCertificate(in));
-            case SPREAD -> new Spread(StatementCodec.signedRequest(in));
-            case HELD -> new Held(in.digest("request"));
+            case STATE_FETCH -> readStateFetch(in);
+            case STATE_NODES -> readStateNodes(in);
+            case LINK -> new Link(Plan.Approved.read(in), StatementCodec.readCheckpointCertificate(in));
+            case SPREAD -> new BroadcastRequest(StatementCodec.readSignedRequest(in));
+            case HELD -> new BroadcastAck(in.digest("request"));
             case OUTLINE ->
                 new Outline(
-                        StatementCodec.signedPrePrepare(in), Batch.read(in), digests(in, Limits.BATCH_REQUESTS_MAX));
-            case NOTICE -> Notice.read(in);
-            case FOLLOW -> EventsCodec.follow(in);
-            case EVENTS -> EventsCodec.events(in);
+                        StatementCodec.readSignedPrePrepare(in),
+                        Batch.read(in),
+                        readDigests(in, Limits.BATCH_REQUESTS_MAX));
+            case NOTICE -> RequestNotice.read(in);
+            case FOLLOW -> EventsCodec.readSubscribeRequest(in);
+            case EVENTS -> EventsCodec.readEvents(in);
         };
     }
 
-    private static ReadRequest readRequest(WireReader in) {
+    private static ReadRequest readReadRequest(WireReader in) {
         long nonce = in.anyI64("nonce");
-        int flags = in.u8("upToDate", 1 + EraFlag.ERA_NAMED);
+        int flags = in.u8("upToDate", 1 + EraFlag.HAS_ERA);
         boolean full = in.bool("full");
-        long era = EraFlag.era(in, flags);
+        long era = EraFlag.readEra(in, flags);
         return new ReadRequest(
-                nonce, flags % EraFlag.ERA_NAMED == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
+                nonce, flags % EraFlag.HAS_ERA == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
     }
 
-    private static <E> E code(WireReader in, String field, E[] byCode) {
+    private static <E> E readCode(WireReader in, String field, E[] byCode) {
         byte code = in.raw(field);
         E value = byCode[code & 0xff];
         if (value == null) {
@@ -389,8 +391,8 @@ public final class Codec {
 
     private static void putOutline(WireWriter out, Outline outline) {
         StatementCodec.putSigned(out, outline.prePrepare());
-        outline.rest().put(out);
-        putDigests(out, outline.leftOut());
+        outline.partialBatch().put(out);
+        putDigests(out, outline.omittedDigests());
     }
 
     private static void putDigests(WireWriter out, List<Digest> digests) {
@@ -398,7 +400,7 @@ public final class Codec {
         digests.forEach(out::digest);
     }
 
-    private static List<Digest> digests(WireReader in, int max) {
+    private static List<Digest> readDigests(WireReader in, int max) {
         int count = in.count("digests", max, Digest.SIZE);
         List<Digest> digests = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
@@ -423,13 +425,13 @@ public final class Codec {
         }
     }
 
-    private static Reply reply(WireReader in) {
-        Signed<ReplyRoot> root = StatementCodec.signedReplyRoot(in);
+    private static Reply readReply(WireReader in) {
+        Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in);
         int count = in.count("items", Limits.REPLY_LEAVES_MAX, ITEM_BYTES_MIN);
         List<Item> items = new ArrayList<>(count);
         int previous = -1;
         for (int i = 0; i < count; i++) {
-            Item item = item(in, i == 0 ? List.of() : items.get(i - 1).path());
+            Item item = readItem(in, i == 0 ? List.of() : items.get(i - 1).path());
             if (item.index() <= previous) {
                 throw in.malformed(Reason.OUT_OF_ORDER, "items", "an index above " + previous, item.index());
             }
@@ -440,9 +442,9 @@ public final class Codec {
     }
 
     /** Reads an item. Adjacent paths mostly match, so it reuses digests from the previous path, {@code before}. */
-    private static Item item(WireReader in, List<Digest> before) {
-        ReplyLeaf leaf = leaf(in);
-        Optional<Bytes> result = result(in);
+    private static Item readItem(WireReader in, List<Digest> before) {
+        ReplyLeaf leaf = readLeaf(in);
+        Optional<Bytes> result = readResult(in);
         int index = in.u32("index", Limits.REPLY_LEAVES_MAX - 1);
         int count = in.count("path", Limits.MERKLE_PATH_MAX, Digest.SIZE);
         Digest[] path = new Digest[count];
@@ -463,7 +465,7 @@ public final class Codec {
         out.digest(leaf.result());
     }
 
-    private static ReplyLeaf leaf(WireReader in) {
+    private static ReplyLeaf readLeaf(WireReader in) {
         return new ReplyLeaf(
                 in.u32("client", RecoveryAgents.LAST_ID),
                 in.i64("epoch"),
@@ -471,7 +473,7 @@ public final class Codec {
                 in.i64("seq"),
                 in.i64("timeMillis"),
                 in.digest("operation"),
-                code(in, "outcome", OUTCOME_BY_CODE),
+                readCode(in, "outcome", OUTCOME_BY_CODE),
                 in.digest("result"));
     }
 
@@ -480,7 +482,7 @@ public final class Codec {
         result.ifPresent(out::bytes);
     }
 
-    private static Optional<Bytes> result(WireReader in) {
+    private static Optional<Bytes> readResult(WireReader in) {
         return in.bool("result present") ? Optional.of(in.bytes("result", Limits.RESULT_BYTES_MAX)) : Optional.empty();
     }
 
@@ -499,9 +501,9 @@ public final class Codec {
         out.i64(status.view());
         out.bool(status.changingView());
         out.i64(status.lastExecuted());
-        out.i64(status.stable());
-        out.bool(status.answer());
-        out.i64(status.awaited());
+        out.i64(status.stableSeq());
+        out.bool(status.isResponse());
+        out.i64(status.awaitedSeq());
     }
 
     private static void putStateFetch(WireWriter out, StateFetch fetch) {
@@ -510,7 +512,7 @@ public final class Codec {
         fetch.paths().forEach(out::bytes);
     }
 
-    private static StateFetch stateFetch(WireReader in) {
+    private static StateFetch readStateFetch(WireReader in) {
         long seq = in.i64("seq");
         int count = in.count("paths", Limits.STATE_NODES_MAX, Integer.BYTES);
         List<Bytes> paths = new ArrayList<>(count);
@@ -530,7 +532,7 @@ public final class Codec {
         }
     }
 
-    private static StateNodes stateNodes(WireReader in) {
+    private static StateNodes readStateNodes(WireReader in) {
         long seq = in.i64("seq");
         boolean available = in.bool("available");
         int count = in.count("nodes", available ? Limits.STATE_NODES_MAX : 0, 2 * Integer.BYTES);

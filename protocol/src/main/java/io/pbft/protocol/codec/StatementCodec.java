@@ -32,7 +32,7 @@ import java.util.function.ToIntFunction;
  */
 final class StatementCodec {
     /** Added to the replica ID of a CHECKPOINT that names an era or an era boundary. */
-    private static final int ERA_NAMED = 0x80;
+    private static final int HAS_ERA = 0x80;
 
     private StatementCodec() {}
 
@@ -79,16 +79,16 @@ final class StatementCodec {
         }
     }
 
-    private static <S extends Statement> Signed<S> signed(WireReader in, S statement) {
+    private static <S extends Statement> Signed<S> readSigned(WireReader in, S statement) {
         return new Signed<>(statement, in.signature("signature"));
     }
 
-    private static int replica(WireReader in) {
+    private static int readReplica(WireReader in) {
         return in.u8("replica", Limits.REPLICAS_MAX - 1);
     }
 
     /** Reads signed statements in strictly ascending replica order, so that each set has only one encoding. */
-    private static <S extends Statement> List<Signed<S>> ascending(
+    private static <S extends Statement> List<Signed<S>> checkAscending(
             WireReader in,
             String field,
             int elementBytesMin,
@@ -111,8 +111,8 @@ final class StatementCodec {
 
     // REQUEST
 
-    static Signed<Request> signedRequest(WireReader in) {
-        return signed(in, Request.read(in));
+    static Signed<Request> readSignedRequest(WireReader in) {
+        return readSigned(in, Request.read(in));
     }
 
     // PRE-PREPARE, PREPARE, COMMIT
@@ -124,16 +124,16 @@ final class StatementCodec {
         out.u8(vote.replica());
     }
 
-    static Signed<PrePrepare> signedPrePrepare(WireReader in) {
-        return signed(in, new PrePrepare(in.i64("view"), in.i64("seq"), in.digest("digest"), replica(in)));
+    static Signed<PrePrepare> readSignedPrePrepare(WireReader in) {
+        return readSigned(in, new PrePrepare(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
     }
 
-    static Signed<Prepare> signedPrepare(WireReader in) {
-        return signed(in, new Prepare(in.i64("view"), in.i64("seq"), in.digest("digest"), replica(in)));
+    static Signed<Prepare> readSignedPrepare(WireReader in) {
+        return readSigned(in, new Prepare(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
     }
 
-    static Signed<Commit> signedCommit(WireReader in) {
-        return signed(in, new Commit(in.i64("view"), in.i64("seq"), in.digest("digest"), replica(in)));
+    static Signed<Commit> readSignedCommit(WireReader in) {
+        return readSigned(in, new Commit(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
     }
 
     // CHECKPOINT and REPLY-ROOT
@@ -141,38 +141,38 @@ final class StatementCodec {
     private static void putCheckpoint(WireWriter out, Checkpoint checkpoint) {
         out.i64(checkpoint.seq());
         out.digest(checkpoint.state());
-        boolean more = checkpoint.era() > 0 || checkpoint.border().isPresent();
-        out.u8(checkpoint.replica() + (more ? ERA_NAMED : 0));
+        boolean more = checkpoint.era() > 0 || checkpoint.boundary().isPresent();
+        out.u8(checkpoint.replica() + (more ? HAS_ERA : 0));
         if (more) {
             out.i64(checkpoint.era());
-            out.bool(checkpoint.border().isPresent());
-            checkpoint.border().ifPresent(border -> {
-                out.i64(border.seq());
-                out.digest(border.plan());
+            out.bool(checkpoint.boundary().isPresent());
+            checkpoint.boundary().ifPresent(boundary -> {
+                out.i64(boundary.seq());
+                out.digest(boundary.planDigest());
             });
         }
     }
 
-    static Signed<Checkpoint> signedCheckpoint(WireReader in) {
+    static Signed<Checkpoint> readSignedCheckpoint(WireReader in) {
         long seq = in.i64("seq");
         Digest state = in.digest("state");
         int head = in.raw("replica") & 0xff;
-        boolean more = head >= ERA_NAMED;
-        int replica = more ? head - ERA_NAMED : head;
+        boolean more = head >= HAS_ERA;
+        int replica = more ? head - HAS_ERA : head;
         if (replica >= Limits.REPLICAS_MAX) {
             throw in.malformed(Reason.OUT_OF_RANGE, "replica", "0 to " + (Limits.REPLICAS_MAX - 1), replica);
         }
         if (!more) {
-            return signed(in, new Checkpoint(seq, state, replica));
+            return readSigned(in, new Checkpoint(seq, state, replica));
         }
         long era = in.i64("era");
-        Optional<Checkpoint.Border> border = in.bool("border present")
-                ? Optional.of(new Checkpoint.Border(in.i64("border"), in.digest("plan")))
+        Optional<Checkpoint.Boundary> boundary = in.bool("border present")
+                ? Optional.of(new Checkpoint.Boundary(in.i64("border"), in.digest("plan")))
                 : Optional.empty();
-        if (era == 0 && border.isEmpty()) {
+        if (era == 0 && boundary.isEmpty()) {
             throw in.malformed(Reason.OUT_OF_RANGE, "era", "1 or more where no border is named", era);
         }
-        return signed(in, new Checkpoint(seq, state, replica, era, border));
+        return readSigned(in, new Checkpoint(seq, state, replica, era, boundary));
     }
 
     private static void putReplyRoot(WireWriter out, ReplyRoot root) {
@@ -182,11 +182,11 @@ final class StatementCodec {
         out.u8(root.replica());
     }
 
-    static Signed<ReplyRoot> signedReplyRoot(WireReader in) {
-        return signed(
+    static Signed<ReplyRoot> readSignedReplyRoot(WireReader in) {
+        return readSigned(
                 in,
                 new ReplyRoot(
-                        in.i64("view"), in.digest("root"), in.u32("leaves", Limits.REPLY_LEAVES_MAX), replica(in)));
+                        in.i64("view"), in.digest("root"), in.u32("leaves", Limits.REPLY_LEAVES_MAX), readReplica(in)));
     }
 
     // Certificates
@@ -196,14 +196,14 @@ final class StatementCodec {
         putAll(out, certificate.prepares());
     }
 
-    static PreparedCertificate prepared(WireReader in) {
+    static PreparedCertificate readPrepared(WireReader in) {
         return new PreparedCertificate(
-                signedPrePrepare(in),
-                ascending(
+                readSignedPrePrepare(in),
+                checkAscending(
                         in,
                         "prepares",
                         EncodedSizes.SIGNED_VOTE_BYTES,
-                        StatementCodec::signedPrepare,
+                        StatementCodec::readSignedPrepare,
                         Prepare::replica));
     }
 
@@ -214,13 +214,17 @@ final class StatementCodec {
         putAll(out, certificate.commits());
     }
 
-    static CommitCertificate commitCertificate(WireReader in) {
+    static CommitCertificate readCommitCertificate(WireReader in) {
         return new CommitCertificate(
                 in.i64("view"),
                 in.i64("seq"),
                 in.digest("digest"),
-                ascending(
-                        in, "commits", EncodedSizes.SIGNED_VOTE_BYTES, StatementCodec::signedCommit, Commit::replica));
+                checkAscending(
+                        in,
+                        "commits",
+                        EncodedSizes.SIGNED_VOTE_BYTES,
+                        StatementCodec::readSignedCommit,
+                        Commit::replica));
     }
 
     static void putCheckpointCertificate(WireWriter out, CheckpointCertificate certificate) {
@@ -229,15 +233,15 @@ final class StatementCodec {
         putAll(out, certificate.proof());
     }
 
-    static CheckpointCertificate checkpointCertificate(WireReader in) {
+    static CheckpointCertificate readCheckpointCertificate(WireReader in) {
         return new CheckpointCertificate(
                 in.i64("seq"),
                 in.digest("state"),
-                ascending(
+                checkAscending(
                         in,
                         "proof",
                         EncodedSizes.SIGNED_CHECKPOINT_BYTES,
-                        StatementCodec::signedCheckpoint,
+                        StatementCodec::readSignedCheckpoint,
                         Checkpoint::replica));
     }
 
@@ -254,21 +258,21 @@ final class StatementCodec {
         out.u8(change.replica());
     }
 
-    static Signed<ViewChange> signedViewChange(WireReader in) {
+    static Signed<ViewChange> readSignedViewChange(WireReader in) {
         long view = in.i64("view");
-        CheckpointCertificate stable = checkpointCertificate(in);
+        CheckpointCertificate stable = readCheckpointCertificate(in);
         int count = in.count("prepared", Limits.WINDOW_MAX, EncodedSizes.PREPARED_CERTIFICATE_BYTES_MIN);
         List<PreparedCertificate> prepared = new ArrayList<>(count);
         long previous = -1;
         for (int i = 0; i < count; i++) {
-            PreparedCertificate next = prepared(in);
+            PreparedCertificate next = readPrepared(in);
             if (next.seq() <= previous) {
                 throw in.malformed(Reason.OUT_OF_ORDER, "prepared", "a seq above " + previous, next.seq());
             }
             previous = next.seq();
             prepared.add(next);
         }
-        return signed(in, new ViewChange(view, stable, prepared, replica(in)));
+        return readSigned(in, new ViewChange(view, stable, prepared, readReplica(in)));
     }
 
     private static void putNewView(WireWriter out, NewView newView) {
@@ -278,24 +282,24 @@ final class StatementCodec {
         out.u8(newView.replica());
     }
 
-    static Signed<NewView> signedNewView(WireReader in) {
+    static Signed<NewView> readSignedNewView(WireReader in) {
         long view = in.i64("view");
-        List<Signed<ViewChange>> viewChanges = ascending(
+        List<Signed<ViewChange>> viewChanges = checkAscending(
                 in,
                 "viewChanges",
                 EncodedSizes.SIGNED_VIEW_CHANGE_BYTES_MIN,
-                StatementCodec::signedViewChange,
+                StatementCodec::readSignedViewChange,
                 ViewChange::replica);
         int count = in.count("proposals", Limits.WINDOW_MAX, EncodedSizes.SIGNED_VOTE_BYTES);
         List<Signed<PrePrepare>> proposals = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            Signed<PrePrepare> next = signedPrePrepare(in);
+            Signed<PrePrepare> next = readSignedPrePrepare(in);
             long seq = next.statement().seq();
             if (i > 0 && seq - 1 != proposals.get(i - 1).statement().seq()) {
                 throw in.malformed(Reason.OUT_OF_ORDER, "proposals", "the seq after the one before", seq);
             }
             proposals.add(next);
         }
-        return signed(in, new NewView(view, viewChanges, proposals, replica(in)));
+        return readSigned(in, new NewView(view, viewChanges, proposals, readReplica(in)));
     }
 }

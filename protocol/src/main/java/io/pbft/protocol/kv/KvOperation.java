@@ -170,8 +170,8 @@ public sealed interface KvOperation {
     }
 
     private static KvOperation decoded(WireReader in) {
-        KvOperation operation = KvWire.valid(() -> decode(in));
-        in.end();
+        KvOperation operation = KvWire.decodeOrMalformed(() -> decode(in));
+        in.requireEnd();
         return operation;
     }
 
@@ -181,12 +181,12 @@ public sealed interface KvOperation {
             case 1 -> new Put(key(in), value(in));
             case 2 -> new Get(key(in));
             case 3 -> new Delete(key(in));
-            case 4 -> new CompareAndSet(key(in), KvWire.optional(in, "expected", VALUE_BYTES_MAX), value(in));
+            case 4 -> new CompareAndSet(key(in), KvWire.readOptional(in, "expected", VALUE_BYTES_MAX), value(in));
             case 5 -> new Increment(key(in), in.anyI64("by"));
             case 6 ->
                 new Scan(
                         in.bytes("prefix", Limits.KEY_BYTES_MAX),
-                        KvWire.optional(in, "after", Limits.KEY_BYTES_MAX),
+                        KvWire.readOptional(in, "after", Limits.KEY_BYTES_MAX),
                         in.u32("limit", SCAN_ENTRIES_MAX));
             default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "the code of a key-value operation", code);
         };

@@ -88,7 +88,7 @@ public sealed interface KvResult {
     static KvResult decode(Bytes encoding) {
         WireReader in = new WireReader(encoding);
         KvResult result = decode(in);
-        in.end();
+        in.requireEnd();
         return result;
     }
 
@@ -96,7 +96,7 @@ public sealed interface KvResult {
         int code = in.u8("code", 255);
         return switch (code) {
             case 1 -> new Done();
-            case 2 -> new Value(KvWire.optional(in, "value", KvOperation.VALUE_BYTES_MAX));
+            case 2 -> new Value(KvWire.readOptional(in, "value", KvOperation.VALUE_BYTES_MAX));
             case 3 -> new Deleted(in.bool("existed"));
             case 4 -> new Swapped(in.bool("done"));
             case 5 -> new Incremented(in.anyI64("value"));

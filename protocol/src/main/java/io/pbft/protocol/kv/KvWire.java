@@ -17,12 +17,12 @@ final class KvWire {
         value.ifPresent(out::bytes);
     }
 
-    static Optional<Bytes> optional(WireReader in, String field, int max) {
+    static Optional<Bytes> readOptional(WireReader in, String field, int max) {
         return in.bool(field + " present") ? Optional.of(in.bytes(field, max)) : Optional.empty();
     }
 
     /** Converts a constructor's validation error into a {@link MalformedMessage} with the same text. */
-    static <T> T valid(Supplier<T> decoding) {
+    static <T> T decodeOrMalformed(Supplier<T> decoding) {
         try {
             return decoding.get();
         } catch (IllegalArgumentException e) {

@@ -12,57 +12,57 @@ import io.pbft.protocol.wire.WireWriter;
  * the application never sees them.
  */
 public sealed interface AdminOperation {
-    /** Applies a registration change and returns {@link AdminResult.Made}. */
-    record Make(Change.Approved change) implements AdminOperation {}
+    /** Applies a registration change and returns {@link AdminResult.ChangeResult}. */
+    record ChangeRegistration(Change.Approved change) implements AdminOperation {}
 
     /**
-     * Lists the current registrations as an {@link AdminResult.Page}.
+     * Lists the current registrations as an {@link AdminResult.RegistrationPage}.
      *
-     * @param from the lowest client ID to return
+     * @param fromId the lowest client ID to return
      */
-    record Registered(int from) implements AdminOperation {}
+    record ListRegistrations(int fromId) implements AdminOperation {}
 
     /**
-     * Lists the registrations of a given configuration as an {@link AdminResult.Page}. The page is empty if that
+     * Lists the registrations of a given configuration as an {@link AdminResult.RegistrationPage}. The page is empty if that
      * configuration does not exist.
      *
-     * @param number the configuration number
-     * @param from the lowest client ID to return
+     * @param configuration the configuration number
+     * @param fromId the lowest client ID to return
      */
-    record RegisteredAt(long number, int from) implements AdminOperation {}
+    record ListRegistrationsAt(long configuration, int fromId) implements AdminOperation {}
 
-    /** Returns the change that created configuration {@code number} as an {@link AdminResult.Proof}. */
-    record Proof(long number) implements AdminOperation {}
+    /** Returns the change that created configuration {@code configuration} as an {@link AdminResult.ChangeProof}. */
+    record ReadProof(long configuration) implements AdminOperation {}
 
-    /** Schedules this plan to follow the current era, and returns {@link AdminResult.Made}. */
-    record Adopt(Plan.Approved plan) implements AdminOperation {}
+    /** Schedules this plan to follow the current era, and returns {@link AdminResult.ChangeResult}. */
+    record AdoptPlan(Plan.Approved plan) implements AdminOperation {}
 
     /**
-     * Like {@link Adopt}, but waits until every new replica in the plan has sent {@link Ready}. It replaces any plan
+     * Like {@link AdoptPlan}, but waits until every new replica in the plan has sent {@link LearnerReady}. It replaces any plan
      * that is already waiting. A plan that changes nothing cancels the wait.
      */
-    record Await(Plan.Approved plan) implements AdminOperation {}
+    record AwaitLearners(Plan.Approved plan) implements AdminOperation {}
 
     /**
-     * Reports that a learner has copied the state, and returns {@link AdminResult.Made}. Only the learner itself may
+     * Reports that a learner has copied the state, and returns {@link AdminResult.ChangeResult}. Only the learner itself may
      * send it; see {@link Learners}.
      */
-    record Ready() implements AdminOperation {}
+    record LearnerReady() implements AdminOperation {}
 
-    /** Returns the current era as an {@link AdminResult.Standing}. */
-    record Standing() implements AdminOperation {}
+    /** Returns the current era as an {@link AdminResult.EraStatus}. */
+    record ReadEraStatus() implements AdminOperation {}
 
     /**
      * Schedules the activation of registrations in a cluster that has run without them. Returns {@link
-     * AdminResult.Made} with the sequence number after which they apply. Has no effect if they are already active.
+     * AdminResult.ChangeResult} with the sequence number after which they apply. Has no effect if they are already active.
      */
-    record Begin() implements AdminOperation {}
+    record ActivateRegistry() implements AdminOperation {}
 
     /**
      * Activates a different version of the application's state machine, which executes this operation itself. Returns
-     * {@link AdminResult.Made} with the active version. A target version of 0 only queries the active version.
+     * {@link AdminResult.ChangeResult} with the active version. A target version of 0 only queries the active version.
      */
-    record Serve(ServiceChange.Approved change) implements AdminOperation {}
+    record ActivateService(ServiceChange.Approved change) implements AdminOperation {}
 
     /**
      * Lists timers; answered by {@link AdminResult.Timers}.
@@ -72,46 +72,46 @@ public sealed interface AdminOperation {
     record ListTimers(Bytes from) implements AdminOperation {}
 
     /**
-     * Cancels a bounded number of timers; answered by {@link AdminResult.Made} with that number. The administrator repeats
-     * it until the number is 0.
+     * Cancels a bounded number of timers; answered by {@link AdminResult.ChangeResult} with that number. The administrator
+     * repeats it until the number is 0.
      */
     record CancelTimers(TimerCancellation.Approved cancellation) implements AdminOperation {}
 
     /** Returns the cluster's settings as an {@link AdminResult.Settings}. */
     record ReadSettings() implements AdminOperation {}
 
-    /** Replaces the cluster's settings, and returns {@link AdminResult.Made} with their revision. */
+    /** Replaces the cluster's settings, and returns {@link AdminResult.ChangeResult} with their revision. */
     record ChangeSettings(SettingsChange.Approved change) implements AdminOperation {}
 
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof Make make) {
+        if (this instanceof ChangeRegistration make) {
             out.u8(1);
             Change.put(out, make.change());
-        } else if (this instanceof Registered registered) {
+        } else if (this instanceof ListRegistrations registered) {
             out.u8(2);
-            out.u32(registered.from());
-        } else if (this instanceof Proof proof) {
+            out.u32(registered.fromId());
+        } else if (this instanceof ReadProof proof) {
             out.u8(3);
-            out.i64(proof.number());
-        } else if (this instanceof RegisteredAt then) {
+            out.i64(proof.configuration());
+        } else if (this instanceof ListRegistrationsAt then) {
             out.u8(4);
-            out.i64(then.number());
-            out.u32(then.from());
-        } else if (this instanceof Adopt adopt) {
+            out.i64(then.configuration());
+            out.u32(then.fromId());
+        } else if (this instanceof AdoptPlan adopt) {
             out.u8(5);
             adopt.plan().put(out);
-        } else if (this instanceof Standing) {
+        } else if (this instanceof ReadEraStatus) {
             out.u8(6);
-        } else if (this instanceof Begin) {
+        } else if (this instanceof ActivateRegistry) {
             out.u8(7);
-        } else if (this instanceof Serve serve) {
+        } else if (this instanceof ActivateService serve) {
             out.u8(8);
             ServiceChange.put(out, serve.change());
-        } else if (this instanceof Await await) {
+        } else if (this instanceof AwaitLearners await) {
             out.u8(9);
             await.plan().put(out);
-        } else if (this instanceof Ready) {
+        } else if (this instanceof LearnerReady) {
             out.u8(10);
         } else if (this instanceof ListTimers list) {
             out.u8(11);
@@ -138,23 +138,23 @@ public sealed interface AdminOperation {
         try {
             int code = in.u8("code", 14);
             AdminOperation operation = switch (code) {
-                case 1 -> new Make(Change.read(in));
-                case 2 -> new Registered(in.u32("from", Integer.MAX_VALUE));
-                case 3 -> new Proof(in.i64("number"));
-                case 4 -> new RegisteredAt(in.i64("number"), in.u32("from", Integer.MAX_VALUE));
-                case 5 -> new Adopt(Plan.Approved.read(in));
-                case 6 -> new Standing();
-                case 7 -> new Begin();
-                case 8 -> new Serve(ServiceChange.read(in));
-                case 9 -> new Await(Plan.Approved.read(in));
-                case 10 -> new Ready();
+                case 1 -> new ChangeRegistration(Change.read(in));
+                case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
+                case 3 -> new ReadProof(in.i64("number"));
+                case 4 -> new ListRegistrationsAt(in.i64("number"), in.u32("from", Integer.MAX_VALUE));
+                case 5 -> new AdoptPlan(Plan.Approved.read(in));
+                case 6 -> new ReadEraStatus();
+                case 7 -> new ActivateRegistry();
+                case 8 -> new ActivateService(ServiceChange.read(in));
+                case 9 -> new AwaitLearners(Plan.Approved.read(in));
+                case 10 -> new LearnerReady();
                 case 11 -> new ListTimers(in.bytes("from", Limits.KEY_BYTES_MAX));
                 case 12 -> new CancelTimers(TimerCancellation.Approved.read(in));
                 case 13 -> new ReadSettings();
                 case 14 -> new ChangeSettings(SettingsChange.Approved.read(in));
                 default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 14", code);
             };
-            in.end();
+            in.requireEnd();
             return operation;
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));

@@ -54,54 +54,56 @@ public sealed interface AdminResult {
      *
      * @param number the number of the new configuration, or of the current one if nothing changed
      */
-    record Made(Verdict verdict, long number) implements AdminResult {}
+    record ChangeResult(Verdict verdict, long number) implements AdminResult {}
 
     /**
      * A page of registrations.
      *
-     * @param number the number of the current or requested configuration
-     * @param needed the number of administrators that must sign a change
-     * @param registered the registrations, in ascending ID order
-     * @param more whether further pages follow
+     * @param configuration the number of the current or requested configuration
+     * @param requiredApprovals the number of administrators that must sign a change
+     * @param registrations the registrations, in ascending ID order
+     * @param hasMore whether further pages follow
      */
-    record Page(long number, int needed, List<Registration> registered, boolean more) implements AdminResult {
+    record RegistrationPage(
+            long configuration, int requiredApprovals, List<Registration> registrations, boolean hasMore)
+            implements AdminResult {
         public static final int REGISTRATIONS_MAX = 1_024;
 
         /** The maximum total size of the registrations in a page. */
-        public static final int BYTES = 128 << 10;
+        public static final int BYTES_MAX = 128 << 10;
 
-        public Page {
-            registered = List.copyOf(registered);
+        public RegistrationPage {
+            registrations = List.copyOf(registrations);
         }
     }
 
     /** The signed change that created a configuration, or empty if no change created one with that number. */
-    record Proof(Optional<Change.Approved> change) implements AdminResult {}
+    record ChangeProof(Optional<Change.Approved> change) implements AdminResult {}
 
-    /** The result of {@link AdminOperation.Proof} if a plan created the configuration. */
+    /** The result of {@link AdminOperation.ReadProof} if a plan created the configuration. */
     record PlanProof(Plan.Approved plan) implements AdminResult {}
 
     /**
      * The current era; see {@link io.pbft.protocol.Era}.
      *
      * @param plan the plan that created the era; empty in era 0
-     * @param border the last sequence number of the era if a next plan has been adopted, and otherwise 0
-     * @param awaited a plan that is waiting for its new replicas to copy the state
-     * @param ready the new replicas that have copied the state
+     * @param boundary the last sequence number of the era if a next plan has been adopted, and otherwise 0
+     * @param waitingPlan a plan that is waiting for its new replicas to copy the state
+     * @param readyLearners the new replicas that have copied the state
      */
-    record Standing(
+    record EraStatus(
             long number,
             Digest id,
-            long base,
-            Digest root,
-            int leader,
+            long baseSeq,
+            Digest baseRoot,
+            int firstPrimary,
             Optional<Plan.Approved> plan,
-            long border,
-            Optional<Plan.Approved> awaited,
-            List<Integer> ready)
+            long boundary,
+            Optional<Plan.Approved> waitingPlan,
+            List<Integer> readyLearners)
             implements AdminResult {
-        public Standing {
-            ready = List.copyOf(ready);
+        public EraStatus {
+            readyLearners = List.copyOf(readyLearners);
         }
     }
 
@@ -121,38 +123,38 @@ public sealed interface AdminResult {
 
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof Made made) {
+        if (this instanceof ChangeResult made) {
             out.u8(1);
             out.u8(made.verdict().code);
             out.i64(made.number());
-        } else if (this instanceof Page page) {
+        } else if (this instanceof RegistrationPage page) {
             out.u8(2);
-            out.i64(page.number());
-            out.u32(page.needed());
-            out.u32(page.registered().size());
-            page.registered().forEach(each -> each.put(out));
-            out.bool(page.more());
-        } else if (this instanceof Proof proof) {
+            out.i64(page.configuration());
+            out.u32(page.requiredApprovals());
+            out.u32(page.registrations().size());
+            page.registrations().forEach(each -> each.put(out));
+            out.bool(page.hasMore());
+        } else if (this instanceof ChangeProof proof) {
             out.u8(3);
             out.bool(proof.change().isPresent());
             proof.change().ifPresent(change -> Change.put(out, change));
         } else if (this instanceof PlanProof proof) {
             out.u8(4);
             proof.plan().put(out);
-        } else if (this instanceof Standing standing) {
+        } else if (this instanceof EraStatus standing) {
             out.u8(5);
             out.i64(standing.number());
             out.digest(standing.id());
-            out.i64(standing.base());
-            out.digest(standing.root());
-            out.u8(standing.leader());
+            out.i64(standing.baseSeq());
+            out.digest(standing.baseRoot());
+            out.u8(standing.firstPrimary());
             out.bool(standing.plan().isPresent());
             standing.plan().ifPresent(plan -> plan.put(out));
-            out.i64(standing.border());
-            out.bool(standing.awaited().isPresent());
-            standing.awaited().ifPresent(plan -> plan.put(out));
-            out.u32(standing.ready().size());
-            standing.ready().forEach(out::u8);
+            out.i64(standing.boundary());
+            out.bool(standing.waitingPlan().isPresent());
+            standing.waitingPlan().ifPresent(plan -> plan.put(out));
+            out.u32(standing.readyLearners().size());
+            standing.readyLearners().forEach(out::u8);
         } else if (this instanceof Timers page) {
             out.u8(6);
             out.u32(page.timers().size());
@@ -175,40 +177,40 @@ public sealed interface AdminResult {
         try {
             int code = in.u8("code", 7);
             AdminResult result = switch (code) {
-                case 1 -> new Made(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
-                case 2 -> page(in);
-                case 3 -> new Proof(in.bool("present") ? Optional.of(Change.read(in)) : Optional.empty());
+                case 1 -> new ChangeResult(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
+                case 2 -> readPage(in);
+                case 3 -> new ChangeProof(in.bool("present") ? Optional.of(Change.read(in)) : Optional.empty());
                 case 4 -> new PlanProof(Plan.Approved.read(in));
-                case 5 -> standing(in);
-                case 6 -> timers(in);
+                case 5 -> readEraStatus(in);
+                case 6 -> readTimers(in);
                 case 7 -> new Settings(ClusterSettings.read(in));
                 default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "1 to 7", code);
             };
-            in.end();
+            in.requireEnd();
             return result;
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }
     }
 
-    private static Standing standing(WireReader in) {
-        return new Standing(
+    private static EraStatus readEraStatus(WireReader in) {
+        return new EraStatus(
                 in.i64("number"),
                 in.digest("id"),
                 in.i64("base"),
                 in.digest("root"),
                 in.u8("leader", Limits.REPLICAS_MAX - 1),
-                plan(in),
+                readPlan(in),
                 in.i64("border"),
-                plan(in),
-                ready(in));
+                readPlan(in),
+                readReadyLearners(in));
     }
 
-    private static Optional<Plan.Approved> plan(WireReader in) {
+    private static Optional<Plan.Approved> readPlan(WireReader in) {
         return in.bool("plan present") ? Optional.of(Plan.Approved.read(in)) : Optional.empty();
     }
 
-    private static List<Integer> ready(WireReader in) {
+    private static List<Integer> readReadyLearners(WireReader in) {
         int count = in.count("ready", Limits.REPLICAS_MAX, 1);
         List<Integer> ready = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
@@ -217,7 +219,7 @@ public sealed interface AdminResult {
         return ready;
     }
 
-    private static Timers timers(WireReader in) {
+    private static Timers readTimers(WireReader in) {
         int count = in.count("timers", Integer.MAX_VALUE, Long.BYTES);
         List<TimerInfo> timers = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
@@ -226,14 +228,14 @@ public sealed interface AdminResult {
         return new Timers(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
     }
 
-    private static Page page(WireReader in) {
+    private static RegistrationPage readPage(WireReader in) {
         long number = in.i64("number");
         int needed = in.u32("needed", Administrators.MAX);
-        int count = in.count("registered", Page.REGISTRATIONS_MAX, 1);
+        int count = in.count("registered", RegistrationPage.REGISTRATIONS_MAX, 1);
         List<Registration> registered = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             registered.add(Registration.read(in));
         }
-        return new Page(number, needed, registered, in.bool("more"));
+        return new RegistrationPage(number, needed, registered, in.bool("more"));
     }
 }

@@ -39,19 +39,19 @@ final class Approvals {
         for (Signer signer : signers) {
             approvals.add(new Approval(signer.publicKey(), signer.sign(payload)));
         }
-        approvals.sort((a, b) -> a.by().encoded().compareTo(b.by().encoded()));
+        approvals.sort((a, b) -> a.signerKey().encoded().compareTo(b.signerKey().encoded()));
         return approvals;
     }
 
     /** Returns whether the list is non-empty, its keys are strictly ascending and every signature is valid. */
-    static boolean hold(byte[] payload, List<Approval> approvals, SignatureScheme scheme) {
+    static boolean areValid(byte[] payload, List<Approval> approvals, SignatureScheme scheme) {
         Bytes previous = Bytes.EMPTY;
         for (Approval approval : approvals) {
-            if (approval.by().encoded().compareTo(previous) <= 0
-                    || !scheme.verify(approval.by(), payload, approval.signature())) {
+            if (approval.signerKey().encoded().compareTo(previous) <= 0
+                    || !scheme.verify(approval.signerKey(), payload, approval.signature())) {
                 return false;
             }
-            previous = approval.by().encoded();
+            previous = approval.signerKey().encoded();
         }
         return !approvals.isEmpty();
     }
@@ -59,7 +59,7 @@ final class Approvals {
     static void put(WireWriter out, List<Approval> approvals) {
         out.u32(approvals.size());
         for (Approval approval : approvals) {
-            Registration.putKey(out, approval.by());
+            Registration.putKey(out, approval.signerKey());
             out.signature(approval.signature());
         }
     }
@@ -68,7 +68,7 @@ final class Approvals {
         int count = in.count("approvals", Administrators.MAX, PublicKey.SIZE + Signature.SIZE);
         List<Approval> approvals = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            approvals.add(new Approval(Registration.key(in), in.signature("signature")));
+            approvals.add(new Approval(Registration.readKey(in), in.signature("signature")));
         }
         return approvals;
     }

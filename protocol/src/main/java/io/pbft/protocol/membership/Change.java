@@ -14,15 +14,15 @@ import java.util.List;
  * A change to one registration, in the form that administrators sign. It names the registration that it replaces and
  * has no effect if that one has changed since, which prevents replays.
  *
- * @param next the new registration. Its {@link Registration#number} is that of the replaced registration, or 0 if there
- *     is none
+ * @param registration the new registration. Its {@link Registration#configuration} is that of the replaced registration, or
+ *     0 if there is none
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
-public record Change(Registration next, long validUntilMillis) {
+public record Change(Registration registration, long validUntilMillis) {
     private static final byte[] DOMAIN = "pbft.change.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** A signature on a change. Execution checks the replicated state for whether the key is an administrator's. */
-    public record Approval(PublicKey by, Signature signature) {}
+    public record Approval(PublicKey signerKey, Signature signature) {}
 
     /** A change with its approvals. */
     public record Approved(Change change, List<Approval> approvals) {
@@ -32,8 +32,8 @@ public record Change(Registration next, long validUntilMillis) {
 
         /** Returns whether the signatures are valid and strictly ordered by key, and the new key is valid. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.hold(change.payload(clusterId), approvals, scheme)
-                    && change.next().hasValidKey(scheme);
+            return Approvals.areValid(change.payload(clusterId), approvals, scheme)
+                    && change.registration().hasValidKey(scheme);
         }
     }
 
@@ -48,7 +48,7 @@ public record Change(Registration next, long validUntilMillis) {
     }
 
     private void put(WireWriter out) {
-        next.put(out);
+        registration.put(out);
         out.i64(validUntilMillis);
     }
 

@@ -19,7 +19,7 @@ public final class ClusterConfigRules {
     private static final int HOST_CHARS_MAX = 255;
 
     /** The extra size of a NEW-VIEW whose CHECKPOINTs name an era: 49 bytes for each of up to 21 x 21 of them. */
-    private static final int ERAS_NAMED_BYTES = 32 << 10;
+    private static final int ERA_OVERHEAD_BYTES = 32 << 10;
 
     private ClusterConfigRules() {}
 
@@ -37,47 +37,48 @@ public final class ClusterConfigRules {
             ProtocolParameters parameters,
             Administrators administrators,
             boolean changed) {
-        size(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-        size(file, "clients", clients.size(), 0, Limits.CLIENTS_MAX);
+        checkSize(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+        checkSize(file, "clients", clients.size(), 0, Limits.CLIENTS_MAX);
         Map<String, String> keys = new TreeMap<>();
-        replicas(file, replicas, changed, keys);
+        checkReplicas(file, replicas, changed, keys);
         // After a reconfiguration, the three lists may date from different times. The registry allows a node to take a
         // key that a client or administrator has given up, so the key can appear in two lists.
         Map<String, String> clientKeys = changed ? new TreeMap<>() : keys;
         Map<String, String> administratorKeys = changed ? new TreeMap<>() : keys;
         for (int i = 0; i < clients.size(); i++) {
             String path = "clients[" + i + "]";
-            id(file, path, clients.get(i).id(), i);
-            key(file, path, clientKeys, clients.get(i).publicKey());
+            checkId(file, path, clients.get(i).id(), i);
+            checkUniqueKey(file, path, clientKeys, clients.get(i).publicKey());
         }
         for (int i = 0; i < administrators.keys().size(); i++) {
-            key(
+            checkUniqueKey(
                     file,
                     "administrators.publicKeys[" + i + "]",
                     administratorKeys,
                     administrators.keys().get(i));
         }
-        frame(file, new Quorum(replicas.size()), parameters, administrators.exist());
+        checkNewViewFits(file, new Quorum(replicas.size()), parameters, administrators.exist());
     }
 
     /** Validates the replicas of a reconfigured cluster, whose IDs may have gaps. */
-    public static void replicas(String file, List<ReplicaInfo> replicas) {
-        size(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-        replicas(file, replicas, true, new TreeMap<>());
+    public static void checkReplicas(String file, List<ReplicaInfo> replicas) {
+        checkSize(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+        checkReplicas(file, replicas, true, new TreeMap<>());
     }
 
-    private static void replicas(String file, List<ReplicaInfo> replicas, boolean changed, Map<String, String> keys) {
+    private static void checkReplicas(
+            String file, List<ReplicaInfo> replicas, boolean changed, Map<String, String> keys) {
         Map<String, String> addresses = new TreeMap<>();
         int previous = -1;
         for (int i = 0; i < replicas.size(); i++) {
             ReplicaInfo replica = replicas.get(i);
             String path = "replicas[" + i + "]";
             if (changed) {
-                previous = ascendingId(file, path, replica.id(), previous);
+                previous = checkAscendingId(file, path, replica.id(), previous);
             } else {
-                id(file, path, replica.id(), i);
+                checkId(file, path, replica.id(), i);
             }
-            host(file, path, replica.host());
+            checkHost(file, path, replica.host());
             if (replica.port() < 1 || replica.port() > 65_535) {
                 throw new ConfigException(
                         file, path + ".port", "expected a port from 1 to 65535, found " + replica.port());
@@ -91,24 +92,24 @@ public final class ClusterConfigRules {
                         path,
                         "expected an address of its own, found " + address + ", which is also " + twin + "'s");
             }
-            key(file, path, keys, replica.publicKey());
+            checkUniqueKey(file, path, keys, replica.publicKey());
         }
     }
 
-    private static void size(String file, String path, int found, int min, int max) {
+    private static void checkSize(String file, String path, int found, int min, int max) {
         if (found < min || found > max) {
             throw new ConfigException(file, path, "expected " + min + " to " + max + " of them, found " + found);
         }
     }
 
-    private static void id(String file, String path, int found, int expected) {
+    private static void checkId(String file, String path, int found, int expected) {
         if (found != expected) {
             throw new ConfigException(
                     file, path + ".id", "expected " + expected + " (ids count from 0, in order), found " + found);
         }
     }
 
-    private static int ascendingId(String file, String path, int found, int previous) {
+    private static int checkAscendingId(String file, String path, int found, int previous) {
         if (found <= previous || found >= Limits.REPLICAS_MAX) {
             throw new ConfigException(
                     file,
@@ -119,7 +120,7 @@ public final class ClusterConfigRules {
         return found;
     }
 
-    private static void host(String file, String path, String host) {
+    private static void checkHost(String file, String path, String host) {
         boolean fits = !host.isEmpty() && host.length() <= HOST_CHARS_MAX;
         if (!fits || host.chars().anyMatch(c -> c <= ' ' || c == 0x7f || c == '/')) {
             throw new ConfigException(
@@ -127,7 +128,7 @@ public final class ClusterConfigRules {
         }
     }
 
-    private static void key(String file, String path, Map<String, String> keys, PublicKey key) {
+    private static void checkUniqueKey(String file, String path, Map<String, String> keys, PublicKey key) {
         String twin = keys.putIfAbsent(key.toString(), path);
         if (twin != null) {
             throw new ConfigException(
@@ -142,8 +143,8 @@ public final class ClusterConfigRules {
      *
      * @param changes whether CHECKPOINTs may name an era and its boundary
      */
-    static void frame(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
-        int room = Limits.FRAME_BYTES_MAX - (changes ? ERAS_NAMED_BYTES : 0);
+    static void checkNewViewFits(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
+        int room = Limits.FRAME_BYTES_MAX - (changes ? ERA_OVERHEAD_BYTES : 0);
         long bytes = EncodedSizes.newViewBytesMax(quorum, parameters.window());
         if (bytes > room) {
             int fits = parameters.window();

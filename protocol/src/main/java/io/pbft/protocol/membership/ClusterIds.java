@@ -25,8 +25,8 @@ public final class ClusterIds {
     private static final int RANDOM_BYTES = Digest.SIZE - MARKER.size() - 1;
 
     private static final Bytes DISABLED_MARKER = Bytes.utf8("without");
-    private static final int MASK_AT = RANDOM_BYTES - 1;
-    private static final int DISABLED_MARKER_AT = MASK_AT - DISABLED_MARKER.size();
+    private static final int MASK_OFFSET = RANDOM_BYTES - 1;
+    private static final int DISABLED_MARKER_OFFSET = MASK_OFFSET - DISABLED_MARKER.size();
 
     private ClusterIds() {}
 
@@ -40,8 +40,8 @@ public final class ClusterIds {
         byte[] id = new byte[Digest.SIZE];
         random.nextBytes(id);
         if (!disabled.isEmpty()) {
-            DISABLED_MARKER.copyTo(id, DISABLED_MARKER_AT);
-            id[MASK_AT] = (byte) BuiltInService.toMask(disabled);
+            DISABLED_MARKER.copyTo(id, DISABLED_MARKER_OFFSET);
+            id[MASK_OFFSET] = (byte) BuiltInService.toMask(disabled);
         }
         MARKER.copyTo(id, RANDOM_BYTES);
         id[Digest.SIZE - 1] = GENERATION;
@@ -51,8 +51,8 @@ public final class ClusterIds {
     /** Returns the services that are disabled until an administrator changes the cluster's settings. */
     public static Set<BuiltInService> disabledServices(Digest clusterId) {
         Bytes id = clusterId.toBytes();
-        boolean marked = id.view(DISABLED_MARKER_AT, MASK_AT).equals(DISABLED_MARKER);
-        return BuiltInService.fromMask(marked ? id.get(MASK_AT) & 0xFF : 0);
+        boolean marked = id.view(DISABLED_MARKER_OFFSET, MASK_OFFSET).equals(DISABLED_MARKER);
+        return BuiltInService.fromMask(marked ? id.get(MASK_OFFSET) & 0xFF : 0);
     }
 
     /** Returns the generation of a cluster. It is 0 for the entirely random IDs of releases 0.1.0 and 0.2.0. */

@@ -5,7 +5,7 @@ import io.pbft.protocol.Limits;
 
 /**
  * The client IDs of learners. A learner is a joining replica that does not vote yet. It copies
- * the state and then sends {@link AdminOperation.Ready}, signed with its replica key under a reserved client ID.
+ * the state and then sends {@link AdminOperation.LearnerReady}, signed with its replica key under a reserved client ID.
  */
 public final class Learners {
     /** Until it becomes a member, replica I sends requests as client {@code FIRST_ID + I}. */
@@ -16,17 +16,17 @@ public final class Learners {
     private Learners() {}
 
     /** Returns the client ID of a learner. */
-    public static int client(int replica) {
+    public static int clientId(int replica) {
         return FIRST_ID + replica;
     }
 
     /** Returns whether the client ID is reserved for a learner. */
-    public static boolean has(int client) {
+    public static boolean isLearner(int client) {
         return client >= FIRST_ID && client <= LAST_ID;
     }
 
     /** Returns the replica ID of the learner with this client ID. */
-    public static int replica(int client) {
+    public static int replicaId(int client) {
         return client - FIRST_ID;
     }
 }

@@ -8,7 +8,7 @@ import java.util.stream.IntStream;
 
 /**
  * The IDs of the voting replicas, in ascending order. A replica keeps its ID while it is a member, so removals leave
- * gaps. Use {@link #quorum} to count votes, and {@link #end} to size an array that is indexed by ID.
+ * gaps. Use {@link #quorum} to count votes, and {@link #idLimit} to size an array that is indexed by ID.
  */
 public record Members(List<Integer> ids) {
     /**
@@ -32,7 +32,7 @@ public record Members(List<Integer> ids) {
     }
 
     /** Returns the initial members of a cluster, with IDs 0 to {@code count - 1}. */
-    public static Members first(int count) {
+    public static Members initial(int count) {
         return new Members(IntStream.range(0, count).boxed().toList());
     }
 
@@ -59,7 +59,7 @@ public record Members(List<Integer> ids) {
     }
 
     /** Returns the highest ID plus one. */
-    public int end() {
+    public int idLimit() {
         return ids.get(ids.size() - 1) + 1;
     }
 }

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  * it creates, so it can be applied only once and cannot be replayed.
  *
  * @param replicas the members, in ascending ID order
- * @param leader the ID of the first primary
+ * @param firstPrimary the ID of the first primary
  * @param validUntilMillis the agreed time at which the plan expires, in milliseconds since 1970
  * @param recovery the settings of proactive recovery, which releases up to 0.2.0 cannot decode if it is enabled
  */
@@ -32,13 +32,13 @@ public record Plan(
         long era,
         List<ReplicaInfo> replicas,
         ProtocolParameters parameters,
-        int leader,
+        int firstPrimary,
         long validUntilMillis,
         RecoveryPolicy recovery) {
     private static final byte[] DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** The signing domain of a plan that waits for its new replicas, so that it cannot be applied earlier. */
-    private static final byte[] WAITING = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] WAITING_DOMAIN = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
 
     private static final int HOST_BYTES_MAX = 255;
 
@@ -49,7 +49,7 @@ public record Plan(
      * The number of parameters that every plan encodes. Newer parameters follow only up to the last one that differs
      * from its default, so an old plan has the same digest in every build.
      */
-    private static final int PARAMETERS_FIRST = 16;
+    private static final int BASE_PARAMETER_COUNT = 16;
 
     /**
      * Validates the plan.
@@ -62,21 +62,25 @@ public record Plan(
             throw new IllegalArgumentException("era: expected 1 to " + Era.NUMBER_MAX + ", found " + era);
         }
         try {
-            ClusterConfigRules.replicas("plan", replicas);
-            ClusterConfigRules.frame("plan", new Quorum(replicas.size()), parameters, true);
+            ClusterConfigRules.checkReplicas("plan", replicas);
+            ClusterConfigRules.checkNewViewFits("plan", new Quorum(replicas.size()), parameters, true);
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
-        if (!members(replicas).has(leader)) {
-            throw new IllegalArgumentException("leader: expected a member, found " + leader);
+        if (!members(replicas).has(firstPrimary)) {
+            throw new IllegalArgumentException("leader: expected a member, found " + firstPrimary);
         }
-        recovery.requireFits(replicas);
+        recovery.checkAgents(replicas);
     }
 
     /** Creates a plan without proactive recovery. */
     public Plan(
-            long era, List<ReplicaInfo> replicas, ProtocolParameters parameters, int leader, long validUntilMillis) {
-        this(era, replicas, parameters, leader, validUntilMillis, RecoveryPolicy.NONE);
+            long era,
+            List<ReplicaInfo> replicas,
+            ProtocolParameters parameters,
+            int firstPrimary,
+            long validUntilMillis) {
+        this(era, replicas, parameters, firstPrimary, validUntilMillis, RecoveryPolicy.NONE);
     }
 
     /** A plan with its approvals. */
@@ -95,9 +99,11 @@ public record Plan(
 
         /** Verifies a plan that is to take effect immediately or, if {@code waits}, once its learners are ready. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean waits) {
-            return Approvals.hold(plan.payload(clusterId, waits), approvals, scheme)
-                    && plan.replicas().stream().allMatch(replica -> Registration.isValid(replica.publicKey(), scheme))
-                    && plan.recovery().agents().stream().allMatch(agent -> Registration.isValid(agent.key(), scheme));
+            return Approvals.areValid(plan.payload(clusterId, waits), approvals, scheme)
+                    && plan.replicas().stream()
+                            .allMatch(replica -> Registration.isValidKey(replica.publicKey(), scheme))
+                    && plan.recovery().agents().stream()
+                            .allMatch(agent -> Registration.isValidKey(agent.key(), scheme));
         }
 
         public Bytes encode() {
@@ -119,7 +125,7 @@ public record Plan(
         public static Approved decode(Bytes encoding) {
             WireReader in = new WireReader(encoding);
             Approved approved = read(in);
-            in.end();
+            in.requireEnd();
             return approved;
         }
 
@@ -152,15 +158,15 @@ public record Plan(
     }
 
     private byte[] payload(Digest clusterId, boolean waits) {
-        return Approvals.payload(waits ? WAITING : DOMAIN, clusterId, digest());
+        return Approvals.payload(waits ? WAITING_DOMAIN : DOMAIN, clusterId, digest());
     }
 
-    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.Adopt}. */
+    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.AdoptPlan}. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
         return new Approved(this, Approvals.sign(payload(clusterId, false), signers));
     }
 
-    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.Await}. */
+    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.AwaitLearners}. */
     public Approved approveWaiting(Digest clusterId, List<Signer> signers) {
         return new Approved(this, Approvals.sign(payload(clusterId, true), signers));
     }
@@ -175,7 +181,7 @@ public record Plan(
             Registration.putKey(out, replica.publicKey());
         }
         putParameters(out);
-        out.u8(recovery.isEnabled() ? leader | HAS_RECOVERY : leader);
+        out.u8(recovery.isEnabled() ? firstPrimary | HAS_RECOVERY : firstPrimary);
         out.i64(validUntilMillis);
         if (recovery.isEnabled()) {
             recovery.put(out);
@@ -186,7 +192,7 @@ public record Plan(
         int[] values = ParameterValues.of(parameters);
         int[] unset = ParameterValues.of(ProtocolParameters.DEFAULT);
         int count = values.length;
-        while (count > PARAMETERS_FIRST && values[count - 1] == unset[count - 1]) {
+        while (count > BASE_PARAMETER_COUNT && values[count - 1] == unset[count - 1]) {
             count--;
         }
         out.u32(count);
@@ -195,19 +201,19 @@ public record Plan(
         }
     }
 
-    private static int[] parameters(WireReader in) {
+    private static int[] readParameters(WireReader in) {
         int[] values = ParameterValues.of(ProtocolParameters.DEFAULT);
         int count = in.u32("parameters", values.length);
         int last = count == 0 ? 0 : values[count - 1];
         for (int i = 0; i < count; i++) {
             values[i] = in.u32(ParameterValues.names().get(i), Integer.MAX_VALUE);
         }
-        boolean superfluous = count > PARAMETERS_FIRST && values[count - 1] == last;
-        if (count < PARAMETERS_FIRST || superfluous) {
+        boolean superfluous = count > BASE_PARAMETER_COUNT && values[count - 1] == last;
+        if (count < BASE_PARAMETER_COUNT || superfluous) {
             throw in.malformed(
                     MalformedMessage.Reason.OUT_OF_RANGE,
                     "parameters",
-                    PARAMETERS_FIRST + ", and more up to the last that is set",
+                    BASE_PARAMETER_COUNT + ", and more up to the last that is set",
                     count);
         }
         return values;
@@ -223,9 +229,9 @@ public record Plan(
             if (!Bytes.utf8(host.toUtf8()).equals(host)) {
                 throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "host", "UTF-8", host);
             }
-            replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.key(in)));
+            replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.readKey(in)));
         }
-        int[] values = parameters(in);
+        int[] values = readParameters(in);
         int leader = in.u8("leader", HAS_RECOVERY | (Limits.REPLICAS_MAX - 1));
         long validUntilMillis = in.i64("validUntilMillis");
         try {

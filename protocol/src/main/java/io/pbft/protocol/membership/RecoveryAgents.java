@@ -16,17 +16,17 @@ public final class RecoveryAgents {
     private RecoveryAgents() {}
 
     /** Returns the client ID of a replica's agent. */
-    public static int client(int replica) {
+    public static int clientId(int replica) {
         return FIRST_ID + replica;
     }
 
     /** Returns whether the client ID is reserved for an agent. */
-    public static boolean has(int client) {
+    public static boolean isAgent(int client) {
         return client >= FIRST_ID && client <= LAST_ID;
     }
 
     /** Returns the replica ID of the agent with this client ID. */
-    public static int replica(int client) {
+    public static int replicaId(int client) {
         return client - FIRST_ID;
     }
 }

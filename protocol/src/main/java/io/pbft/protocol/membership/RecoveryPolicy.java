@@ -89,7 +89,7 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
         return kept.isEmpty() ? NONE : new RecoveryPolicy(periodSeconds, keyLifetimeSeconds, kept);
     }
 
-    RecoveryPolicy renewed(int replica, long timeMillis) {
+    RecoveryPolicy withRenewal(int replica, long timeMillis) {
         return new RecoveryPolicy(
                 periodSeconds,
                 keyLifetimeSeconds,
@@ -103,7 +103,7 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
      *
      * @throws IllegalArgumentException otherwise
      */
-    public void requireFits(List<ReplicaInfo> replicas) {
+    public void checkAgents(List<ReplicaInfo> replicas) {
         if (!restrictedTo(replicas).equals(this)) {
             throw new IllegalArgumentException("recovery: expected agents only for members");
         }
@@ -139,7 +139,7 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
         List<Agent> agents = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             agents.add(new Agent(
-                    in.u8("replica", Limits.REPLICAS_MAX - 1), Registration.key(in), in.i64("renewedMillis")));
+                    in.u8("replica", Limits.REPLICAS_MAX - 1), Registration.readKey(in), in.i64("renewedMillis")));
         }
         return new RecoveryPolicy(period, lifetime, agents);
     }

@@ -16,9 +16,9 @@ import java.util.List;
  * @param id the client ID; administrators start at {@link Administrators#FIRST_ID}
  * @param key the key for signing and authentication, or the last key of a revoked client
  * @param active false if the client was revoked. The ID of a revoked client is never reused
- * @param number the configuration in which this record last changed. A change names it, which prevents replays
+ * @param configuration the configuration in which this record last changed. A change names it, which prevents replays
  */
-public record Registration(int id, PublicKey key, String name, Rights rights, boolean active, long number) {
+public record Registration(int id, PublicKey key, String name, Rights rights, boolean active, long configuration) {
     public static final int NAME_BYTES_MAX = 128;
 
     /** The maximum number of key prefixes in a client's {@link Rights}. */
@@ -38,10 +38,10 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
 
     /** Returns whether the scheme accepts the key. Signature verification requires this, so registration checks it. */
     boolean hasValidKey(SignatureScheme scheme) {
-        return isValid(key, scheme);
+        return isValidKey(key, scheme);
     }
 
-    static boolean isValid(PublicKey key, SignatureScheme scheme) {
+    static boolean isValidKey(PublicKey key, SignatureScheme scheme) {
         try {
             return scheme.publicKey(key.encoded()).equals(key);
         } catch (IllegalArgumentException e) {
@@ -57,7 +57,7 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         out.u32(rights.prefixes().size());
         rights.prefixes().forEach(out::bytes);
         out.bool(active);
-        out.i64(number);
+        out.i64(configuration);
     }
 
     /**
@@ -67,16 +67,16 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
      */
     public static Registration read(WireReader in) {
         int id = in.u32("id", Administrators.LAST_ID);
-        PublicKey key = key(in);
+        PublicKey key = readKey(in);
         Bytes text = in.bytes("name", NAME_BYTES_MAX);
         String name = text.toUtf8();
         if (!Bytes.utf8(name).equals(text)) {
             throw new IllegalArgumentException("name: expected UTF-8");
         }
-        return new Registration(id, key, name, rights(in), in.bool("active"), in.i64("number"));
+        return new Registration(id, key, name, readPermissions(in), in.bool("active"), in.i64("number"));
     }
 
-    private static Rights rights(WireReader in) {
+    private static Rights readPermissions(WireReader in) {
         boolean readOnly = in.bool("readOnly");
         int count = in.count("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
         List<Bytes> prefixes = new ArrayList<>(count);
@@ -90,7 +90,7 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
         out.raw(key.encoded().toByteArray());
     }
 
-    public static PublicKey key(WireReader in) {
+    public static PublicKey readKey(WireReader in) {
         return new PublicKey(in.digest("key").toBytes());
     }
 }

@@ -27,10 +27,10 @@ public final class Renewal {
     private Renewal() {}
 
     /** Returns the agent whose recovery key is the only signer of a plan. Does not verify the signature. */
-    public static Optional<Agent> signer(RecoveryPolicy policy, Plan.Approved approved) {
+    public static Optional<Agent> signingAgent(RecoveryPolicy policy, Plan.Approved approved) {
         return policy.agents().stream()
                 .filter(agent -> approved.approvals().size() == 1
-                        && approved.approvals().get(0).by().equals(agent.key()))
+                        && approved.approvals().get(0).signerKey().equals(agent.key()))
                 .findFirst();
     }
 
@@ -44,12 +44,12 @@ public final class Renewal {
                 .map(one -> one.id() == replica ? new ReplicaInfo(replica, one.host(), one.port(), next) : one)
                 .toList();
         ProtocolParameters parameters = current.parameters();
-        RecoveryPolicy policy = current.recovery().renewed(replica, timeMillis);
+        RecoveryPolicy policy = current.recovery().withRenewal(replica, timeMillis);
         return new Plan(current.era() + 1, replicas, parameters, leader, timeMillis + VALID_MILLIS, policy);
     }
 
     /** Returns the time of the agent's last renewal according to {@code plan}, or 0 if the plan has no such agent. */
-    public static long timeMillis(Plan plan, Agent agent) {
+    public static long renewedMillis(Plan plan, Agent agent) {
         return plan.recovery().agent(agent.replica()).map(Agent::renewedMillis).orElse(0L);
     }
 
@@ -70,16 +70,16 @@ public final class Renewal {
                 return false;
             }
         }
-        return plan.recovery().equals(policy.renewed(agent.replica(), timeMillis(plan, agent)));
+        return plan.recovery().equals(policy.withRenewal(agent.replica(), renewedMillis(plan, agent)));
     }
 
     /** Returns whether {@code plan} is a renewal of {@code current} by the agent, including addresses and parameters. */
-    public static boolean follows(Plan current, Agent agent, Plan plan) {
+    public static boolean isRenewalOf(Plan current, Agent agent, Plan plan) {
         return replacesOnlyOwnKey(current.replicas(), current.recovery(), agent, plan)
                 && addresses(plan).equals(addresses(current))
                 && plan.parameters().equals(current.parameters())
-                && plan.leader() != agent.replica()
-                && plan.validUntilMillis() == timeMillis(plan, agent) + VALID_MILLIS;
+                && plan.firstPrimary() != agent.replica()
+                && plan.validUntilMillis() == renewedMillis(plan, agent) + VALID_MILLIS;
     }
 
     private static List<List<Object>> addresses(Plan plan) {
@@ -90,7 +90,7 @@ public final class Renewal {
 
     /** Returns whether the operation has the form of a renewal, which is all that an agent may submit. */
     public static boolean agentMaySend(AdminOperation operation) {
-        return operation instanceof AdminOperation.Adopt adopt
+        return operation instanceof AdminOperation.AdoptPlan adopt
                 && adopt.plan().approvals().size() == 1;
     }
 }

@@ -87,16 +87,16 @@ public record ReplicaSummary(
     private static Map<String, List<Integer>> services(JsonNode versions) {
         Map<String, List<Integer>> services = new TreeMap<>();
         // Release 0.2.0 reports at most one service, in separate fields.
-        services.put(versions.path("service").asText(""), numbers(versions.path("releases")));
+        services.put(versions.path("service").asText(""), parseInts(versions.path("releases")));
         versions.path("services")
                 .properties()
-                .forEach(entry -> services.put(entry.getKey(), numbers(entry.getValue())));
+                .forEach(entry -> services.put(entry.getKey(), parseInts(entry.getValue())));
         // Messages quote these names, so drop any that a correct replica cannot have.
         services.keySet().removeIf(name -> !name.matches("[a-z0-9-]{1,32}"));
         return services;
     }
 
-    private static List<Integer> numbers(JsonNode array) {
+    private static List<Integer> parseInts(JsonNode array) {
         List<Integer> numbers = new ArrayList<>();
         array.forEach(number -> numbers.add(number.asInt()));
         return List.copyOf(numbers);

@@ -17,7 +17,7 @@ import java.util.List;
  * @param service the name of the service
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
-public record ServiceChange(String service, int from, int to, long validUntilMillis) {
+public record ServiceChange(String service, int fromVersion, int toVersion, long validUntilMillis) {
     private static final byte[] DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
     private static final int NAME_BYTES_MAX = 128;
 
@@ -29,7 +29,7 @@ public record ServiceChange(String service, int from, int to, long validUntilMil
 
         /** Returns whether the signatures are valid and strictly ordered by key. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.hold(change.payload(clusterId), approvals, scheme);
+            return Approvals.areValid(change.payload(clusterId), approvals, scheme);
         }
     }
 
@@ -55,8 +55,8 @@ public record ServiceChange(String service, int from, int to, long validUntilMil
 
     private void put(WireWriter out) {
         out.bytes(Bytes.utf8(service));
-        out.u32(from);
-        out.u32(to);
+        out.u32(fromVersion);
+        out.u32(toVersion);
         out.i64(validUntilMillis);
     }
 

@@ -27,7 +27,7 @@ public record SettingsChange(long revision, long limitBytes, Set<BuiltInService>
         }
 
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.hold(change.payload(clusterId), approvals, scheme);
+            return Approvals.areValid(change.payload(clusterId), approvals, scheme);
         }
 
         void put(WireWriter out) {

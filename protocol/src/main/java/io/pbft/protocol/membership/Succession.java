@@ -10,46 +10,46 @@ import java.util.List;
 /**
  * Proves an administrator's key change. A node that knows the previous administrators can verify their approval.
  *
- * @param number the number of the configuration that the change created
+ * @param configuration the number of the configuration that the change created
  */
-public record Succession(long number, Change.Approved change) {
+public record Succession(long configuration, Change.Approved change) {
     /** A lower bound on the encoded size. */
     public static final int BYTES_MIN = Long.BYTES + PublicKey.SIZE;
 
     /** Returns the index of the administrator whose key changed. */
-    int place() {
-        return change.change().next().id() - Administrators.FIRST_ID;
+    int administratorIndex() {
+        return change.change().registration().id() - Administrators.FIRST_ID;
     }
 
     PublicKey key() {
-        return change.change().next().key();
+        return change.change().registration().key();
     }
 
     /** Returns whether the change could apply to one of these administrators. */
-    boolean isOf(Administrators administrators) {
-        Registration next = change.change().next();
-        return place() >= 0
-                && place() < administrators.keys().size()
+    boolean appliesTo(Administrators administrators) {
+        Registration next = change.change().registration();
+        return administratorIndex() >= 0
+                && administratorIndex() < administrators.keys().size()
                 && next.active()
-                && next.number() <= Integer.MAX_VALUE;
+                && next.configuration() <= Integer.MAX_VALUE;
     }
 
     /**
      * Returns the administrators after this change, assuming that {@code before} approved it.
      *
-     * <p>{@link #number} is not signed, and a forged value could hide later changes. The result's configuration number
+     * <p>{@link #configuration} is not signed, and a forged value could hide later changes. The result's configuration number
      * is therefore based on the signed number, which is that of the replaced registration.
      */
-    Administrators after(Administrators before) {
+    Administrators applyTo(Administrators before) {
         List<PublicKey> keys = new ArrayList<>(before.keys());
-        keys.set(place(), key());
-        int configuration =
-                (int) Math.max(before.configuration(), change.change().next().number());
+        keys.set(administratorIndex(), key());
+        int configuration = (int)
+                Math.max(before.configuration(), change.change().registration().configuration());
         return new Administrators(before.needed(), keys, configuration);
     }
 
     public void put(WireWriter out) {
-        out.i64(number);
+        out.i64(configuration);
         Change.put(out, change);
     }
 

@@ -28,7 +28,7 @@ public record TimerCancellation(int client, String name, long validUntilMillis) 
         }
 
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.hold(cancellation.payload(clusterId), approvals, scheme);
+            return Approvals.areValid(cancellation.payload(clusterId), approvals, scheme);
         }
 
         void put(WireWriter out) {

@@ -34,7 +34,7 @@ public final class Batch {
     private static final int PROPOSAL_HEAD_BYTES = 1 + EncodedSizes.SIGNED_VOTE_BYTES;
 
     /** Added to the request count of a batch that lists the requests' keys. */
-    private static final int KEYS_NAMED = 1 << 30;
+    private static final int HAS_KEYS_FLAG = 1 << 30;
 
     private final long timeMillis;
     private final List<Signed<Request>> requests;
@@ -99,7 +99,7 @@ public final class Batch {
     }
 
     /** Returns the number of operations across all requests. */
-    public int operations() {
+    public int operationCount() {
         int operations = 0;
         for (Signed<Request> request : requests) {
             operations += request.statement().operations().size();
@@ -118,7 +118,7 @@ public final class Batch {
     }
 
     private Digest computeDigest() {
-        Bytes encoding = encodingAtHand();
+        Bytes encoding = cachedEncoding();
         if (encoding != null) {
             return Digest.of(encoding);
         }
@@ -131,7 +131,7 @@ public final class Batch {
     public void put(WireWriter out) {
         out.i64(timeMillis);
         boolean named = !keys.isEmpty();
-        out.u32(requests.size() + (named ? KEYS_NAMED : 0));
+        out.u32(requests.size() + (named ? HAS_KEYS_FLAG : 0));
         for (int i = 0; i < requests.size(); i++) {
             Signed<Request> request = requests.get(i);
             request.statement().put(out);
@@ -145,9 +145,9 @@ public final class Batch {
     public static Batch read(WireReader in) {
         int start = in.position();
         long timeMillis = in.i64("timeMillis");
-        int head = in.count("requests", KEYS_NAMED + Limits.BATCH_REQUESTS_MAX, 0);
-        boolean named = head > KEYS_NAMED;
-        int count = named ? head - KEYS_NAMED : head;
+        int head = in.count("requests", HAS_KEYS_FLAG + Limits.BATCH_REQUESTS_MAX, 0);
+        boolean named = head > HAS_KEYS_FLAG;
+        int count = named ? head - HAS_KEYS_FLAG : head;
         if (count > Limits.BATCH_REQUESTS_MAX) {
             throw in.malformed(Reason.TOO_MANY, "requests", "at most " + Limits.BATCH_REQUESTS_MAX, count);
         }
@@ -160,7 +160,7 @@ public final class Batch {
         for (int i = 0; i < count; i++) {
             Signed<Request> request = new Signed<>(Request.read(in), in.signature("signature"));
             if (named) {
-                keys.add(Registration.key(in));
+                keys.add(Registration.readKey(in));
             }
             operations += request.statement().operations().size();
             requests.add(request);
@@ -177,24 +177,24 @@ public final class Batch {
     }
 
     /** Returns the encoding as a view of a proposal's frame, or null if no such frame is in memory. */
-    public @Nullable Bytes encodingAtHand() {
-        Bytes proposal = frame();
+    public @Nullable Bytes cachedEncoding() {
+        Bytes proposal = cachedFrame();
         return proposal == null ? null : proposal.view(PROPOSAL_HEAD_BYTES, proposal.size());
     }
 
     /** Returns the frame of a proposal of this batch, or null if none is in memory. */
-    public @Nullable Bytes frame() {
+    public @Nullable Bytes cachedFrame() {
         Supplier<@Nullable Bytes> known = frame;
         return known == null ? null : known.get();
     }
 
     /** Retains the frame that this batch was decoded from. This is free, because the requests share its memory. */
-    public void cameIn(Bytes proposal) {
+    public void retainReceivedFrame(Bytes proposal) {
         frame = () -> proposal;
     }
 
     /** Retains a locally encoded frame by weak reference, because the requests do not share its memory. */
-    public void madeFrame(Bytes proposal) {
+    public void cacheEncodedFrame(Bytes proposal) {
         frame = new WeakReference<>(proposal)::get;
     }
 

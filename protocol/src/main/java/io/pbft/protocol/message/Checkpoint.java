@@ -11,11 +11,12 @@ import java.util.Optional;
  * CHECKPOINT). The digest covers the application state, the client table and the agreed time.
  *
  * @param era the number of the current era
- * @param border the boundary of that era, once the replicated state contains one
+ * @param boundary the boundary of that era, once the replicated state contains one
  */
-public record Checkpoint(long seq, Digest state, int replica, long era, Optional<Border> border) implements Statement {
+public record Checkpoint(long seq, Digest state, int replica, long era, Optional<Boundary> boundary)
+        implements Statement {
     /** The last sequence number of an era, and the {@link io.pbft.protocol.membership.Plan#digest} of the next. */
-    public record Border(long seq, Digest plan) {}
+    public record Boundary(long seq, Digest planDigest) {}
 
     /** Creates a checkpoint in era 0 without an era boundary. */
     public Checkpoint(long seq, Digest state, int replica) {
@@ -23,8 +24,8 @@ public record Checkpoint(long seq, Digest state, int replica, long era, Optional
     }
 
     /** Returns whether both checkpoints have the same sequence number, state and era boundary. */
-    public boolean agrees(Checkpoint other) {
-        return seq == other.seq && state.equals(other.state) && border.equals(other.border);
+    public boolean matches(Checkpoint other) {
+        return seq == other.seq && state.equals(other.state) && boundary.equals(other.boundary);
     }
 
     @Override

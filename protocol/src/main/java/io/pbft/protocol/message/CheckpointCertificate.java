@@ -16,12 +16,12 @@ public record CheckpointCertificate(long seq, Digest state, List<Signed<Checkpoi
     }
 
     /** Returns the era boundary, if the state at this checkpoint contains one. */
-    public Optional<Checkpoint.Border> border() {
-        return proof.isEmpty() ? Optional.empty() : proof.get(0).statement().border();
+    public Optional<Checkpoint.Boundary> boundary() {
+        return proof.isEmpty() ? Optional.empty() : proof.get(0).statement().boundary();
     }
 
     /** Returns whether this is the last checkpoint of its era. */
-    public boolean isBorder() {
-        return border().filter(border -> border.seq() == seq).isPresent();
+    public boolean isEraBoundary() {
+        return boundary().filter(boundary -> boundary.seq() == seq).isPresent();
     }
 }

@@ -2,14 +2,14 @@ package io.pbft.protocol.message;
 
 import io.pbft.protocol.Link;
 import io.pbft.protocol.MessageType;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 
 /**
  * The content of one frame: a signed statement or an unsigned record. An unsigned record is authenticated only by the
@@ -31,11 +31,11 @@ public sealed interface Message
                 StateFetch,
                 StateNodes,
                 Link,
-                Spread,
-                Held,
+                BroadcastRequest,
+                BroadcastAck,
                 Outline,
-                Notice,
-                Follow,
+                RequestNotice,
+                SubscribeRequest,
                 Events {
     MessageType type();
 }

@@ -13,15 +13,16 @@ import java.util.function.Function;
 
 /**
  * A compact form of a {@link Proposal} that omits the operations of requests that the receiver reported as {@link
- * Held}. Only the PRE-PREPARE is trusted until the receiver has reassembled and verified the proposal.
+ * BroadcastAck}. Only the PRE-PREPARE is trusted until the receiver has reassembled and verified the proposal.
  *
- * @param rest the batch, with no operations in the omitted requests. These retain their signatures, because a client
+ * @param partialBatch the batch, with no operations in the omitted requests. These retain their signatures, because a client
  *     can create many signatures for one request and the batch digest covers the signature that the primary received
- * @param leftOut the digests of the omitted requests, in batch order
+ * @param omittedDigests the digests of the omitted requests, in batch order
  */
-public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> leftOut) implements Message {
+public record Outline(Signed<PrePrepare> prePrepare, Batch partialBatch, List<Digest> omittedDigests)
+        implements Message {
     public Outline {
-        leftOut = List.copyOf(leftOut);
+        omittedDigests = List.copyOf(omittedDigests);
     }
 
     /** Creates the outline for a backup that has the requests with these digests. */
@@ -33,7 +34,8 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> le
             Request r = signed.statement();
             if (held.contains(r.digest())) {
                 leftOut.add(r.digest());
-                Request hollow = new Request(r.client(), r.epoch(), r.lowest(), r.first(), r.replier(), List.of());
+                Request hollow =
+                        new Request(r.client(), r.epoch(), r.lowestUnacked(), r.firstNumber(), r.replier(), List.of());
                 rest.add(new Signed<>(hollow, signed.signature()));
             } else {
                 rest.add(signed);
@@ -43,11 +45,11 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> le
     }
 
     /** Returns the number of requests without operations. The verifier requires one digest for each. */
-    public long gaps() {
-        return rest.requests().stream().filter(Outline::isGap).count();
+    public long omittedCount() {
+        return partialBatch.requests().stream().filter(Outline::isOmitted).count();
     }
 
-    private static boolean isGap(Signed<Request> request) {
+    private static boolean isOmitted(Signed<Request> request) {
         return request.statement().operations().isEmpty();
     }
 
@@ -55,19 +57,20 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch rest, List<Digest> le
      * Reassembles the proposal, which the caller must still verify. Returns empty if {@code held} lacks a request or
      * the batch would be too large.
      */
-    public Optional<Proposal> complete(Function<Digest, Optional<Request>> held) {
+    public Optional<Proposal> reassemble(Function<Digest, Optional<Request>> held) {
         List<Signed<Request>> requests = new ArrayList<>();
-        Iterator<Digest> digests = leftOut.iterator();
+        Iterator<Digest> digests = omittedDigests.iterator();
         long bytes = 0;
-        for (Signed<Request> signed : rest.requests()) {
-            Optional<Request> whole = isGap(signed) ? held.apply(digests.next()) : Optional.of(signed.statement());
+        for (Signed<Request> signed : partialBatch.requests()) {
+            Optional<Request> whole = isOmitted(signed) ? held.apply(digests.next()) : Optional.of(signed.statement());
             bytes += whole.map(Request::operationBytes).orElse(0);
             if (whole.isEmpty() || bytes > Limits.BATCH_BYTES_MAX) {
                 return Optional.empty();
             }
             requests.add(new Signed<>(whole.get(), signed.signature()));
         }
-        return Optional.of(new Proposal(prePrepare, new Batch(rest.timeMillis(), requests, rest.keys())));
+        return Optional.of(
+                new Proposal(prePrepare, new Batch(partialBatch.timeMillis(), requests, partialBatch.keys())));
     }
 
     @Override

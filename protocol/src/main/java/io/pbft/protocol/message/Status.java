@@ -9,28 +9,29 @@ import io.pbft.protocol.MessageType;
  * @param view the current view, or the target view if {@code changingView}
  * @param changingView whether the replica is waiting for the NEW-VIEW of that view
  * @param lastExecuted the sequence number up to which the replica has executed all batches
- * @param stable the low watermark
- * @param answer whether this is a response to a status, which must not trigger a further response
- * @param awaited the sequence number that must be executed or covered by a stable checkpoint before the replica votes
+ * @param stableSeq the low watermark
+ * @param isResponse whether this is a response to a status, which must not trigger a further response
+ * @param awaitedSeq the sequence number that must be executed or covered by a stable checkpoint before the replica votes
  *     again. If it awaits none, the value is 0, or 2^62 plus its clock in milliseconds. The value 2^61 marks a
  *     complaint. A version 1 replica treats both large values as an unreachable checkpoint and ignores them
  */
-public record Status(long view, boolean changingView, long lastExecuted, long stable, boolean answer, long awaited)
+public record Status(
+        long view, boolean changingView, long lastExecuted, long stableSeq, boolean isResponse, long awaitedSeq)
         implements Message {
     private static final long COMPLAINT = 1L << 61;
 
     /** Creates the status of a replica that awaits no checkpoint. */
-    public Status(long view, boolean changingView, long lastExecuted, long stable, boolean answer) {
-        this(view, changingView, lastExecuted, stable, answer, 0);
+    public Status(long view, boolean changingView, long lastExecuted, long stableSeq, boolean isResponse) {
+        this(view, changingView, lastExecuted, stableSeq, isResponse, 0);
     }
 
     /** Returns a copy that reports the primary of {@code view} as slow. */
     public Status asComplaint() {
-        return new Status(view, changingView, lastExecuted, stable, answer, COMPLAINT);
+        return new Status(view, changingView, lastExecuted, stableSeq, isResponse, COMPLAINT);
     }
 
     public boolean isComplaint() {
-        return awaited == COMPLAINT;
+        return awaitedSeq == COMPLAINT;
     }
 
     @Override

@@ -83,7 +83,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
     }
 
     private static boolean conflicts(Checkpoint a, Checkpoint b) {
-        return a.seq() == b.seq() && !a.agrees(b);
+        return a.seq() == b.seq() && !a.matches(b);
     }
 
     /** Returns the signer of both statements. */
@@ -93,7 +93,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
 
     /** Verifies both signatures. The constructor has already checked the conflict. */
     public boolean verify(Verifier verifier) {
-        return verifier.isSigned(first) && verifier.isSigned(second);
+        return verifier.isValidlySigned(first) && verifier.isValidlySigned(second);
     }
 
     public Bytes encode() {
@@ -126,9 +126,9 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         if (version != VERSION) {
             throw in.malformed(Reason.UNKNOWN_CODE, "version", String.valueOf(VERSION), version);
         }
-        Signed<?> first = signed(in, "first");
-        Signed<?> second = signed(in, "second");
-        in.end();
+        Signed<?> first = readSigned(in, "first");
+        Signed<?> second = readSigned(in, "second");
+        in.requireEnd();
         if (!conflicts(first.statement(), second.statement())) {
             throw in.malformed(
                     Reason.OUT_OF_RANGE, "second", "a statement that conflicts with the first", second.type());
@@ -136,7 +136,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
         return new Equivocation(first, second);
     }
 
-    private static Signed<?> signed(WireReader in, String field) {
+    private static Signed<?> readSigned(WireReader in, String field) {
         Message message = Codec.decode(in.bytes(field, Limits.FRAME_BYTES_MAX));
         if (message instanceof Signed<?> signed) {
             return signed;
@@ -145,7 +145,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
     }
 
     /** Returns whether {@code file} starts with the magic bytes of this format. */
-    public static boolean isOne(Bytes file) {
+    public static boolean hasMagic(Bytes file) {
         return file.startsWith(MAGIC);
     }
 }

@@ -8,7 +8,7 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Succession;
-import io.pbft.protocol.proof.EraProofChain.Answer;
+import io.pbft.protocol.proof.EraProofChain.ProofResponse;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -32,18 +32,20 @@ public final class EraHistory {
     private EraHistory() {}
 
     /** Lazily divides consecutive links into pages. Each page has all successions, because any link may need them. */
-    public static Iterable<Answer> pages(Iterable<Link> links, List<Succession> successions) {
+    public static Iterable<ProofResponse> pages(Iterable<Link> links, List<Succession> successions) {
         return () -> {
             Iterator<Link> left = links.iterator();
-            return once(() -> left.hasNext() ? Optional.of(new Answer(page(left), successions)) : Optional.empty())
+            return singleUseIterable(() -> left.hasNext()
+                            ? Optional.of(new ProofResponse(nextPage(left), successions))
+                            : Optional.empty())
                     .iterator();
         };
     }
 
-    private static List<Link> page(Iterator<Link> links) {
+    private static List<Link> nextPage(Iterator<Link> links) {
         List<Link> page = new ArrayList<>();
         long bytes = 0;
-        while (links.hasNext() && bytes < EraProofChain.BYTES_MAX && page.size() < EraProofChain.LINKS_MAX) {
+        while (links.hasNext() && bytes < EraProofChain.BYTES_MAX && page.size() < EraProofChain.PROOFS_MAX) {
             Link link = links.next();
             page.add(link);
             bytes += Codec.encode(link).length;
@@ -52,15 +54,15 @@ public final class EraHistory {
     }
 
     /** Returns the pages that {@code next} supplies until it is empty. A second iteration continues after the first. */
-    public static Iterable<Answer> once(Supplier<Optional<Answer>> next) {
-        Iterator<Answer> pages = Stream.generate(next)
+    public static Iterable<ProofResponse> singleUseIterable(Supplier<Optional<ProofResponse>> next) {
+        Iterator<ProofResponse> pages = Stream.generate(next)
                 .takeWhile(Optional::isPresent)
                 .map(Optional::get)
                 .iterator();
         return () -> pages;
     }
 
-    public static void write(DataOutputStream out, Answer page) throws IOException {
+    public static void write(DataOutputStream out, ProofResponse page) throws IOException {
         Bytes content = EraProofChain.encode(page);
         out.writeInt(content.size());
         out.write(content.toByteArray());
@@ -76,7 +78,7 @@ public final class EraHistory {
      *
      * @throws MalformedMessage if the page is corrupt
      */
-    public static Optional<Answer> read(DataInputStream in) throws IOException {
+    public static Optional<ProofResponse> read(DataInputStream in) throws IOException {
         int size = in.readInt();
         if (size == 0) {
             return Optional.empty();
@@ -88,6 +90,6 @@ public final class EraHistory {
         if (!Digest.of(content).toBytes().equals(Bytes.wrap(in.readNBytes(Digest.SIZE)))) {
             throw new MalformedMessage(Reason.OUT_OF_RANGE, "a page does not match its digest");
         }
-        return Optional.of(EraProofChain.readAnswer(content));
+        return Optional.of(EraProofChain.decodeResponse(content));
     }
 }

@@ -16,7 +16,7 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.Succession;
-import io.pbft.protocol.membership.Successors;
+import io.pbft.protocol.membership.SuccessionWalker;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.nio.ByteBuffer;
@@ -36,9 +36,9 @@ import java.util.Optional;
  * </pre>
  */
 public final class EraProofChain {
-    private static final byte QUESTION = 66;
-    private static final byte ANSWER = 67;
-    private static final int QUESTION_BYTES = 1 + 2 * Long.BYTES;
+    private static final byte REQUEST_CODE = 66;
+    private static final byte RESPONSE_CODE = 67;
+    private static final int REQUEST_BYTES = 1 + 2 * Long.BYTES;
 
     /**
      * The size limit for the links in a response, and separately for its successions. The first link may exceed it. The
@@ -46,64 +46,65 @@ public final class EraProofChain {
      */
     public static final int BYTES_MAX = 1 << 20;
 
-    static final int LINKS_MAX = 4_096;
+    static final int PROOFS_MAX = 4_096;
 
     private EraProofChain() {}
 
     /** The latest era and configuration number that a node knows. */
-    public record Known(long era, long configuration) {}
+    public record KnownEra(long era, long configuration) {}
 
     /**
      * The result of following one response.
      *
      * @param proven the newest proven configuration, or the known one if the response proves none
-     * @param next the starting point for the next request to the same replica. This may be {@code proven} with later
+     * @param cursor the starting point for the next request to the same replica. This may be {@code proven} with later
      *     administrators, because the first unproven link may need more successions than fit in one response. It is
      *     only a cursor for this replica, so a Byzantine replica's omissions affect only its own responses
      */
-    public record Reached(ClusterConfig proven, ClusterConfig next) {
+    public record ChainProgress(ClusterConfig proven, ClusterConfig cursor) {
         /**
          * Returns whether {@code next} is newer than {@code known}, so that a further request is useful. The compared
          * numbers are signed, so a Byzantine replica cannot prolong the exchange indefinitely.
          */
-        public boolean isBehind(ClusterConfig known) {
-            long era = next.era().number();
+        public boolean isAheadOf(ClusterConfig known) {
+            long era = cursor.era().number();
             return era > known.era().number()
                     || (era == known.era().number()
-                            && next.administrators().configuration()
+                            && cursor.administrators().configuration()
                                     > known.administrators().configuration());
         }
     }
 
     /** The links and successions that a replica sends to an outdated node. */
-    public record Answer(List<Link> links, List<Succession> successions) {
-        public static final Answer NONE = new Answer(List.of(), List.of());
+    public record ProofResponse(List<Link> proofs, List<Succession> successions) {
+        public static final ProofResponse NONE = new ProofResponse(List.of(), List.of());
 
-        public Answer {
-            links = List.copyOf(links);
+        public ProofResponse {
+            proofs = List.copyOf(proofs);
             successions = List.copyOf(successions);
         }
     }
 
-    public static Bytes question(ClusterConfig known) {
-        return question(new Known(known.era().number(), known.administrators().configuration()));
+    public static Bytes encodeRequest(ClusterConfig known) {
+        return encodeRequest(
+                new KnownEra(known.era().number(), known.administrators().configuration()));
     }
 
-    public static Bytes question(Known known) {
-        return Bytes.wrap(ByteBuffer.allocate(QUESTION_BYTES)
-                .put(QUESTION)
+    public static Bytes encodeRequest(KnownEra known) {
+        return Bytes.wrap(ByteBuffer.allocate(REQUEST_BYTES)
+                .put(REQUEST_CODE)
                 .putLong(known.era())
                 .putLong(known.configuration())
                 .array());
     }
 
     /** Decodes a request, or returns empty if {@code frame} is not one. */
-    public static Optional<Known> readQuestion(Bytes frame) {
-        if (frame.size() != QUESTION_BYTES || frame.get(0) != QUESTION) {
+    public static Optional<KnownEra> decodeRequest(Bytes frame) {
+        if (frame.size() != REQUEST_BYTES || frame.get(0) != REQUEST_CODE) {
             return Optional.empty();
         }
         ByteBuffer content = frame.asReadOnlyBuffer();
-        return Optional.of(new Known(content.getLong(1), content.getLong(1 + Long.BYTES)));
+        return Optional.of(new KnownEra(content.getLong(1), content.getLong(1 + Long.BYTES)));
     }
 
     /**
@@ -112,30 +113,30 @@ public final class EraProofChain {
      * @param links the links in ascending order, of which the response includes as many as fit
      * @param successions the successions in ascending order, of which the response includes as many as fit
      */
-    public static Optional<Bytes> answer(Known known, Iterable<Link> links, List<Succession> successions) {
+    public static Optional<Bytes> respond(KnownEra known, Iterable<Link> links, List<Succession> successions) {
         List<Succession> later = new ArrayList<>();
         WireWriter size = new WireWriter();
         for (Succession succession : successions) {
-            if (succession.number() > known.configuration() && size.size() < BYTES_MAX) {
+            if (succession.configuration() > known.configuration() && size.size() < BYTES_MAX) {
                 succession.put(size);
                 later.add(succession);
             }
         }
-        Answer answer = new Answer(behind(known.era(), links), later);
-        return answer.equals(Answer.NONE) ? Optional.empty() : Optional.of(encode(answer));
+        ProofResponse answer = new ProofResponse(proofsAfter(known.era(), links), later);
+        return answer.equals(ProofResponse.NONE) ? Optional.empty() : Optional.of(encode(answer));
     }
 
-    static Bytes encode(Answer answer) {
+    static Bytes encode(ProofResponse answer) {
         WireWriter out = new WireWriter();
-        out.u8(ANSWER);
-        out.u32(answer.links().size());
-        answer.links().forEach(link -> out.bytes(Bytes.wrap(Codec.encode(link))));
+        out.u8(RESPONSE_CODE);
+        out.u32(answer.proofs().size());
+        answer.proofs().forEach(link -> out.bytes(Bytes.wrap(Codec.encode(link))));
         out.u32(answer.successions().size());
         answer.successions().forEach(succession -> succession.put(out));
         return out.toBytes();
     }
 
-    private static List<Link> behind(long era, Iterable<Link> links) {
+    private static List<Link> proofsAfter(long era, Iterable<Link> links) {
         List<Link> behind = new ArrayList<>();
         long bytes = 0;
         for (Link link : links) {
@@ -143,7 +144,7 @@ public final class EraProofChain {
                 continue;
             }
             bytes += Codec.encode(link).length;
-            if (behind.size() == LINKS_MAX || (!behind.isEmpty() && bytes > BYTES_MAX)) {
+            if (behind.size() == PROOFS_MAX || (!behind.isEmpty() && bytes > BYTES_MAX)) {
                 break;
             }
             behind.add(link);
@@ -151,8 +152,8 @@ public final class EraProofChain {
         return behind;
     }
 
-    public static boolean isAnswer(Bytes frame) {
-        return !frame.isEmpty() && frame.get(0) == ANSWER;
+    public static boolean isResponse(Bytes frame) {
+        return !frame.isEmpty() && frame.get(0) == RESPONSE_CODE;
     }
 
     /**
@@ -160,10 +161,10 @@ public final class EraProofChain {
      *
      * @throws MalformedMessage if {@code frame} is invalid
      */
-    public static Answer readAnswer(Bytes frame) {
+    public static ProofResponse decodeResponse(Bytes frame) {
         WireReader in = new WireReader(frame);
-        in.u8("code", ANSWER);
-        int count = in.count("links", LINKS_MAX, Integer.BYTES);
+        in.u8("code", RESPONSE_CODE);
+        int count = in.count("links", PROOFS_MAX, Integer.BYTES);
         List<Link> links = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             if (!(Codec.decode(in.bytes("link", Limits.FRAME_BYTES_MAX)) instanceof Link link)) {
@@ -180,8 +181,8 @@ public final class EraProofChain {
         } catch (IllegalArgumentException e) {
             throw new MalformedMessage(Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }
-        in.end();
-        return new Answer(links, successions);
+        in.requireEnd();
+        return new ProofResponse(links, successions);
     }
 
     /**
@@ -196,34 +197,34 @@ public final class EraProofChain {
      * signing a plan whose era has not started or whose link is in the next response, and that link can only be
      * verified with the earlier key.
      *
-     * @param known the trusted configuration, or {@link Reached#next} from the same replica's previous response
+     * @param known the trusted configuration, or {@link ChainProgress#cursor} from the same replica's previous response
      */
-    public static Reached follow(ClusterConfig known, Answer shown, SignatureScheme scheme) {
-        Successors administrators = new Successors(known, shown.successions(), scheme);
-        Reached reached = new Reached(known, known);
+    public static ChainProgress verifyChain(ClusterConfig known, ProofResponse shown, SignatureScheme scheme) {
+        SuccessionWalker administrators = new SuccessionWalker(known, shown.successions(), scheme);
+        ChainProgress reached = new ChainProgress(known, known);
         try {
-            for (Link link : shown.links()) {
+            for (Link link : shown.proofs()) {
                 ClusterConfig newest = reached.proven();
                 if (link.plan().plan().era() <= newest.era().number()) {
                     continue;
                 }
-                if (Renewal.signer(newest.era().recovery(), link.plan()).isPresent()) {
+                if (Renewal.signingAgent(newest.era().recovery(), link.plan()).isPresent()) {
                     if (!isProvenRenewal(newest, link, scheme)) {
                         break;
                     }
                     ClusterConfig renewed = newest.next(link);
-                    reached = new Reached(renewed, renewed);
+                    reached = new ChainProgress(renewed, renewed);
                     continue;
                 }
-                administrators.seek(link.plan().approvals());
-                ClusterConfig before = newest.with(administrators.now());
-                reached = new Reached(newest, before);
+                administrators.advanceToApprovers(link.plan().approvals());
+                ClusterConfig before = newest.with(administrators.current());
+                reached = new ChainProgress(newest, before);
                 if (!isProven(before, link, scheme)) {
                     break;
                 }
-                administrators.trustThose();
+                administrators.trustCurrent();
                 ClusterConfig next = before.next(link);
-                reached = new Reached(next, next);
+                reached = new ChainProgress(next, next);
             }
         } catch (ConfigException e) {
             // If the response omits changes, two nodes can appear to share a key. Return the part that is proven.
@@ -234,7 +235,7 @@ public final class EraProofChain {
 
     private static boolean isProvenRenewal(ClusterConfig before, Link link, SignatureScheme scheme) {
         RecoveryPolicy policy = before.era().recovery();
-        return Renewal.signer(policy, link.plan())
+        return Renewal.signingAgent(policy, link.plan())
                         .filter(agent -> Renewal.replacesOnlyOwnKey(
                                 before.replicas(), policy, agent, link.plan().plan()))
                         .isPresent()

@@ -7,7 +7,7 @@ import io.pbft.protocol.Emitted;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.Place;
-import io.pbft.protocol.message.client.Events.Mark;
+import io.pbft.protocol.message.client.Events.ChainMark;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.ArrayList;
@@ -28,45 +28,45 @@ import java.util.List;
  */
 public final class EventChain {
     /** The encoded size of a link without its events. */
-    public static final int LINK_BYTES = 2 * Long.BYTES + Integer.BYTES;
+    public static final int LINK_HEADER_BYTES = 2 * Long.BYTES + Integer.BYTES;
 
-    private static final int EVENT_BYTES = 4 * Integer.BYTES;
+    private static final int EVENT_OVERHEAD_BYTES = 4 * Integer.BYTES;
 
-    private final boolean full;
-    private final List<Mark> marks = new ArrayList<>();
+    private final boolean recordsEvents;
+    private final List<ChainMark> marks = new ArrayList<>();
     private final WireWriter content = new WireWriter();
-    private Digest last = Digest.ZERO;
+    private Digest lastDigest = Digest.ZERO;
 
     /** A decoded link with its digest. */
     public record Link(List<Emitted> events, Digest digest) {
         /** Returns the position of the last event. */
-        public Place place() {
+        public Place lastPosition() {
             return events.get(events.size() - 1).place();
         }
     }
 
-    /** Creates an empty chain, which records the events if {@code full} is true and otherwise only digests. */
-    public EventChain(boolean full) {
-        this.full = full;
+    /** Creates an empty chain, which records the events if {@code recordsEvents} is true and otherwise only digests. */
+    public EventChain(boolean recordsEvents) {
+        this.recordsEvents = recordsEvents;
     }
 
     /** Appends a link with the events of one batch, which must be non-empty and in order. */
     public void add(List<Emitted> events) {
         WireWriter link = WireWriter.scratch();
-        link.digest(last);
+        link.digest(lastDigest);
         put(link, events);
-        last = link.digest();
-        marks.add(new Mark(events.get(events.size() - 1).place(), last));
-        if (full) {
+        lastDigest = link.digest();
+        marks.add(new ChainMark(events.get(events.size() - 1).place(), lastDigest));
+        if (recordsEvents) {
             content.append(link, Digest.SIZE);
         }
     }
 
-    public List<Mark> marks() {
+    public List<ChainMark> marks() {
         return marks;
     }
 
-    /** Returns the encoded chain, which {@link #links} decodes. */
+    /** Returns the encoded chain, which {@link #decodeLinks} decodes. */
     public Bytes content() {
         return content.toBytes();
     }
@@ -76,15 +76,15 @@ public final class EventChain {
      *
      * @throws io.pbft.protocol.MalformedMessage if {@code content} is invalid
      */
-    public static List<Link> links(Bytes content) {
+    public static List<Link> decodeLinks(Bytes content) {
         WireReader in = new WireReader(content);
         List<Link> links = new ArrayList<>();
         Digest last = Digest.ZERO;
         while (in.remaining() > 0) {
             int start = in.position();
-            List<Emitted> events = get(in);
+            List<Emitted> events = readLink(in);
             if (!links.isEmpty()
-                    && links.get(links.size() - 1).place().seq()
+                    && links.get(links.size() - 1).lastPosition().seq()
                             >= events.get(0).place().seq()) {
                 throw in.malformed(
                         Reason.OUT_OF_ORDER,
@@ -94,7 +94,7 @@ public final class EventChain {
             }
             WireWriter link = WireWriter.scratch();
             link.digest(last);
-            link.raw(in.since(start));
+            link.raw(in.bytesSince(start));
             last = link.digest();
             links.add(new Link(events, last));
         }
@@ -103,12 +103,12 @@ public final class EventChain {
 
     /** Returns the encoded size of an event. */
     public static int bytes(Emitted event) {
-        return EVENT_BYTES + event.key().size() + event.body().size();
+        return EVENT_OVERHEAD_BYTES + event.key().size() + event.body().size();
     }
 
     /** Returns the encoded size of a link with these events. */
     public static long bytes(List<Emitted> events) {
-        long bytes = LINK_BYTES;
+        long bytes = LINK_HEADER_BYTES;
         for (Emitted event : events) {
             bytes += bytes(event);
         }
@@ -143,10 +143,10 @@ public final class EventChain {
      *
      * @throws io.pbft.protocol.MalformedMessage if the encoding is invalid
      */
-    public static List<Emitted> get(WireReader in) {
+    public static List<Emitted> readLink(WireReader in) {
         long seq = in.i64("seq");
         long timeMillis = in.i64("timeMillis");
-        int count = in.count("events", Integer.MAX_VALUE, EVENT_BYTES);
+        int count = in.count("events", Integer.MAX_VALUE, EVENT_OVERHEAD_BYTES);
         if (count == 0) {
             throw in.malformed(Reason.OUT_OF_RANGE, "events", "at least 1", count);
         }

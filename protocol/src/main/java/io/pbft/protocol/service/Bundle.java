@@ -87,7 +87,7 @@ public final class Bundle {
             for (int i = 0; i < count; i++) {
                 parts.add(in.bytes("part", partBytesMax));
             }
-            in.end();
+            in.requireEnd();
             return parts;
         } catch (MalformedMessage e) {
             throw new IllegalArgumentException("this is no bundle: " + e.getMessage(), e);

@@ -26,12 +26,12 @@ public interface Format<T> {
 
     /** Returns the format that leaves bytes unchanged. */
     static Format<Bytes> bytes() {
-        return new SteppedFormat<>("bytes", bytes -> bytes, bytes -> bytes);
+        return new FunctionFormat<>("bytes", bytes -> bytes, bytes -> bytes);
     }
 
     /** Returns the format for UTF-8 text. */
     static Format<String> text() {
-        return new SteppedFormat<>("text", Bytes::utf8, Bytes::toUtf8);
+        return new FunctionFormat<>("text", Bytes::utf8, Bytes::toUtf8);
     }
 
     /**
@@ -82,7 +82,7 @@ public interface Format<T> {
      * order.
      */
     static <T> Format<T> of(Class<T> type, Step<T, byte[]> encode, Step<byte[], T> decode) {
-        return new SteppedFormat<>(
+        return new FunctionFormat<>(
                 type.getSimpleName(),
                 value -> Bytes.wrap(encode.apply(value)),
                 bytes -> decode.apply(bytes.toByteArray()));

@@ -27,17 +27,17 @@ import java.util.stream.Stream;
  * therefore needs a new dialect, which an application adopts with a new version of its service.
  */
 final class JsonFormat<T> implements Format<T> {
-    private final String what;
+    private final String typeName;
     private final ObjectReader reader;
     private final ObjectWriter writer;
     private final boolean canonical;
 
     /** A mix-in that adds the "type" property to the subtypes of a sealed type. */
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
-    private interface Named {}
+    private interface TypePropertyMixIn {}
 
     private JsonFormat(Class<T> type, JsonMapper mapper, boolean canonical) {
-        this.what = type.getSimpleName();
+        this.typeName = type.getSimpleName();
         this.reader = mapper.readerFor(type);
         this.writer = mapper.writerFor(type);
         this.canonical = canonical;
@@ -88,7 +88,7 @@ final class JsonFormat<T> implements Format<T> {
     }
 
     private static void addSubtypes(JsonMapper.Builder mapper, Class<?> parent, List<Class<?>> subtypes) {
-        mapper.addMixIn(parent, Named.class);
+        mapper.addMixIn(parent, TypePropertyMixIn.class);
         subtypes.forEach(subtype -> mapper.registerSubtypes(new NamedType(subtype, subtype.getSimpleName())));
     }
 
@@ -115,14 +115,14 @@ final class JsonFormat<T> implements Format<T> {
     @Override
     public Bytes encode(T value) {
         if (canonical && value == null) {
-            throw new IllegalArgumentException("Cannot encode null as " + what + ".");
+            throw new IllegalArgumentException("Cannot encode null as " + typeName + ".");
         }
         try {
             return Bytes.wrap(writer.writeValueAsBytes(value));
         } catch (JsonProcessingException e) {
             String why = e.getCause() instanceof JsonRecords.NullComponentException missing
                     ? missing.getMessage()
-                    : "this " + what + " cannot be written as JSON";
+                    : "this " + typeName + " cannot be written as JSON";
             throw new IllegalArgumentException(why, e);
         }
     }
@@ -139,9 +139,9 @@ final class JsonFormat<T> implements Format<T> {
             Throwable cause = canonical && !(e instanceof ValueInstantiationException) ? null : e.getCause();
             String why = cause != null && cause.getClass() == IllegalArgumentException.class
                     ? cause.getMessage()
-                    : "this is no " + what;
+                    : "this is no " + typeName;
             throw new IllegalArgumentException(why, e);
         }
-        throw new IllegalArgumentException("this is no " + what);
+        throw new IllegalArgumentException("this is no " + typeName);
     }
 }

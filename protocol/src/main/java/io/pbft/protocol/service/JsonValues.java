@@ -36,25 +36,25 @@ import org.jspecify.annotations.Nullable;
 /** Adds {@link Bytes}, {@link Optional} and {@code java.time} values to canonical JSON. */
 final class JsonValues {
     /** ZonedDateTime and ZoneId are absent because parsing them depends on each JDK's time zone database. */
-    private static final List<Text<?>> TEXTS = List.of(
-            new Text<>(
+    private static final List<TextType<?>> TEXT_TYPES = List.of(
+            new TextType<>(
                     Bytes.class,
                     bytes -> Base64.getEncoder().encodeToString(bytes.toByteArray()),
                     text -> Bytes.wrap(Base64.getDecoder().decode(text))),
-            new Text<>(Instant.class, Instant::toString, Instant::parse),
-            new Text<>(Duration.class, Duration::toString, Duration::parse),
-            new Text<>(Period.class, Period::toString, Period::parse),
-            new Text<>(LocalDate.class, LocalDate::toString, LocalDate::parse),
-            new Text<>(LocalTime.class, LocalTime::toString, LocalTime::parse),
-            new Text<>(LocalDateTime.class, LocalDateTime::toString, LocalDateTime::parse),
-            new Text<>(OffsetTime.class, OffsetTime::toString, OffsetTime::parse),
-            new Text<>(OffsetDateTime.class, OffsetDateTime::toString, OffsetDateTime::parse));
+            new TextType<>(Instant.class, Instant::toString, Instant::parse),
+            new TextType<>(Duration.class, Duration::toString, Duration::parse),
+            new TextType<>(Period.class, Period::toString, Period::parse),
+            new TextType<>(LocalDate.class, LocalDate::toString, LocalDate::parse),
+            new TextType<>(LocalTime.class, LocalTime::toString, LocalTime::parse),
+            new TextType<>(LocalDateTime.class, LocalDateTime::toString, LocalDateTime::parse),
+            new TextType<>(OffsetTime.class, OffsetTime::toString, OffsetTime::parse),
+            new TextType<>(OffsetDateTime.class, OffsetDateTime::toString, OffsetDateTime::parse));
 
     private JsonValues() {}
 
     /** Returns whether canonical JSON adds support for this type, as a string. */
     static boolean isText(Class<?> type) {
-        return TEXTS.stream().anyMatch(text -> text.type() == type);
+        return TEXT_TYPES.stream().anyMatch(text -> text.type() == type);
     }
 
     static SimpleModule module() {
@@ -66,12 +66,12 @@ final class JsonValues {
                 context.addDeserializers(new OptionalDeserializers());
             }
         };
-        TEXTS.forEach(text -> text.addTo(module));
+        TEXT_TYPES.forEach(text -> text.addTo(module));
         return module;
     }
 
     /** A type that is written as a string, both as a value and as a map key. */
-    private record Text<T>(Class<T> type, Function<T, String> print, Function<String, T> parse) {
+    private record TextType<T>(Class<T> type, Function<T, String> print, Function<String, T> parse) {
         void addTo(SimpleModule module) {
             module.addSerializer(type, new JsonSerializer<T>() {
                 @Override

@@ -20,7 +20,7 @@ import java.time.Duration;
 public sealed interface Timer {
     /** The service definition for clients. The replicas must run the {@code Timers} layer. */
     Service<Timer, Standing> SERVICE =
-            Service.of(new SteppedFormat<>("timer", Timer::encode, Timer::decode), Format.json(Standing.class));
+            Service.of(new FunctionFormat<>("timer", Timer::encode, Timer::decode), Format.json(Standing.class));
 
     /** The first byte of timer operations. No UTF-8 text, JSON or Protocol Buffers message starts with it. */
     byte MARK = (byte) 0xF7;
@@ -109,7 +109,7 @@ public sealed interface Timer {
         Timer timer = code == 0
                 ? new Set(name, Duration.ofMillis(in.i64("after")), in.bytes("operation", Limits.OPERATION_BYTES_MAX))
                 : code == 1 ? new Cancel(name) : new Ask(name);
-        in.end();
+        in.requireEnd();
         return timer;
     }
 }

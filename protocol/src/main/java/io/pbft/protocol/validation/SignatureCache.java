@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.LongAdder;
 public final class SignatureCache {
     private static final int SET_ENTRIES_MAX = 8;
 
-    private final Entries[] sets;
+    private final CacheSet[] sets;
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
 
@@ -34,21 +34,21 @@ public final class SignatureCache {
         if (entriesMax < 0) {
             throw new IllegalArgumentException("a cache has at least 0 entries, not " + entriesMax);
         }
-        sets = new Entries[Math.max(1, entriesMax / SET_ENTRIES_MAX)];
+        sets = new CacheSet[Math.max(1, entriesMax / SET_ENTRIES_MAX)];
         for (int i = 0; i < sets.length; i++) {
-            sets[i] = new Entries(Math.min(entriesMax, SET_ENTRIES_MAX));
+            sets[i] = new CacheSet(Math.min(entriesMax, SET_ENTRIES_MAX));
         }
     }
 
     /** Returns whether the key was added and has not been evicted. */
     public boolean has(Key key) {
-        boolean known = set(key).has(key);
+        boolean known = setFor(key).has(key);
         (known ? hits : misses).increment();
         return known;
     }
 
     public void add(Key key) {
-        set(key).add(key);
+        setFor(key).add(key);
     }
 
     public long hits() {
@@ -61,13 +61,13 @@ public final class SignatureCache {
 
     public int size() {
         int size = 0;
-        for (Entries set : sets) {
+        for (CacheSet set : sets) {
             size += set.size();
         }
         return size;
     }
 
-    private Entries set(Key key) {
+    private CacheSet setFor(Key key) {
         return sets[Math.floorMod(key.hash, sets.length)];
     }
 
@@ -87,26 +87,26 @@ public final class SignatureCache {
     }
 
     /** One set, with its keys packed into a single array. */
-    private static final class Entries {
+    private static final class CacheSet {
         private final int entriesMax;
 
         /** Allocated on the first insertion, because most caches stay almost empty. */
         @GuardedBy("this")
         private byte[] keys = {};
 
-        /** The value of {@link #uses} at the last access to each key. */
+        /** The value of {@link #accessCounter} at the last access to each key. */
         @GuardedBy("this")
-        private final long[] lastUse;
+        private final long[] lastAccess;
 
         @GuardedBy("this")
-        private long uses;
+        private long accessCounter;
 
         @GuardedBy("this")
         private int size;
 
-        Entries(int entriesMax) {
+        CacheSet(int entriesMax) {
             this.entriesMax = entriesMax;
-            this.lastUse = new long[entriesMax];
+            this.lastAccess = new long[entriesMax];
         }
 
         synchronized boolean has(Key key) {
@@ -114,7 +114,7 @@ public final class SignatureCache {
             if (place < 0) {
                 return false;
             }
-            lastUse[place] = ++uses;
+            lastAccess[place] = ++accessCounter;
             return true;
         }
 
@@ -127,7 +127,7 @@ public final class SignatureCache {
             }
             int place = size < entriesMax ? size++ : leastRecentlyUsed();
             System.arraycopy(key.bytes, 0, keys, place * Key.BYTES, Key.BYTES);
-            lastUse[place] = ++uses;
+            lastAccess[place] = ++accessCounter;
         }
 
         synchronized int size() {
@@ -148,7 +148,7 @@ public final class SignatureCache {
         private int leastRecentlyUsed() {
             int least = 0;
             for (int i = 1; i < size; i++) {
-                if (lastUse[i] < lastUse[least]) {
+                if (lastAccess[i] < lastAccess[least]) {
                     least = i;
                 }
             }

@@ -70,7 +70,7 @@ public final class WireReader {
 
     /** Reads any byte. */
     public byte raw(String field) {
-        need(1, field);
+        requireRemaining(1, field);
         return source.get(position++);
     }
 
@@ -112,7 +112,7 @@ public final class WireReader {
 
     /** Reads any i64. */
     public long anyI64(String field) {
-        need(Long.BYTES, field);
+        requireRemaining(Long.BYTES, field);
         long value = source.getLong(position);
         position += Long.BYTES;
         return value;
@@ -135,7 +135,7 @@ public final class WireReader {
     }
 
     public Digest digest(String field) {
-        need(Digest.SIZE, field);
+        requireRemaining(Digest.SIZE, field);
         Digest digest = Digest.copyOf(source, position);
         position += Digest.SIZE;
         return digest;
@@ -143,7 +143,7 @@ public final class WireReader {
 
     /** Reads a digest. Returns {@code likely} instead of a copy if the two are equal. */
     public Digest digest(String field, Digest likely) {
-        need(Digest.SIZE, field);
+        requireRemaining(Digest.SIZE, field);
         if (!likely.isAt(source, position)) {
             return digest(field);
         }
@@ -152,7 +152,7 @@ public final class WireReader {
     }
 
     public Signature signature(String field) {
-        need(Signature.SIZE, field);
+        requireRemaining(Signature.SIZE, field);
         Signature signature = Signature.copyOf(source, position);
         position += Signature.SIZE;
         return signature;
@@ -161,7 +161,7 @@ public final class WireReader {
     /** Reads a u32 length of at most {@code max}, followed by that many bytes. */
     public Bytes bytes(String field, int max) {
         int length = skipBytes(field, max);
-        Bytes found = since(position - length);
+        Bytes found = bytesSince(position - length);
         return sharing == Sharing.SLICES ? found.compact() : found;
     }
 
@@ -171,7 +171,7 @@ public final class WireReader {
         if (length < 0 || length > max) {
             throw malformed(Reason.TOO_LONG, field, "at most " + max, Integer.toUnsignedLong(length));
         }
-        need(length, field);
+        requireRemaining(length, field);
         position += length;
         return length;
     }
@@ -180,18 +180,18 @@ public final class WireReader {
      * Returns the bytes read since {@code from}, an earlier {@link #position}. The result is a {@link Bytes#view} of
      * the source, or a copy if the source is mutable.
      */
-    public Bytes since(int from) {
+    public Bytes bytesSince(int from) {
         Bytes read = source.view(from, position);
         return sharing == Sharing.NOTHING ? Bytes.wrap(read.toByteArray()) : read;
     }
 
     /** Returns the whole source, or empty if it is mutable. */
-    public Optional<Bytes> whole() {
+    public Optional<Bytes> immutableSource() {
         return sharing == Sharing.NOTHING ? Optional.empty() : Optional.of(source);
     }
 
     /** Checks that all input has been read. */
-    public void end() {
+    public void requireEnd() {
         if (position != end) {
             throw new MalformedMessage(
                     Reason.TRAILING_BYTES, (end - position) + " bytes after the end at byte " + position);
@@ -205,13 +205,13 @@ public final class WireReader {
     }
 
     private int int32(String field) {
-        need(Integer.BYTES, field);
+        requireRemaining(Integer.BYTES, field);
         int value = source.getInt(position);
         position += Integer.BYTES;
         return value;
     }
 
-    private void need(int bytes, String field) {
+    private void requireRemaining(int bytes, String field) {
         if (remaining() < bytes) {
             throw new MalformedMessage(
                     Reason.TRUNCATED,

@@ -21,7 +21,7 @@ public final class WireWriter {
     private static final int INITIAL_BYTES = 64;
 
     /** An array larger than this is not reused. */
-    private static final int KEPT_BYTES_MAX = 2 << 20;
+    private static final int REUSED_BYTES_MAX = 2 << 20;
 
     private static final ThreadLocal<WireWriter> SCRATCH = ThreadLocal.withInitial(WireWriter::new);
 
@@ -38,7 +38,7 @@ public final class WireWriter {
     /** Discards the contents. The array is reused unless it is very large. */
     public void clear() {
         size = 0;
-        if (buffer.length > KEPT_BYTES_MAX) {
+        if (buffer.length > REUSED_BYTES_MAX) {
             buffer = new byte[INITIAL_BYTES];
         }
     }
@@ -56,7 +56,7 @@ public final class WireWriter {
     }
 
     /** Returns a view of the contents, which is valid until the next write. */
-    public ByteBuffer written() {
+    public ByteBuffer asByteBuffer() {
         return ByteBuffer.wrap(buffer, 0, size).asReadOnlyBuffer();
     }
 
@@ -74,24 +74,24 @@ public final class WireWriter {
         if (value < 0 || value > 0xff) {
             throw new IllegalArgumentException("not a byte: " + value);
         }
-        room(1);
+        ensureCapacity(1);
         buffer[size++] = (byte) value;
     }
 
     public void raw(byte value) {
-        room(1);
+        ensureCapacity(1);
         buffer[size++] = value;
     }
 
     /** Writes {@code content} without a length prefix. */
     public void raw(Bytes content) {
-        room(content.size());
+        ensureCapacity(content.size());
         content.copyTo(buffer, size);
         size += content.size();
     }
 
     public void raw(byte[] content) {
-        room(content.length);
+        ensureCapacity(content.length);
         System.arraycopy(content, 0, buffer, size, content.length);
         size += content.length;
     }
@@ -99,7 +99,7 @@ public final class WireWriter {
     /** Appends the contents of {@code other}, starting at offset {@code from}. */
     public void append(WireWriter other, int from) {
         int bytes = other.size - from;
-        room(bytes);
+        ensureCapacity(bytes);
         System.arraycopy(other.buffer, from, buffer, size, bytes);
         size += bytes;
     }
@@ -117,25 +117,25 @@ public final class WireWriter {
         if (value < 0) {
             throw new IllegalArgumentException("negative: " + value);
         }
-        room(Integer.BYTES);
+        ensureCapacity(Integer.BYTES);
         U32.set(buffer, size, value);
         size += Integer.BYTES;
     }
 
     public void i64(long value) {
-        room(Long.BYTES);
+        ensureCapacity(Long.BYTES);
         I64.set(buffer, size, value);
         size += Long.BYTES;
     }
 
     public void digest(Digest digest) {
-        room(Digest.SIZE);
+        ensureCapacity(Digest.SIZE);
         digest.copyTo(buffer, size);
         size += Digest.SIZE;
     }
 
     public void signature(Signature signature) {
-        room(Signature.SIZE);
+        ensureCapacity(Signature.SIZE);
         signature.copyTo(buffer, size);
         size += Signature.SIZE;
     }
@@ -143,12 +143,12 @@ public final class WireWriter {
     /** Writes {@code content} with a u32 length prefix. */
     public void bytes(Bytes content) {
         u32(content.size());
-        room(content.size());
+        ensureCapacity(content.size());
         content.copyTo(buffer, size);
         size += content.size();
     }
 
-    private void room(int bytes) {
+    private void ensureCapacity(int bytes) {
         int needed = Math.addExact(size, bytes);
         if (needed > buffer.length) {
             long doubled = Math.min(2L * buffer.length, Integer.MAX_VALUE - 16);

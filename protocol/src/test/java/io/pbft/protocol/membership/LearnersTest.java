@@ -38,15 +38,15 @@ class LearnersTest {
     }
 
     private static Request ready(int client) {
-        return new Request(client, 1L << 20, 1, 1, -1, List.of(new AdminOperation.Ready().encode()));
+        return new Request(client, 1L << 20, 1, 1, -1, List.of(new AdminOperation.LearnerReady().encode()));
     }
 
     @Test
     void learnerMayFetchStateAndReportReadiness() {
-        Map<Integer, PublicKey> served = Map.of(Learners.client(4), key);
+        Map<Integer, PublicKey> served = Map.of(Learners.clientId(4), key);
         Signed<Request> ready = cluster.sealer(JOINING)
                 .asLearner()
-                .seal(ready(Learners.client(4)))
+                .seal(ready(Learners.clientId(4)))
                 .message();
         for (Message message :
                 List.of(new Status(0, false, 0, 0, true), new StateFetch(4, List.of(Bytes.EMPTY)), ready)) {
@@ -63,7 +63,7 @@ class LearnersTest {
     @Test
     void learnerMaySendNoOtherMessages() {
         Map<Integer, PublicKey> served =
-                Map.of(Learners.client(4), key, 0, cluster.config().key(NodeId.client(0)));
+                Map.of(Learners.clientId(4), key, 0, cluster.config().key(NodeId.client(0)));
         Digest digest = Digest.of(Bytes.utf8("batch"));
         for (Message message : List.of(
                 cluster.sealer(JOINING).seal(new Commit(0, 1, digest, 4)).message(),

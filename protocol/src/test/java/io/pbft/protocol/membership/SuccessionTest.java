@@ -6,9 +6,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.CheapScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
+import io.pbft.protocol.FakeSignatureScheme;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that a client with any earlier administrator keys can find the current ones, even if keys are reused. */
 class SuccessionTest {
-    private final CheapScheme scheme = new CheapScheme();
+    private final FakeSignatureScheme scheme = new FakeSignatureScheme();
     private final TestCluster cluster = new TestCluster(4, 1, ProtocolParameters.DEFAULT, scheme);
 
     /** The history of a cluster, as its replicas store it. */
@@ -74,10 +74,10 @@ class SuccessionTest {
             long seq = era.base().seq() + 320;
             List<Signed<Checkpoint>> proof = new ArrayList<>();
             for (int id = 0; id < 3; id++) {
-                Checkpoint.Border border = new Checkpoint.Border(seq, plan.digest());
+                Checkpoint.Boundary boundary = new Checkpoint.Boundary(seq, plan.digest());
                 proof.add(cluster.sealer(NodeId.replica(id))
                         .in(era)
-                        .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), Optional.of(border)))
+                        .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), Optional.of(boundary)))
                         .message());
             }
             links.add(new Link(plan.approve(now.clusterId(), by), new CheckpointCertificate(seq, Digest.ZERO, proof)));
@@ -92,22 +92,26 @@ class SuccessionTest {
             ClusterConfig from = known;
             boolean more = true;
             while (more) {
-                Optional<Bytes> answer = EraProofChain.answer(
-                        EraProofChain.readQuestion(EraProofChain.question(from)).orElseThrow(), links, successions);
+                Optional<Bytes> answer = EraProofChain.respond(
+                        EraProofChain.decodeRequest(EraProofChain.encodeRequest(from))
+                                .orElseThrow(),
+                        links,
+                        successions);
                 if (answer.isEmpty()) {
                     return newest;
                 }
-                EraProofChain.Answer all = EraProofChain.readAnswer(answer.get());
+                EraProofChain.ProofResponse all = EraProofChain.decodeResponse(answer.get());
                 int shown = Math.min(shownAtOnce, all.successions().size());
-                EraProofChain.Reached reached = EraProofChain.follow(
+                EraProofChain.ChainProgress reached = EraProofChain.verifyChain(
                         from,
-                        new EraProofChain.Answer(all.links(), all.successions().subList(0, shown)),
+                        new EraProofChain.ProofResponse(
+                                all.proofs(), all.successions().subList(0, shown)),
                         scheme);
                 if (reached.proven().era().number() > newest.era().number()) {
                     newest = reached.proven();
                 }
-                more = reached.isBehind(from);
-                from = reached.next();
+                more = reached.isAheadOf(from);
+                from = reached.cursor();
             }
             return newest;
         }
@@ -180,14 +184,17 @@ class SuccessionTest {
             history.change(place, change / 2 % 3, List.of(history.administrators.get(place)));
         }
         history.border(List.of(history.administrators.get(0)));
-        assertThat(verifications(first, new EraProofChain.Answer(history.links, history.successions), 1))
+        assertThat(verifications(first, new EraProofChain.ProofResponse(history.links, history.successions), 1))
                 .isLessThan(3_010);
     }
 
     /** Returns the number of verifications needed to follow a response, which must lead to {@code era}. */
-    private long verifications(ClusterConfig known, EraProofChain.Answer shown, long era) {
+    private long verifications(ClusterConfig known, EraProofChain.ProofResponse shown, long era) {
         long before = scheme.verifications();
-        assertThat(EraProofChain.follow(known, shown, scheme).proven().era().number())
+        assertThat(EraProofChain.verifyChain(known, shown, scheme)
+                        .proven()
+                        .era()
+                        .number())
                 .isEqualTo(era);
         return scheme.verifications() - before;
     }
@@ -204,7 +211,7 @@ class SuccessionTest {
                 unsigned.approve(first.clusterId(), List.of(key(1, 7))),
                 history.links.get(0).border());
         List<Succession> copies = Collections.nCopies(1_000, history.successions.get(0));
-        assertThat(verifications(first, new EraProofChain.Answer(List.of(lie), copies), 0))
+        assertThat(verifications(first, new EraProofChain.ProofResponse(List.of(lie), copies), 0))
                 .isLessThan(10);
     }
 
@@ -221,10 +228,12 @@ class SuccessionTest {
         Succession second =
                 new Succession(3, new Change(returned, Long.MAX_VALUE).approve(first.clusterId(), List.of(key(1, 0))));
         history.border(List.of(key(0, 1)));
-        EraProofChain.Answer shown = new EraProofChain.Answer(history.links, List.of(second));
-        assertThat(EraProofChain.follow(first, shown, scheme)).isEqualTo(new EraProofChain.Reached(first, first));
-        EraProofChain.Answer all = new EraProofChain.Answer(history.links, List.of(history.successions.get(0), second));
-        assertThat(EraProofChain.follow(first, all, scheme).proven().era()).isEqualTo(history.now.era());
+        EraProofChain.ProofResponse shown = new EraProofChain.ProofResponse(history.links, List.of(second));
+        assertThat(EraProofChain.verifyChain(first, shown, scheme))
+                .isEqualTo(new EraProofChain.ChainProgress(first, first));
+        EraProofChain.ProofResponse all =
+                new EraProofChain.ProofResponse(history.links, List.of(history.successions.get(0), second));
+        assertThat(EraProofChain.verifyChain(first, all, scheme).proven().era()).isEqualTo(history.now.era());
     }
 
     /**
@@ -241,10 +250,12 @@ class SuccessionTest {
             List<Succession> lies = new ArrayList<>();
             for (Succession one : history.successions) {
                 if (random.nextInt(4) > 0) {
-                    lies.add(new Succession(random.nextInt(4) > 0 ? one.number() : random.nextInt(40), one.change()));
+                    lies.add(new Succession(
+                            random.nextInt(4) > 0 ? one.configuration() : random.nextInt(40), one.change()));
                 }
             }
-            ClusterConfig believed = EraProofChain.follow(first, new EraProofChain.Answer(history.links, lies), scheme)
+            ClusterConfig believed = EraProofChain.verifyChain(
+                            first, new EraProofChain.ProofResponse(history.links, lies), scheme)
                     .proven();
             misled += history.follow(believed, Integer.MAX_VALUE).era().equals(history.now.era()) ? 0 : 1;
             assertThat(history.follow(believed.with(first.administrators()), Integer.MAX_VALUE)

@@ -82,7 +82,7 @@ class EquivocationTest {
         Equivocation evidence =
                 new Equivocation(cluster.sign(new Commit(3, 7, A, 2)), cluster.sign(new Commit(3, 7, B, 2)));
         Bytes file = evidence.encode();
-        assertThat(Equivocation.isOne(file)).isTrue();
+        assertThat(Equivocation.hasMagic(file)).isTrue();
         Equivocation read = Equivocation.decode(file);
         assertThat(read).isEqualTo(evidence);
         assertThat(read.accused()).isEqualTo(NodeId.replica(2));
@@ -125,6 +125,6 @@ class EquivocationTest {
             }
         }
         assertThat(accepted).isPositive();
-        assertThat(Equivocation.isOne(Bytes.utf8("{\"receipt\""))).isFalse();
+        assertThat(Equivocation.hasMagic(Bytes.utf8("{\"receipt\""))).isFalse();
     }
 }

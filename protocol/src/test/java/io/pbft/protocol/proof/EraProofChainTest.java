@@ -7,10 +7,10 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.Administrators;
-import io.pbft.protocol.CheapScheme;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.Era;
+import io.pbft.protocol.FakeSignatureScheme;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 class EraProofChainTest {
     private static final int CHANGES = 6;
 
-    private final SignatureScheme scheme = new CheapScheme();
+    private final SignatureScheme scheme = new FakeSignatureScheme();
     private final Signer administrator = signer("administrator");
 
     /** The signers of the current members, by ID. */
@@ -88,13 +88,13 @@ class EraProofChainTest {
     private Link link(Plan plan, Signer approves) {
         Era era = newest.era();
         long seq = era.base().seq() + 320;
-        Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(seq, plan.digest()));
+        Optional<Checkpoint.Boundary> boundary = Optional.of(new Checkpoint.Boundary(seq, plan.digest()));
         List<Signed<Checkpoint>> proof = new ArrayList<>();
         for (int id = 0; id < 3; id++) {
             Signer signer = replicas.get(id);
             proof.add(new Sealer(newest.clusterId(), NodeId.replica(id), signer)
                     .in(era)
-                    .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), border))
+                    .seal(new Checkpoint(seq, Digest.ZERO, id, era.number(), boundary))
                     .message());
         }
         return new Link(
@@ -130,7 +130,7 @@ class EraProofChainTest {
     }
 
     private ClusterConfig follow(ClusterConfig known, List<Link> shown, Succession... successions) {
-        return EraProofChain.follow(known, new EraProofChain.Answer(shown, List.of(successions)), scheme)
+        return EraProofChain.verifyChain(known, new EraProofChain.ProofResponse(shown, List.of(successions)), scheme)
                 .proven();
     }
 
@@ -142,22 +142,22 @@ class EraProofChainTest {
                 number, new Change(registered, Long.MAX_VALUE).approve(first.clusterId(), List.of(approves)));
     }
 
-    private static EraProofChain.Known known(long era) {
-        return new EraProofChain.Known(era, 1);
+    private static EraProofChain.KnownEra known(long era) {
+        return new EraProofChain.KnownEra(era, 1);
     }
 
     @Test
     void eachLinkIsProvenByTheConfigurationBefore() {
-        Bytes answer = EraProofChain.answer(known(0), links, List.of()).orElseThrow();
-        assertThat(EraProofChain.isAnswer(answer)).isTrue();
-        assertThat(EraProofChain.follow(first, EraProofChain.readAnswer(answer), scheme)
+        Bytes answer = EraProofChain.respond(known(0), links, List.of()).orElseThrow();
+        assertThat(EraProofChain.isResponse(answer)).isTrue();
+        assertThat(EraProofChain.verifyChain(first, EraProofChain.decodeResponse(answer), scheme)
                         .proven())
                 .isEqualTo(newest);
         ClusterConfig later = first.next(links.get(0)).next(links.get(1));
-        Bytes rest = EraProofChain.answer(known(2), links, List.of()).orElseThrow();
-        assertThat(EraProofChain.readAnswer(rest).links()).isEqualTo(links.subList(2, 6));
+        Bytes rest = EraProofChain.respond(known(2), links, List.of()).orElseThrow();
+        assertThat(EraProofChain.decodeResponse(rest).proofs()).isEqualTo(links.subList(2, 6));
         assertThat(follow(later, links)).as("known links are skipped").isEqualTo(newest);
-        assertThat(EraProofChain.answer(known(6), links, List.of())).isEmpty();
+        assertThat(EraProofChain.respond(known(6), links, List.of())).isEmpty();
     }
 
     @Test
@@ -165,11 +165,11 @@ class EraProofChainTest {
         List<Link> gap = new ArrayList<>(links);
         gap.remove(3);
         assertThat(follow(first, gap).era().number()).isEqualTo(3);
-        assertThat(EraProofChain.readAnswer(
-                                EraProofChain.answer(known(0), gap, List.of()).orElseThrow())
-                        .links())
+        assertThat(EraProofChain.decodeResponse(
+                                EraProofChain.respond(known(0), gap, List.of()).orElseThrow())
+                        .proofs())
                 .hasSize(3);
-        assertThat(EraProofChain.answer(known(3), gap, List.of())).isEmpty();
+        assertThat(EraProofChain.respond(known(3), gap, List.of())).isEmpty();
     }
 
     /** The keys of all former replicas may have leaked. */
@@ -195,9 +195,9 @@ class EraProofChainTest {
         Succession toSecond = succession(9, second, administrator);
         Succession toThird = succession(12, third, second);
         links.add(link(2, signer("replica of era 7"), third));
-        Bytes answer = EraProofChain.answer(known(0), links, List.of(toSecond, toThird))
+        Bytes answer = EraProofChain.respond(known(0), links, List.of(toSecond, toThird))
                 .orElseThrow();
-        ClusterConfig found = EraProofChain.follow(first, EraProofChain.readAnswer(answer), scheme)
+        ClusterConfig found = EraProofChain.verifyChain(first, EraProofChain.decodeResponse(answer), scheme)
                 .proven();
         assertThat(found.era().number()).isEqualTo(7);
         assertThat(found.administrators()).isEqualTo(new Administrators(1, List.of(third.publicKey()), 11));
@@ -209,9 +209,9 @@ class EraProofChainTest {
         assertThat(follow(found, links, succession(9, second, third)))
                 .as("an old succession does not restore an old key")
                 .isEqualTo(found);
-        assertThat(EraProofChain.readAnswer(
-                                EraProofChain.answer(new EraProofChain.Known(7, 9), links, List.of(toSecond, toThird))
-                                        .orElseThrow())
+        assertThat(EraProofChain.decodeResponse(EraProofChain.respond(
+                                        new EraProofChain.KnownEra(7, 9), links, List.of(toSecond, toThird))
+                                .orElseThrow())
                         .successions())
                 .containsExactly(toThird);
     }
@@ -230,18 +230,19 @@ class EraProofChainTest {
         ClusterConfig asked = newest;
         int answers = 0;
         while (asked.era().number() < 7) {
-            Bytes answer = EraProofChain.answer(
-                            EraProofChain.readQuestion(EraProofChain.question(asked))
+            Bytes answer = EraProofChain.respond(
+                            EraProofChain.decodeRequest(EraProofChain.encodeRequest(asked))
                                     .orElseThrow(),
                             links,
                             all)
                     .orElseThrow();
             assertThat(answer.size()).isLessThan(2 * EraProofChain.BYTES_MAX);
-            EraProofChain.Reached reached = EraProofChain.follow(asked, EraProofChain.readAnswer(answer), scheme);
-            assertThat(reached.isBehind(asked))
+            EraProofChain.ChainProgress reached =
+                    EraProofChain.verifyChain(asked, EraProofChain.decodeResponse(answer), scheme);
+            assertThat(reached.isAheadOf(asked))
                     .as("response %d makes progress", answers)
                     .isTrue();
-            asked = reached.next();
+            asked = reached.cursor();
             answers++;
         }
         assertThat(answers).isGreaterThan(2);
@@ -252,12 +253,12 @@ class EraProofChainTest {
     void repeatedResponseEndsTheExchange() {
         Signer second = signer("second administrator");
         Link forged = link(0, signer("another thief"), signer("thief"));
-        EraProofChain.Answer shown =
-                new EraProofChain.Answer(List.of(forged), List.of(succession(9, second, administrator)));
-        EraProofChain.Reached once = EraProofChain.follow(newest, shown, scheme);
+        EraProofChain.ProofResponse shown =
+                new EraProofChain.ProofResponse(List.of(forged), List.of(succession(9, second, administrator)));
+        EraProofChain.ChainProgress once = EraProofChain.verifyChain(newest, shown, scheme);
         assertThat(once.proven()).isEqualTo(newest);
-        assertThat(once.isBehind(newest)).isTrue();
-        assertThat(EraProofChain.follow(once.next(), shown, scheme).isBehind(once.next()))
+        assertThat(once.isAheadOf(newest)).isTrue();
+        assertThat(EraProofChain.verifyChain(once.cursor(), shown, scheme).isAheadOf(once.cursor()))
                 .isFalse();
     }
 
@@ -292,13 +293,13 @@ class EraProofChainTest {
         assertThat(misled.era().number()).isEqualTo(7);
         links.add(link(3, signer("replica of era 8"), third));
         List<Succession> all = List.of(succession(9, second, administrator), succession(12, third, second));
-        Bytes answer = EraProofChain.answer(
-                        EraProofChain.readQuestion(EraProofChain.question(misled))
+        Bytes answer = EraProofChain.respond(
+                        EraProofChain.decodeRequest(EraProofChain.encodeRequest(misled))
                                 .orElseThrow(),
                         links,
                         all)
                 .orElseThrow();
-        assertThat(EraProofChain.follow(misled, EraProofChain.readAnswer(answer), scheme)
+        assertThat(EraProofChain.verifyChain(misled, EraProofChain.decodeResponse(answer), scheme)
                         .proven()
                         .era()
                         .number())
@@ -316,11 +317,12 @@ class EraProofChainTest {
         for (int i = 0; i < 1_000; i++) {
             lies.add(new Succession(9 + i, new Change.Approved(forged.change(), List.of(wrong))));
         }
-        CheapScheme counting = new CheapScheme();
-        EraProofChain.Answer shown = new EraProofChain.Answer(List.of(link(0, signer("another thief"), thief)), lies);
-        EraProofChain.Reached reached = EraProofChain.follow(newest, shown, counting);
+        FakeSignatureScheme counting = new FakeSignatureScheme();
+        EraProofChain.ProofResponse shown =
+                new EraProofChain.ProofResponse(List.of(link(0, signer("another thief"), thief)), lies);
+        EraProofChain.ChainProgress reached = EraProofChain.verifyChain(newest, shown, counting);
         assertThat(reached.proven()).isEqualTo(newest);
-        assertThat(reached.isBehind(newest)).as("no further request is needed").isFalse();
+        assertThat(reached.isAheadOf(newest)).as("no further request is needed").isFalse();
         assertThat(counting.verifications()).isOne();
     }
 
@@ -343,9 +345,10 @@ class EraProofChainTest {
 
     @Test
     void chainFramesAreDistinctFromMessages() {
-        assertThat(EraProofChain.readQuestion(EraProofChain.question(newest))).contains(known(6));
-        assertThat(EraProofChain.readQuestion(Bytes.wrap(Codec.encode(links.get(0)))))
+        assertThat(EraProofChain.decodeRequest(EraProofChain.encodeRequest(newest)))
+                .contains(known(6));
+        assertThat(EraProofChain.decodeRequest(Bytes.wrap(Codec.encode(links.get(0)))))
                 .isEmpty();
-        assertThat(EraProofChain.isAnswer(EraProofChain.question(first))).isFalse();
+        assertThat(EraProofChain.isResponse(EraProofChain.encodeRequest(first))).isFalse();
     }
 }

@@ -27,10 +27,10 @@ class EventChainTest {
     void decodedChainHasSameEventsAndDigests() {
         List<List<Emitted>> links = List.of(List.of(event(4, 0, "a"), event(4, 2, "b")), List.of(event(9, 1, "")));
         EventChain told = chain(true, links);
-        List<EventChain.Link> read = EventChain.links(told.content());
+        List<EventChain.Link> read = EventChain.decodeLinks(told.content());
         assertThat(read).extracting(EventChain.Link::events).isEqualTo(links);
         assertThat(read)
-                .extracting(link -> new Events.Mark(link.place(), link.digest()))
+                .extracting(link -> new Events.ChainMark(link.lastPosition(), link.digest()))
                 .isEqualTo(told.marks());
         assertThat(chain(false, links).marks())
                 .as("a digest-only chain has the same digests")
@@ -49,7 +49,7 @@ class EventChainTest {
     }
 
     private static Digest last(List<List<Emitted>> links) {
-        List<Events.Mark> marks = chain(false, links).marks();
+        List<Events.ChainMark> marks = chain(false, links).marks();
         return marks.get(marks.size() - 1).digest();
     }
 
@@ -57,12 +57,12 @@ class EventChainTest {
     void unorderedOrTruncatedChainIsRejected() {
         Bytes back = chain(true, List.of(List.of(event(5, 0, "b")), List.of(event(5, 1, "a"))))
                 .content();
-        assertThatThrownBy(() -> EventChain.links(back)).isInstanceOf(MalformedMessage.class);
+        assertThatThrownBy(() -> EventChain.decodeLinks(back)).isInstanceOf(MalformedMessage.class);
         Bytes twice = chain(true, List.of(List.of(event(5, 1, "b"), event(5, 1, "a"))))
                 .content();
-        assertThatThrownBy(() -> EventChain.links(twice)).isInstanceOf(MalformedMessage.class);
+        assertThatThrownBy(() -> EventChain.decodeLinks(twice)).isInstanceOf(MalformedMessage.class);
         Bytes whole = chain(true, List.of(List.of(event(5, 0, "b")))).content();
-        assertThatThrownBy(() -> EventChain.links(whole.slice(0, whole.size() - 1)))
+        assertThatThrownBy(() -> EventChain.decodeLinks(whole.slice(0, whole.size() - 1)))
                 .isInstanceOf(MalformedMessage.class);
     }
 }

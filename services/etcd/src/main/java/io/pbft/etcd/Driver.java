@@ -71,14 +71,14 @@ final class Driver {
     private final AtomicBoolean scheduled = new AtomicBoolean();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Throwable> crash = new CompletableFuture<>();
-    private final List<Runnable> leaderActions = new CopyOnWriteArrayList<>();
+    private final List<Runnable> leaderLostActions = new CopyOnWriteArrayList<>();
     private volatile ResponseHeader header;
     private volatile boolean hasLeader;
     private volatile boolean leaderLost;
     private volatile boolean stopped;
     private volatile @Nullable ScheduledFuture<?> ticks;
     private String loggedFailure = "";
-    private boolean watched;
+    private boolean hasWatched;
 
     Driver(ClientConfig config, ScheduledExecutorService loop, ClusterEtcd.Options options, long memberId) {
         long clusterId = (config.cluster().clusterId().toBytes().getLong(0) >>> 2) + 1;
@@ -100,12 +100,12 @@ final class Driver {
     }
 
     void start() {
-        ticks = loop.scheduleWithFixedDelay(this::round, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        ticks = loop.scheduleWithFixedDelay(this::runRound, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** A subscription costs each replica a request and a response per batch, so it starts with the first watch. */
     private void subscribe() {
-        var unused = client.follow(PREFIX, Place.NOW, new Notifications());
+        var unused = client.follow(PREFIX, Place.NOW, new ChangeSubscriber());
     }
 
     <T> CompletableFuture<T> call(BiConsumer<FrontEnd, Callback<T>> request) {
@@ -127,8 +127,8 @@ final class Driver {
                 listener.onError(new EtcdException(EtcdError.STOPPED));
             } else {
                 stream.target = core.watch(listener);
-                if (!watched) {
-                    watched = true;
+                if (!hasWatched) {
+                    hasWatched = true;
                     subscribe();
                 }
             }
@@ -149,7 +149,7 @@ final class Driver {
     private void schedule() {
         if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
             try {
-                loop.execute(this::round);
+                loop.execute(this::runRound);
             } catch (RejectedExecutionException e) {
                 LOG.debug("The executor of the etcd front end has been shut down", e);
                 stopped = true;
@@ -168,7 +168,7 @@ final class Driver {
         }
     }
 
-    private void round() {
+    private void runRound() {
         if (stopped) {
             return;
         }
@@ -216,7 +216,7 @@ final class Driver {
                 && core.isLeaderLost(cluster.parameters(), cluster.quorum().faulty());
         if (leaderLost && !wasLost) {
             LOG.warn("The cluster is unavailable, so calls and watches that require a leader fail");
-            leaderActions.forEach(Runnable::run);
+            leaderLostActions.forEach(Runnable::run);
         }
         EtcdException failure = core.heartbeatFailure();
         if (failure != null && failure.error() == EtcdError.REJECTED) {
@@ -235,10 +235,10 @@ final class Driver {
             case FAST -> client.read(operation, ReadMode.FAST, DEADLINE);
             case STALE -> client.read(operation, ReadMode.STALE, DEADLINE);
         };
-        var unused = reply.whenComplete((done, failure) -> toCore(() -> complete(id, done, failure)));
+        var unused = reply.whenComplete((done, failure) -> enqueueInput(() -> complete(id, done, failure)));
     }
 
-    private void toCore(Runnable input) {
+    private void enqueueInput(Runnable input) {
         enqueue(() -> {
             if (!stopped) {
                 input.run();
@@ -248,12 +248,12 @@ final class Driver {
 
     private void complete(long id, @Nullable Reply reply, @Nullable Throwable failure) {
         if (reply != null) {
-            core.answered(id, reply.result());
+            core.onResponse(id, reply.result());
         } else if (failure instanceof RejectedException rejected
                 && rejected.reason() == RejectedException.Reason.RESULTS_FULL) {
-            core.answered(id, Bytes.EMPTY);
+            core.onResponse(id, Bytes.EMPTY);
         } else {
-            core.failed(id, translate(failure));
+            core.onFailure(id, translate(failure));
         }
     }
 
@@ -296,7 +296,7 @@ final class Driver {
     }
 
     void onLeaderLost(Runnable action) {
-        leaderActions.add(action);
+        leaderLostActions.add(action);
     }
 
     /** Runs on the executor. It reports no lost leader, because clients would then close their watches for good. */
@@ -317,7 +317,7 @@ final class Driver {
         if (timer != null) {
             timer.cancel(false);
         }
-        toCore(this::stop);
+        enqueueInput(this::stop);
         client.close(Duration.ofSeconds(1));
     }
 
@@ -339,7 +339,7 @@ final class Driver {
         private Watch.@Nullable Stream target;
 
         private void forward(Consumer<Watch.Stream> action) {
-            toCore(() -> {
+            enqueueInput(() -> {
                 if (target != null) {
                     action.accept(target);
                 }
@@ -363,26 +363,26 @@ final class Driver {
     }
 
     /** Forwards the revisions that the state machine emits, so that watchers need not poll. */
-    private final class Notifications implements Follower<Emitted> {
+    private final class ChangeSubscriber implements Follower<Emitted> {
         private boolean subscribed;
 
         @Override
         public void onEvents(List<Emitted> events) {
             long revision = events.get(events.size() - 1).body().getLong(0);
-            toCore(() -> core.committed(revision));
+            enqueueInput(() -> core.onCommitted(revision));
         }
 
         @Override
         public void onQuiet(Place place, Instant asOf) {
             if (!subscribed) {
                 subscribed = true;
-                toCore(() -> core.setNotified(true));
+                enqueueInput(() -> core.setSubscribed(true));
             }
         }
 
         @Override
         public void onEnd(PbftException cause) {
-            toCore(() -> core.setNotified(false));
+            enqueueInput(() -> core.setSubscribed(false));
             if (cause instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
                 subscribe();
             }

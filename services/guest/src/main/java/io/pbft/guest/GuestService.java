@@ -11,25 +11,25 @@ public final class GuestService {
     private static final Logger LOG = LoggerFactory.getLogger(GuestService.class);
 
     /** Unchanged pages of guests may occupy one part in this many of the heap. */
-    private static final int HEAP_PARTS = 6;
+    private static final int CACHE_HEAP_DIVISOR = 6;
 
     private GuestService() {}
 
     /** Returns a state machine that logs its local events. */
     public static GuestMachine create() {
-        return new GuestMachine(Runtime.getRuntime().maxMemory() / HEAP_PARTS, new EventLogger());
+        return new GuestMachine(Runtime.getRuntime().maxMemory() / CACHE_HEAP_DIVISOR, new EventLogger());
     }
 
     private static final class EventLogger implements GuestListener {
-        private long beganNanos;
+        private long startNanos;
 
         @Override
-        public void began() {
-            beganNanos = System.nanoTime();
+        public void operationStarted() {
+            startNanos = System.nanoTime();
         }
 
         private long millis() {
-            return (System.nanoTime() - beganNanos) / 1_000_000;
+            return (System.nanoTime() - startNanos) / 1_000_000;
         }
 
         @Override

@@ -25,7 +25,7 @@ import io.pbft.protocol.service.Service;
 import io.pbft.zookeeper.core.Effects;
 import io.pbft.zookeeper.core.FrontEnd;
 import io.pbft.zookeeper.core.ProcessInfo;
-import io.pbft.zookeeper.tree.Notice;
+import io.pbft.zookeeper.tree.ChangeNotice;
 import io.pbft.zookeeper.tree.Sessions;
 import io.pbft.zookeeper.tree.TreeRequest;
 import java.io.IOException;
@@ -69,7 +69,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private static final int CONNECTIONS_MAX = 20_000;
 
     /** The fraction of the heap that the tree may use. It is below one half because two copies exist during loading. */
-    private static final double TREE_SHARE = 0.4;
+    private static final double TREE_HEAP_FRACTION = 0.4;
 
     /** Reading from a client stops while this many bytes are waiting to be sent to it. */
     private static final int UNSENT_BYTES_MAX = 4 << 20;
@@ -109,7 +109,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
         SecureRandom random = new SecureRandom();
         long speaker = (random.nextLong() & Long.MAX_VALUE) | 1;
-        long treeBytesMax = (long) (TREE_SHARE * Runtime.getRuntime().maxMemory());
+        long treeBytesMax = (long) (TREE_HEAP_FRACTION * Runtime.getRuntime().maxMemory());
         core = new FrontEnd(
                 new FrontEnd.Settings(speaker, config.clientId(), treeBytesMax),
                 () -> password(random),
@@ -126,13 +126,13 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         ZookeeperFrontEnd frontEnd = new ZookeeperFrontEnd(config, listen);
         frontEnd.loop.scheduleWithFixedDelay(frontEnd::requestPoll, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
         frontEnd.listener.config().setAutoRead(true);
-        frontEnd.follow();
+        frontEnd.subscribe();
         return frontEnd;
     }
 
     /** Subscribes to change notifications, so that the core need not poll for the writes of other front ends. */
-    private void follow() {
-        var unused = client.follow(PREFIX.concat(Notice.KEY), Place.NOW, new ChangeSubscriber());
+    private void subscribe() {
+        var unused = client.follow(PREFIX.concat(ChangeNotice.KEY), Place.NOW, new ChangeSubscriber());
     }
 
     private void enqueue(Runnable work) {
@@ -204,7 +204,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private void poll() {
         pollQueued = false;
         core.tick(now());
-        core.settle(now());
+        core.processPending(now());
         dirty.forEach(ClientSocket::flush);
         dirty.clear();
     }
@@ -232,7 +232,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
                 .setWriteBufferWaterMark(new WriteBufferWaterMark(UNSENT_BYTES_MAX, UNSENT_BYTES_MAX));
         channel.pipeline().addLast(new FrameDecoder(), socket);
         InetSocketAddress from = channel.remoteAddress();
-        core.connected(socket.number, from.getAddress().getHostAddress(), from.getPort(), now());
+        core.onConnected(socket.number, from.getAddress().getHostAddress(), from.getPort(), now());
     }
 
     private ProcessInfo processInfo() {
@@ -289,10 +289,10 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         public void channelRead(ChannelHandlerContext context, Object message) {
             run(() -> {
                 if (message instanceof String word) {
-                    send(StandardCharsets.UTF_8.encode(core.word(word, processInfo(), now())));
+                    send(StandardCharsets.UTF_8.encode(core.fourLetterResponse(word, processInfo(), now())));
                     ending = true;
                 } else {
-                    core.received(number, (byte[]) message, now());
+                    core.onFrame(number, (byte[]) message, now());
                 }
                 updateReading();
             });
@@ -313,7 +313,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         @Override
         public void channelInactive(ChannelHandlerContext context) {
             if (sockets.remove(number) != null) {
-                run(() -> core.disconnected(number, now()));
+                run(() -> core.onDisconnected(number, now()));
                 requestPoll();
             }
         }
@@ -358,7 +358,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
 
         @Override
-        public void order(long requestId, Bytes operation) {
+        public void submit(long requestId, Bytes operation) {
             answer(requestId, client.submit(PREFIX.concat(operation), DEADLINE));
         }
 
@@ -377,14 +377,14 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
         private void complete(long requestId, @Nullable Reply done, @Nullable Throwable failure) {
             if (done != null) {
-                core.answered(requestId, done.result(), now());
+                core.onResponse(requestId, done.result(), now());
             } else {
-                core.failed(requestId, String.valueOf(failure == null ? "" : failure.getMessage()), now());
+                core.onFailure(requestId, String.valueOf(failure == null ? "" : failure.getMessage()), now());
             }
         }
 
         @Override
-        public void note(String message) {
+        public void log(String message) {
             LOG.info("{}", message);
         }
     }
@@ -395,7 +395,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
         @Override
         public void onEvents(List<Emitted> events) {
-            enqueue(() -> events.forEach(event -> core.changed(Notice.decode(event.body()))));
+            enqueue(() -> events.forEach(event -> core.onTreeChanged(ChangeNotice.decode(event.body()))));
         }
 
         @Override
@@ -410,7 +410,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         public void onEnd(PbftException cause) {
             enqueue(() -> core.setNotifications(false));
             if (cause instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
-                follow();
+                subscribe();
             }
         }
     }

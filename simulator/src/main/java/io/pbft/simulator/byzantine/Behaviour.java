@@ -10,15 +10,15 @@ import io.pbft.protocol.message.Message;
  */
 abstract class Behaviour {
     /** Handles a message from the core or the previous behaviour. Forwarding it unchanged is the correct behaviour. */
-    void outgoing(NodeId to, Message message, Way way) {
-        way.pass(to, message);
+    void onSend(NodeId to, Message message, BehaviourContext way) {
+        way.forward(to, message);
     }
 
     /** Returns whether to deliver an incoming message to the core. */
-    boolean hears(NodeId from, Message message, Way way) {
+    boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
         return true;
     }
 
     /** Runs on each tick of the replica's clock. */
-    void tick(Way way) {}
+    void tick(BehaviourContext way) {}
 }

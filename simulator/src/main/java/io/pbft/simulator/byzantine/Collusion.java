@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Colludes with all replicas that have this behaviour. Their shared state is in {@link Conspiracy}.
+ * Colludes with all replicas that have this behaviour. Their shared state is in {@link CollusionState}.
  *
  * <p>A colluding primary proposes different batches to two halves of the cluster, and all colluders vote for the batch
  * that each receiver was sent. With f colluders, the first half can commit. In some slots they send their COMMITs to
@@ -29,21 +29,21 @@ import java.util.Optional;
  * choose among all certificates that they can assemble together, including certificates withheld for several views.
  */
 final class Collusion extends Behaviour {
-    private static final int HELD_MAX = 256;
+    private static final int DELAYED_MAX = 256;
 
-    private record Held(NodeId to, Message message, long view) {}
+    private record DelayedMessage(NodeId to, Message message, long view) {}
 
-    private final Conspiracy shared;
-    private final List<Held> held = new ArrayList<>();
+    private final CollusionState shared;
+    private final List<DelayedMessage> delayedMessages = new ArrayList<>();
 
-    Collusion(Conspiracy shared) {
+    Collusion(CollusionState shared) {
         this.shared = shared;
     }
 
     @Override
-    void outgoing(NodeId to, Message message, Way way) {
+    void onSend(NodeId to, Message message, BehaviourContext way) {
         if (!to.isReplica()) {
-            way.pass(to, message);
+            way.forward(to, message);
             return;
         }
         if (message instanceof Proposal proposal
@@ -56,44 +56,44 @@ final class Collusion extends Behaviour {
             } else if (signed.statement() instanceof Commit s) {
                 vote(to, signed, s, digest -> new Commit(s.view(), s.seq(), digest, way.self()), way);
             } else if (signed.statement() instanceof ViewChange s) {
-                show(to, signed, s, way);
+                sendViewChange(to, signed, s, way);
             } else {
-                way.pass(to, message);
+                way.forward(to, message);
             }
         } else {
-            way.pass(to, message);
+            way.forward(to, message);
         }
     }
 
-    private void propose(NodeId to, Proposal honest, Way way) {
+    private void propose(NodeId to, Proposal honest, BehaviourContext way) {
         PrePrepare header = honest.prePrepare().statement();
         long about = Mix.mix(header.view(), header.seq());
-        Batch other = PrimaryLies.altered(honest.batch(), shared.chance(about));
-        shared.learn(NodeId.replica(way.self()), honest);
-        if ((shared.chance(~about) & 1) == 0) {
-            shared.agree(header.view(), header.seq(), header.digest(), other.digest());
+        Batch other = PrimaryBehaviours.alterBatch(honest.batch(), shared.randomBits(about));
+        shared.observe(NodeId.replica(way.self()), honest);
+        if ((shared.randomBits(~about) & 1) == 0) {
+            shared.addPlan(header.view(), header.seq(), header.digest(), other.digest());
         }
         if (shared.plan(header.view(), header.seq()).isPresent()
                 && shared.isSecondHalf(header.view(), header.seq(), to)
-                && way.dares(1, to, about)) {
-            Proposal lie = PrimaryLies.propose(header.view(), header.seq(), other, way);
-            shared.learn(NodeId.replica(way.self()), lie);
-            way.lie(to, lie);
+                && way.shouldMisbehave(1, to, about)) {
+            Proposal lie = PrimaryBehaviours.propose(header.view(), header.seq(), other, way);
+            shared.observe(NodeId.replica(way.self()), lie);
+            way.sendForged(to, lie);
         } else {
-            way.pass(to, honest);
+            way.forward(to, honest);
         }
     }
 
     /** Creates a vote for a digest. */
-    private interface Ballot {
+    private interface VoteFactory {
         Vote of(Digest digest);
     }
 
-    private void vote(NodeId to, Signed<?> honest, Vote vote, Ballot ballot, Way way) {
-        shared.learn(NodeId.replica(way.self()), honest);
-        Optional<Conspiracy.Plan> plan = shared.plan(vote.view(), vote.seq());
+    private void vote(NodeId to, Signed<?> honest, Vote vote, VoteFactory ballot, BehaviourContext way) {
+        shared.observe(NodeId.replica(way.self()), honest);
+        Optional<CollusionState.EquivocationPlan> plan = shared.plan(vote.view(), vote.seq());
         if (plan.isEmpty()) {
-            way.pass(to, honest);
+            way.forward(to, honest);
             return;
         }
         long about = Mix.mix(vote.view(), vote.seq());
@@ -101,70 +101,72 @@ final class Collusion extends Behaviour {
                 ? plan.get().second()
                 : plan.get().first();
         Message said = honest;
-        if (!told.equals(vote.digest()) && way.dares(1, to, about)) {
+        if (!told.equals(vote.digest()) && way.shouldMisbehave(1, to, about)) {
             Signed<?> lie = way.sign(ballot.of(told));
-            shared.learn(NodeId.replica(way.self()), lie);
+            shared.observe(NodeId.replica(way.self()), lie);
             said = lie;
         }
         boolean commit = vote instanceof Commit;
-        switch (commit ? plan.get().timing() : Conspiracy.Timing.AT_ONCE) {
-            case AT_ONCE -> say(to, honest, said, way);
+        switch (commit ? plan.get().timing() : CollusionState.CommitTiming.IMMEDIATE) {
+            case IMMEDIATE -> sendOrForge(to, honest, said, way);
             case TO_ONE -> {
-                boolean chosen = Long.remainderUnsigned(shared.chance(about ^ 1), way.replicas()) == to.index();
-                if (chosen || !way.dares(1, to, ~about)) {
-                    say(to, honest, said, way);
+                boolean chosen = Long.remainderUnsigned(shared.randomBits(about ^ 1), way.replicas()) == to.index();
+                if (chosen || !way.shouldMisbehave(1, to, ~about)) {
+                    sendOrForge(to, honest, said, way);
                 } else {
                     way.withhold(to, honest);
                 }
             }
             case AT_VIEW_CHANGE -> {
-                if (shared.isLeaving(vote.view()) || held.size() == HELD_MAX || !way.dares(1, to, ~about)) {
-                    say(to, honest, said, way);
+                if (shared.isViewChangeRequested(vote.view())
+                        || delayedMessages.size() == DELAYED_MAX
+                        || !way.shouldMisbehave(1, to, ~about)) {
+                    sendOrForge(to, honest, said, way);
                 } else {
                     way.withhold(to, honest);
-                    held.add(new Held(to, said, vote.view()));
+                    delayedMessages.add(new DelayedMessage(to, said, vote.view()));
                 }
             }
         }
     }
 
-    private static void say(NodeId to, Message honest, Message said, Way way) {
+    private static void sendOrForge(NodeId to, Message honest, Message said, BehaviourContext way) {
         if (said == honest) {
-            way.pass(to, honest);
+            way.forward(to, honest);
         } else {
-            way.lie(to, said);
+            way.sendForged(to, said);
         }
     }
 
-    private void show(NodeId to, Signed<?> message, ViewChange honest, Way way) {
+    private void sendViewChange(NodeId to, Signed<?> message, ViewChange honest, BehaviourContext way) {
         List<PreparedCertificate> shown = new ArrayList<>();
         for (long seq : shared.seqsAbove(honest.stable().seq())) {
             List<PreparedCertificate> known = shared.certificates(seq, honest.view());
-            long chance = shared.chance(Mix.mix(honest.view(), seq, ~way.self()));
+            long chance = shared.randomBits(Mix.mix(honest.view(), seq, ~way.self()));
             if (!known.isEmpty() && (chance & 3) != 0) {
                 // The list is sorted by view, and a correct replica would send the last certificate.
                 shown.add(known.get((chance & 3) == 1 ? 0 : known.size() - 1));
             }
         }
-        if (shown.equals(honest.prepared()) || !way.dares(1, to, honest.view())) {
-            way.pass(to, message);
+        if (shown.equals(honest.prepared()) || !way.shouldMisbehave(1, to, honest.view())) {
+            way.forward(to, message);
         } else {
-            way.lie(to, way.sign(new ViewChange(honest.view(), honest.stable(), shown, way.self())));
+            way.sendForged(to, way.sign(new ViewChange(honest.view(), honest.stable(), shown, way.self())));
         }
     }
 
     @Override
-    boolean hears(NodeId from, Message message, Way way) {
-        shared.learn(from, message);
+    boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
+        shared.observe(from, message);
         return true;
     }
 
     @Override
-    void tick(Way way) {
-        for (Held late : List.copyOf(held)) {
-            if (shared.isLeaving(late.view)) {
-                held.remove(late);
-                way.lie(late.to, late.message);
+    void tick(BehaviourContext way) {
+        for (DelayedMessage late : List.copyOf(delayedMessages)) {
+            if (shared.isViewChangeRequested(late.view)) {
+                delayedMessages.remove(late);
+                way.sendForged(late.to, late.message);
             }
         }
     }

@@ -2,11 +2,11 @@ package io.pbft.simulator.byzantine;
 
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.message.Held;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.simulator.world.MessageKey;
 import io.pbft.simulator.world.Mix;
 import java.util.List;
@@ -21,33 +21,33 @@ import org.jspecify.annotations.Nullable;
  */
 final class FalseOutlines extends Behaviour {
     /** The digest of the last broadcast request. */
-    private @Nullable Digest last;
+    private @Nullable Digest lastRequestDigest;
 
     @Override
-    boolean hears(NodeId from, Message message, Way way) {
-        if (!(message instanceof Spread spread)) {
+    boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
+        if (!(message instanceof BroadcastRequest spread)) {
             return true;
         }
-        last = spread.request().statement().digest();
+        lastRequestDigest = spread.request().statement().digest();
         NodeId primary = NodeId.replica((int) (way.view() % way.replicas()));
-        if (primary.index() == way.self() || !way.dares(0.3, primary, MessageKey.of(message))) {
+        if (primary.index() == way.self() || !way.shouldMisbehave(0.3, primary, MessageKey.of(message))) {
             return true;
         }
-        way.lie(primary, new Held(last));
+        way.sendForged(primary, new BroadcastAck(lastRequestDigest));
         return false;
     }
 
     @Override
-    void outgoing(NodeId to, Message message, Way way) {
-        Optional<Proposal> own = PrimaryLies.ownProposal(message, way)
+    void onSend(NodeId to, Message message, BehaviourContext way) {
+        Optional<Proposal> own = PrimaryBehaviours.ownProposal(message, way)
                 .filter(proposal -> !proposal.batch().requests().isEmpty());
         long about = MessageKey.of(message);
-        if (message instanceof Held && way.dares(0.5, to, about)) {
+        if (message instanceof BroadcastAck && way.shouldMisbehave(0.5, to, about)) {
             way.withhold(to, message);
-        } else if (own.isPresent() && way.dares(0.7, to, about)) {
-            way.lie(to, outline(own.get(), way.chance(Mix.mix(about, to.index()), 0)));
+        } else if (own.isPresent() && way.shouldMisbehave(0.7, to, about)) {
+            way.sendForged(to, outline(own.get(), way.randomBits(Mix.mix(about, to.index()), 0)));
         } else {
-            way.pass(to, message);
+            way.forward(to, message);
         }
     }
 
@@ -55,8 +55,16 @@ final class FalseOutlines extends Behaviour {
         Digest first = proposal.batch().requests().get(0).statement().digest();
         Outline right = Outline.of(proposal, Set.of(first));
         return switch ((int) (chance & 3)) {
-            case 0 -> new Outline(right.prePrepare(), right.rest(), List.of(last == null ? Digest.ZERO : last));
-            case 1 -> new Outline(right.prePrepare(), PrimaryLies.altered(right.rest(), chance >>> 2), right.leftOut());
+            case 0 ->
+                new Outline(
+                        right.prePrepare(),
+                        right.partialBatch(),
+                        List.of(lastRequestDigest == null ? Digest.ZERO : lastRequestDigest));
+            case 1 ->
+                new Outline(
+                        right.prePrepare(),
+                        PrimaryBehaviours.alterBatch(right.partialBatch(), chance >>> 2),
+                        right.omittedDigests());
             default -> right;
         };
     }

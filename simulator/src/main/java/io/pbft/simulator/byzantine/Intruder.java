@@ -24,17 +24,17 @@ import java.util.TreeMap;
  * those keys are still in use. The attacker needs no valid key to connect. Not thread-safe.
  */
 public final class Intruder {
-    private static final long PAUSE_MICROS = 20_000;
+    private static final long ATTACK_INTERVAL_MICROS = 20_000;
 
     private final World world;
     private final List<ReplicaNode> replicas;
     /** A valid batch that no primary proposed. */
-    private final Batch invented;
+    private final Batch forgedBatch;
 
     private final List<Integer> endpoints = new ArrayList<>();
 
     /** The newest stolen key of each replica. Its older keys were retired earlier. */
-    private final TreeMap<Integer, Sealer> stolen = new TreeMap<>();
+    private final TreeMap<Integer, Sealer> stolenKeys = new TreeMap<>();
 
     public Intruder(World world, List<ReplicaNode> replicas) {
         this.world = world;
@@ -43,7 +43,7 @@ public final class Intruder {
         Signed<Request> request = key.sealer()
                 .seal(new Request(0, 0, 1, 1, -1, List.of(Bytes.EMPTY)))
                 .message();
-        this.invented = new Batch(World.WALL_MILLIS, List.of(request), List.of(key.publicKey()));
+        this.forgedBatch = new Batch(World.START_WALL_MILLIS, List.of(request), List.of(key.publicKey()));
         for (ReplicaNode replica : replicas) {
             endpoints.add(
                     world.network().add(new SendOnlyEndpoint(replica.node(), "intruder-" + replica.index(), true)));
@@ -52,23 +52,23 @@ public final class Intruder {
 
     public void breakInto(ReplicaNode replica) {
         world.trace().event("break-in", replica.name(), 0, 0, "");
-        if (stolen.isEmpty()) {
-            attackLater();
+        if (stolenKeys.isEmpty()) {
+            scheduleAttack();
         }
-        stolen.put(replica.index(), replica.sealer());
+        stolenKeys.put(replica.index(), replica.sealer());
     }
 
-    private void attackLater() {
-        world.events().after(PAUSE_MICROS, () -> {
+    private void scheduleAttack() {
+        world.events().after(ATTACK_INTERVAL_MICROS, () -> {
             List<ReplicaNode> victims = replicas.stream()
-                    .filter(node -> node.correct() && node.isUp())
+                    .filter(node -> node.isCorrect() && node.isUp())
                     .limit(2)
                     .toList();
             for (int i = 0; i < victims.size(); i++) {
-                attack(victims.get(i), i == 0 ? Batch.NULL : invented);
+                attack(victims.get(i), i == 0 ? Batch.NULL : forgedBatch);
             }
-            if (world.now() < world.options().quietMicros()) {
-                attackLater();
+            if (world.now() < world.options().faultsEndMicros()) {
+                scheduleAttack();
             }
         });
     }
@@ -77,7 +77,7 @@ public final class Intruder {
     private void attack(ReplicaNode victim, Batch batch) {
         Era era = victim.config().era();
         long seq = Math.max(era.base().seq(), victim.report().orElseThrow().lastExecuted()) + 1;
-        List<Integer> signers = stolen.keySet().stream()
+        List<Integer> signers = stolenKeys.keySet().stream()
                 .filter(id -> id != victim.index() && era.members().has(id))
                 .limit(era.members().quorum().quorum())
                 .toList();
@@ -85,7 +85,7 @@ public final class Intruder {
             return;
         }
         List<Signed<Commit>> commits = new ArrayList<>();
-        stolen.forEach((id, sealer) -> {
+        stolenKeys.forEach((id, sealer) -> {
             if (signers.contains(id)) {
                 commits.add(sealer.in(era)
                         .seal(new Commit(era.firstView(), seq, batch.digest(), id))

@@ -7,14 +7,14 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.MessageKey;
 import io.pbft.simulator.world.Mix;
 import java.util.List;
 import java.util.Optional;
 
 /** The host for a simulated replica. */
-record SimulatedHost(World world, ReplicaNode node, Conspiracy conspiracy) implements Host {
+record SimulatedHost(World world, ReplicaNode node, CollusionState collusionState) implements ByzantineHost {
     @Override
     public int self() {
         return node.index();
@@ -32,7 +32,7 @@ record SimulatedHost(World world, ReplicaNode node, Conspiracy conspiracy) imple
 
     @Override
     public Forgery forge(Request request, long chance) {
-        List<NodeKey> leaked = world.leaked(request.signer());
+        List<NodeKey> leaked = world.leakedKeys(request.signer());
         NodeKey key = leaked.isEmpty() || (chance & 1) == 0
                 ? world.newKey(request.signer())
                 : leaked.get((int) Long.remainderUnsigned(chance >>> 1, leaked.size()));
@@ -50,33 +50,33 @@ record SimulatedHost(World world, ReplicaNode node, Conspiracy conspiracy) imple
     }
 
     @Override
-    public boolean dares(double probability, int stage, NodeId to, long about) {
+    public boolean shouldMisbehave(double probability, int stage, NodeId to, long about) {
         long key = Mix.mix(node.endpoint(), stage, Mix.mix(to.isReplica() ? 1 : 2, to.index()));
-        return world.keyed().fires(Fault.LIE, probability, key, about, world.now());
+        return world.keyedRandom().shouldFire(DecisionKind.LIE, probability, key, about, world.now());
     }
 
     @Override
-    public long chance(int stage, long about, long which) {
-        return world.keyed().bits(Fault.MUTATE, Mix.mix(node.endpoint(), stage, about), which);
+    public long randomBits(int stage, long about, long which) {
+        return world.keyedRandom().randomBits(DecisionKind.MUTATE, Mix.mix(node.endpoint(), stage, about), which);
     }
 
     @Override
-    public void lied(NodeId to, Message message, String behaviour, Optional<Message> honest) {
-        world.trace().lie(node.name(), to, MessageKey.of(message), behaviour, honest);
+    public void onForged(NodeId to, Message message, String behaviour, Optional<Message> honest) {
+        world.trace().forgery(node.name(), to, MessageKey.of(message), behaviour, honest);
     }
 
     @Override
-    public void withheld(NodeId to, Message message, String behaviour) {
+    public void onWithheld(NodeId to, Message message, String behaviour) {
         world.trace().event("withhold", node.name(), MessageKey.of(message), to.index(), behaviour);
     }
 
     @Override
-    public void delayed(NodeId to, Message message, long micros, String behaviour) {
+    public void onDelayed(NodeId to, Message message, long micros, String behaviour) {
         world.trace().event("delay", node.name(), MessageKey.of(message), micros, behaviour);
     }
 
     @Override
-    public void die() {
+    public void crash() {
         node.crash();
     }
 }

@@ -8,12 +8,12 @@ import java.util.Optional;
 
 /** Checks that correct replicas have the same state at the same sequence number. Not thread-safe. */
 final class CheckpointCheck {
-    private record First(int replica, Digest state) {}
+    private record FirstReport(int replica, Digest state) {}
 
     private final Findings findings;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
-    private final Map<Long, First> first = new HashMap<>();
+    private final Map<Long, FirstReport> firstReports = new HashMap<>();
 
     CheckpointCheck(Findings findings) {
         this.findings = findings;
@@ -21,12 +21,12 @@ final class CheckpointCheck {
 
     /** Returns the first state that a correct replica reported for {@code seq}. */
     Optional<Digest> state(long seq) {
-        return Optional.ofNullable(first.get(seq)).map(First::state);
+        return Optional.ofNullable(firstReports.get(seq)).map(FirstReport::state);
     }
 
     /** Checks the state of a correct learner that reports ready. */
-    void isReady(int replica, ReplicaReport report) {
-        First known = first.get(report.lastExecuted());
+    void onLearnerReady(int replica, ReplicaReport report) {
+        FirstReport known = firstReports.get(report.lastExecuted());
         if (known == null || !known.state.equals(report.stateRoot())) {
             findings.report(
                     Check.CHECKPOINTS,
@@ -36,8 +36,8 @@ final class CheckpointCheck {
     }
 
     /** Checks a state that a correct replica has, or has signed, after {@code seq}. */
-    void seen(int replica, long seq, Digest state) {
-        First before = first.putIfAbsent(seq, new First(replica, state));
+    void onCheckpoint(int replica, long seq, Digest state) {
+        FirstReport before = firstReports.putIfAbsent(seq, new FirstReport(replica, state));
         if (before != null && !before.state.equals(state)) {
             findings.report(
                     Check.CHECKPOINTS,

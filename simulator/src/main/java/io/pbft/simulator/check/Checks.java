@@ -25,10 +25,10 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.model.ModelFollower;
+import io.pbft.simulator.model.ModelCheck;
 import io.pbft.simulator.model.Step;
 import io.pbft.simulator.node.ReplicaNode;
-import io.pbft.simulator.node.Watch;
+import io.pbft.simulator.node.RunObserver;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
@@ -40,7 +40,7 @@ import java.util.TreeMap;
 import java.util.function.IntFunction;
 
 /** Dispatches the observations of a run to all checkers. Not thread-safe. */
-public final class Checks implements Watch {
+public final class Checks implements RunObserver {
     /** The number of journal entries allowed per log slot and retained view. */
     private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
 
@@ -49,33 +49,33 @@ public final class Checks implements Watch {
     private final World world;
     private final SimOptions options;
     private final Findings findings;
-    private final Order order;
-    private final Promises promises;
-    private final Bonds bonds;
-    private final Turns turns;
-    private final LeftOut leftOut;
-    private final Depositions depositions;
-    private final LostDisks lostDisks;
-    private final ModelFollower model;
+    private final OrderCheck order;
+    private final PromiseCheck promises;
+    private final DurableStateCheck durableState;
+    private final FairnessCheck fairness;
+    private final OmittedRequestCheck omittedRequests;
+    private final ComplaintCheck complaints;
+    private final LostDiskCheck lostDisks;
+    private final ModelCheck model;
     private final CheckpointCheck checkpoints;
-    private final RetainedStates retained;
+    private final StateRetentionCheck retained;
     private final IntFunction<ReplicaNode> replicas;
 
     /** Whether there is more than one era. */
-    private final boolean hasBorders;
+    private final boolean hasEraChanges;
 
-    private final Certificates first;
+    private final CertificateCheck firstEraCertificates;
 
     /** The certificate checker of each later era that a correct replica has reached. */
-    private final Map<Long, Certificates> certificates = new TreeMap<>();
+    private final Map<Long, CertificateCheck> certificates = new TreeMap<>();
 
-    private final Borders borders;
-    private final Access access;
-    private final LogReplay logReplay;
-    private final Evidence evidence;
-    private final Probes probes;
+    private final EraBoundaryCheck boundaries;
+    private final AccessCheck access;
+    private final LogReplayCheck logReplay;
+    private final EvidenceCheck evidence;
+    private final CoverageProbes probes;
     private final History history;
-    private final FollowedEvents followed;
+    private final SubscriptionCheck subscriptions;
     private final boolean faultFree;
     private final ProtocolParameters limits;
 
@@ -83,13 +83,13 @@ public final class Checks implements Watch {
      * Whether a client may legitimately receive a result that no always-correct replica has executed. This is possible
      * if a lost disk raises the number of faulty replicas above f during the run.
      */
-    private final boolean incomplete;
+    private final boolean logMayBeIncomplete;
 
     /** For each replica, the checkpoint that it has reached but not yet taken, or 0 for none. */
-    private final long[] due;
+    private final long[] dueCheckpoints;
 
     private long highestView;
-    private boolean decided = true;
+    private boolean searchCompleted = true;
 
     public Checks(World world, IntFunction<ReplicaNode> replicas) {
         this.world = world;
@@ -98,47 +98,51 @@ public final class Checks implements Watch {
                 world::now,
                 violation -> world.trace()
                         .event("violation", "world", 0, 0, violation.check().label() + ": " + violation.text()));
-        this.order = new Order(findings, client -> !options.byzantineClients().containsKey(client));
-        this.promises = new Promises(
+        this.order =
+                new OrderCheck(findings, client -> !options.byzantineClients().containsKey(client));
+        this.promises = new PromiseCheck(
                 findings,
-                (replica, kind, seq, view) -> replicas.apply(replica).disk().bounds(kind, seq, view));
-        this.bonds = new Bonds(findings);
-        this.turns = new Turns(findings);
-        this.leftOut = new LeftOut(findings, options.faulty());
-        this.depositions = new Depositions(
+                (replica, kind, seq, view) -> replicas.apply(replica).disk().covers(kind, seq, view));
+        this.durableState = new DurableStateCheck(findings);
+        this.fairness = new FairnessCheck(findings);
+        this.omittedRequests = new OmittedRequestCheck(findings, options.faultyReplicas());
+        this.complaints = new ComplaintCheck(
                 findings,
-                options.faulty(),
+                options.faultyReplicas(),
                 replica -> replicas.apply(replica).config().era().members());
-        this.lostDisks = new LostDisks(findings);
-        this.model = new ModelFollower(options.quorum(), options.parameters(), options.faulty());
+        this.lostDisks = new LostDiskCheck(findings);
+        this.model = new ModelCheck(options.quorum(), options.parameters(), options.faultyReplicas());
         this.checkpoints = new CheckpointCheck(findings);
-        this.retained = new RetainedStates(findings);
+        this.retained = new StateRetentionCheck(findings);
         this.replicas = replicas;
-        this.hasBorders = options.borders() > 0;
-        this.first =
-                certificates(Members.first(options.replicas()), CheckpointCertificate.GENESIS, options.parameters());
-        this.borders = new Borders(findings, options.replicas(), options.parameters(), world.eras()::isSigned);
-        this.access = new Access(
+        this.hasEraChanges = options.eraChangeCount() > 0;
+        this.firstEraCertificates =
+                certificates(Members.initial(options.replicas()), CheckpointCertificate.GENESIS, options.parameters());
+        this.boundaries =
+                new EraBoundaryCheck(findings, options.replicas(), options.parameters(), world.eras()::isSigned);
+        this.access = new AccessCheck(
                 findings,
-                world.founders(),
+                world.genesis(),
                 world.clusterId(),
                 world.scheme(),
-                borders,
+                boundaries,
                 world.options().parameters().window());
-        this.logReplay = new LogReplay(findings);
-        this.evidence = new Evidence(
+        this.logReplay = new LogReplayCheck(findings);
+        this.evidence = new EvidenceCheck(
                 findings,
-                options.faulty(),
+                options.faultyReplicas(),
                 client -> options.byzantineClients().containsKey(client),
                 world.eras()::isSigned,
                 world::probe);
-        this.probes = new Probes(world::probe);
+        this.probes = new CoverageProbes(world::probe);
         this.history = new History(findings);
-        this.incomplete = options.faulty().size() > options.quorum().faulty()
-                && options.faults().stream().anyMatch(fault -> fault.kind() == NodeFault.Kind.LOSE_DISK);
-        this.followed = new FollowedEvents(findings, options.parameters().eventBytesMax(), incomplete);
-        this.due = new long[options.replicas() + options.spares()];
-        this.limits = options.greatestLimits();
+        this.logMayBeIncomplete =
+                options.faultyReplicas().size() > options.quorum().faulty()
+                        && options.faults().stream().anyMatch(fault -> fault.kind() == NodeFault.Kind.LOSE_DISK);
+        this.subscriptions =
+                new SubscriptionCheck(findings, options.parameters().eventBytesMax(), logMayBeIncomplete);
+        this.dueCheckpoints = new long[options.replicas() + options.spareReplicaCount()];
+        this.limits = options.maxParameters();
         this.faultFree = isFaultFree(options);
     }
 
@@ -148,10 +152,10 @@ public final class Checks implements Watch {
      */
     static boolean isFaultFree(SimOptions options) {
         SimOptions.Net net = options.net();
-        boolean calmNet = net.drop() == 0
+        boolean calmNet = net.dropRate() == 0
                 && net.dropTypes().isEmpty()
-                && net.tail() == 0
-                && net.reorder() == 0
+                && net.tailRate() == 0
+                && net.reorderRate() == 0
                 && net.partitions().isEmpty()
                 && net.cuts().isEmpty()
                 && 8 * net.latencyMaxMicros() < 1_000L * options.parameters().requestTimeoutMillis();
@@ -164,16 +168,17 @@ public final class Checks implements Watch {
                 && options.byzantineClients().values().stream()
                         .flatMap(List::stream)
                         .allMatch(lie -> lie.name().startsWith("partial-"))
-                && !options.has(NodeFault.Kind.BREAK_IN)
+                && !options.hasFault(NodeFault.Kind.BREAK_IN)
                 && areHarmless(options.faults(), options.parameters())
-                && options.flip() == 0
+                && options.bitFlipRate() == 0
                 && options.net().topology() == io.pbft.simulator.world.Topology.LAN;
     }
 
     /** Administration is harmless, and so are stalls of backups that the write throttle must absorb (rule: write throttle). */
     private static boolean areHarmless(List<NodeFault> faults, ProtocolParameters parameters) {
-        List<NodeFault> others =
-                faults.stream().filter(fault -> !fault.kind().isAdministered()).toList();
+        List<NodeFault> others = faults.stream()
+                .filter(fault -> !fault.kind().needsAdministrators())
+                .toList();
         long firstMicros = others.stream().mapToLong(NodeFault::atMicros).min().orElse(0);
         long absorbedMicros = parameters.window() < 4 * parameters.checkpointInterval()
                 ? 0
@@ -184,19 +189,19 @@ public final class Checks implements Watch {
                         && fault.untilMicros() - firstMicros <= absorbedMicros);
     }
 
-    private Certificates certificates(Members members, CheckpointCertificate base, ProtocolParameters parameters) {
-        return new Certificates(
+    private CertificateCheck certificates(Members members, CheckpointCertificate base, ProtocolParameters parameters) {
+        return new CertificateCheck(
                 findings, members.ids(), base, parameters.checkpointInterval(), world::isSigned, world::isSignedBy);
     }
 
-    private Certificates certificates(int replica) {
-        if (!hasBorders) {
-            return first;
+    private CertificateCheck certificates(int replica) {
+        if (!hasEraChanges) {
+            return firstEraCertificates;
         }
         Config config = replicas.apply(replica).config();
         Era era = config.era();
         return era.number() == 0
-                ? first
+                ? firstEraCertificates
                 : certificates.computeIfAbsent(
                         era.number(), number -> certificates(era.members(), era.base(), config.parameters()));
     }
@@ -205,7 +210,7 @@ public final class Checks implements Watch {
         return findings;
     }
 
-    public Order order() {
+    public OrderCheck order() {
         return order;
     }
 
@@ -219,61 +224,62 @@ public final class Checks implements Watch {
     }
 
     /** Returns whether the linearizability search finished for every key. */
-    public boolean decided() {
-        return decided;
+    public boolean searchCompleted() {
+        return searchCompleted;
     }
 
     /** Runs the checks that need the complete history. */
     public void finish(List<ReplicaNode> replicas, long quietMicros) {
         Optional<Specification> own = world.application().specification();
         if (own.isPresent()) {
-            history.replayOn(own.get(), order.agreed());
+            history.replayOn(own.get(), order.agreedLog());
             own.get().allFailed().ifPresent(why -> findings.report(Check.SUCCESS, why));
         } else {
-            decided = history.search();
-            if (!incomplete) {
-                history.replay(order.agreed());
+            searchCompleted = history.checkLinearizable();
+            if (!logMayBeIncomplete) {
+                history.replay(order.agreedLog());
             }
-            logReplay.finish(order.agreed(), checkpoints, borders::isCheckpoint);
+            logReplay.finish(order.agreedLog(), checkpoints, boundaries::isCheckpoint);
         }
         for (ReplicaNode replica : replicas) {
-            if (replica.correct()) {
-                replica.report().ifPresent(this::sees);
+            if (replica.isCorrect()) {
+                replica.report().ifPresent(this::trackView);
             }
         }
-        if (faultFree && !hasBorders && highestView > 0) {
+        if (faultFree && !hasEraChanges && highestView > 0) {
             findings.report(Check.CALM, "view " + highestView + " in a run without faults, quiet from " + quietMicros);
         }
     }
 
-    private void sees(ReplicaReport report) {
+    private void trackView(ReplicaReport report) {
         highestView = Math.max(highestView, Era.within(report.view()));
     }
 
     @Override
-    public void crosses(int replica, Config config, Link link) {
-        borders.crosses(replica, config, link, checkpoints.state(link.border().seq()));
+    public void onEraTransition(int replica, Config config, Link link) {
+        boundaries.onEraTransition(
+                replica, config, link, checkpoints.state(link.border().seq()));
     }
 
     @Override
-    public FollowedEvents followed() {
-        return followed;
+    public SubscriptionCheck subscriptions() {
+        return subscriptions;
     }
 
     @Override
-    public void started(int replica) {
-        bonds.started(
-                replica, hasBorders ? replicas.apply(replica).config().era().number() : 0);
+    public void onStarted(int replica) {
+        durableState.onStarted(
+                replica, hasEraChanges ? replicas.apply(replica).config().era().number() : 0);
     }
 
     @Override
-    public void stops(int replica) {
-        bonds.stops(replica);
+    public void onStopping(int replica) {
+        durableState.onStopping(replica);
     }
 
     @Override
-    public void executed(int replica, Effect.Execute batch) {
-        order.executed(replica, batch);
+    public void onExecuted(int replica, Effect.Execute batch) {
+        order.onExecuted(replica, batch);
         long ahead =
                 batch.timeMillis() - latestClockMillis() - options.parameters().clockSkewMillis();
         if (ahead > 0) {
@@ -301,51 +307,52 @@ public final class Checks implements Watch {
             ahead = Math.max(ahead, options.clockAheadMillis(i, micros));
         }
         long passed = micros + micros * options.clocks().driftPpm() / 1_000_000;
-        return World.WALL_MILLIS + ahead + passed / 1_000 + 1;
+        return World.START_WALL_MILLIS + ahead + passed / 1_000 + 1;
     }
 
     @Override
-    public void wanted(int replica, Effect effect) {
-        certificates(replica).wanted(replica, effect);
-        access.wanted(replica, effect);
-        if (hasBorders && effect instanceof Effect.Query query) {
-            borders.answers(replica, replicas.apply(replica).config(), query);
+    public void onEffect(int replica, Effect effect) {
+        certificates(replica).onEffect(replica, effect);
+        access.onEffect(replica, effect);
+        if (hasEraChanges && effect instanceof Effect.RunQuery query) {
+            boundaries.checkReadReply(replica, replicas.apply(replica).config(), query);
         }
-        if (effect instanceof Effect.Contradicts liar) {
-            evidence.contradicts(replica, liar.client());
+        if (effect instanceof Effect.ReportClientConflict liar) {
+            evidence.checkClientAccusation(replica, liar.client());
         }
-        if (effect instanceof Effect.Ask) {
-            checkpoints.isReady(replica, replicas.apply(replica).report().orElseThrow());
+        if (effect instanceof Effect.SubmitRequest) {
+            checkpoints.onLearnerReady(replica, replicas.apply(replica).report().orElseThrow());
         }
-        bonds.wanted(replica, effect);
-        turns.wanted(replica, effect);
-        leftOut.wanted(replica, effect);
-        depositions.wanted(replica, effect);
-        probes.wanted(replica, effect);
+        durableState.onEffect(replica, effect);
+        fairness.onEffect(replica, effect);
+        omittedRequests.onEffect(replica, effect);
+        complaints.onEffect(replica, effect);
+        probes.onEffect(replica, effect);
         if (effect instanceof Effect.TakeSnapshot snapshot) {
-            logReplay.taken(snapshot);
-            due[replica] = 0;
+            logReplay.onSnapshot(snapshot);
+            dueCheckpoints[replica] = 0;
         } else if (effect instanceof Effect.InstallState install) {
-            retained.fetches(replica, install.checkpoint().seq());
-            due[replica] = 0;
+            retained.onStateTransfer(replica, install.checkpoint().seq());
+            dueCheckpoints[replica] = 0;
         } else if (effect instanceof Effect.Execute batch) {
-            if (due[replica] != 0 && batch.seq() == due[replica] + 1) {
+            if (dueCheckpoints[replica] != 0 && batch.seq() == dueCheckpoints[replica] + 1) {
                 findings.report(
                         Check.CHECKPOINTS,
-                        "replica " + replica + " takes no checkpoint at " + due[replica] + " and executes on");
+                        "replica " + replica + " takes no checkpoint at " + dueCheckpoints[replica]
+                                + " and executes on");
             }
-            due[replica] = 0;
-            if (borders.isCheckpoint(batch.seq())) {
-                due[replica] = batch.seq();
-                probes.checkpointAfter(batch);
+            dueCheckpoints[replica] = 0;
+            if (boundaries.isCheckpoint(batch.seq())) {
+                dueCheckpoints[replica] = batch.seq();
+                probes.onCheckpoint(batch);
             }
         }
     }
 
     @Override
-    public void serves(int replica, long seq, Map<Integer, PublicKey> keys) {
-        access.serves(
-                replica, hasBorders ? replicas.apply(replica).config().era().number() : 0, seq, keys);
+    public void onAcceptedKeys(int replica, long seq, Map<Integer, PublicKey> keys) {
+        access.checkAcceptedKeys(
+                replica, hasEraChanges ? replicas.apply(replica).config().era().number() : 0, seq, keys);
     }
 
     /**
@@ -353,13 +360,13 @@ public final class Checks implements Watch {
      * client, or none yet.
      */
     @Override
-    public void refused(int replica, NodeId from, Message message, Verdict.Rejected why) {
+    public void onRejected(int replica, NodeId from, Message message, Verdict.Rejected why) {
         if (from.isReplica()
-                && !options.faulty().contains(from.index())
+                && !options.faultyReplicas().contains(from.index())
                 && message.type() != MessageType.REQUEST
                 && !(message.type() == MessageType.DECISION && options.isImpersonated(from.index()))
                 && why.reason() != Rejection.OTHER_ERA
-                && (!hasBorders || replicas.apply(replica).knows(from.index()))) {
+                && (!hasEraChanges || replicas.apply(replica).hasMember(from.index()))) {
             findings.report(
                     Check.ROBUSTNESS,
                     "replica " + replica + " refuses a " + message.type() + " of " + from + ", which is correct: "
@@ -368,52 +375,54 @@ public final class Checks implements Watch {
     }
 
     @Override
-    public void asked(int replica, int client, ReadRequest request) {
-        bonds.asked(replica, client, request);
-        if (hasBorders) {
+    public void onRead(int replica, int client, ReadRequest request) {
+        durableState.onRead(replica, client, request);
+        if (hasEraChanges) {
             ReplicaNode node = replicas.apply(replica);
             node.report()
-                    .ifPresent(report -> borders.asked(replica, node.config(), report.lastExecuted(), client, request));
+                    .ifPresent(report ->
+                            boundaries.onRead(replica, node.config(), report.lastExecuted(), client, request));
         }
     }
 
     @Override
-    public void fetches(int replica, BatchFetch fetch, long stable) {
-        bonds.fetches(replica, fetch, stable);
+    public void onBatchFetch(int replica, BatchFetch fetch, long stable) {
+        durableState.onBatchFetch(replica, fetch, stable);
     }
 
     @Override
-    public void sent(int replica, Message message) {
-        promises.sent(replica, message);
-        certificates(replica).sent(replica, message);
-        if (hasBorders) {
+    public void onSent(int replica, Message message) {
+        promises.onSent(replica, message);
+        certificates(replica).onSent(replica, message);
+        if (hasEraChanges) {
             ReplicaNode node = replicas.apply(replica);
-            node.report().ifPresent(report -> borders.sent(replica, node.config(), report.lastExecuted(), message));
+            node.report()
+                    .ifPresent(report -> boundaries.onSent(replica, node.config(), report.lastExecuted(), message));
         }
     }
 
     @Override
-    public void losesDisk(int replica) {
-        lostDisks.lost(replica);
+    public void onDiskLost(int replica) {
+        lostDisks.onDiskLost(replica);
     }
 
     /** Skips replicas with corrupt disks, because they can forget votes without having lost the disk. */
     @Override
-    public void sentByUnreliable(int replica, long stable, Message message) {
+    public void onSentByUnreliable(int replica, long stable, Message message) {
         boolean isSpoilt = options.faults().stream()
                 .anyMatch(fault -> fault.replica() == replica
                         && (fault.kind() == NodeFault.Kind.CORRUPT_DISK
                                 || fault.kind() == NodeFault.Kind.MISDIRECT_DISK));
         if (!isSpoilt) {
-            lostDisks.sent(replica, stable, message);
+            lostDisks.onSent(replica, stable, message);
         }
     }
 
     @Override
-    public void durable(int replica, JournalEntry entry) {
+    public void onDurable(int replica, JournalEntry entry) {
         try {
-            promises.durable(replica, entry);
-            bonds.durable(replica, entry);
+            promises.onDurable(replica, entry);
+            durableState.onDurable(replica, entry);
         } catch (MalformedMessage e) {
             findings.report(
                     Check.CERTIFICATES,
@@ -422,29 +431,29 @@ public final class Checks implements Watch {
     }
 
     @Override
-    public void did(Step step) {
-        model.take(step).ifPresent(wrong -> findings.report(Check.MODEL, wrong));
+    public void onModelStep(Step step) {
+        model.apply(step).ifPresent(wrong -> findings.report(Check.MODEL, wrong));
     }
 
     @Override
-    public void checkpoint(int replica, long seq, Digest state) {
-        checkpoints.seen(replica, seq, state);
+    public void onCheckpoint(int replica, long seq, Digest state) {
+        checkpoints.onCheckpoint(replica, seq, state);
     }
 
     @Override
-    public void stores(int replica, long stable, boolean hasState) {
-        retained.stores(replica, stable, hasState);
+    public void onStoreReport(int replica, long stable, boolean hasState) {
+        retained.onStoreReport(replica, stable, hasState);
     }
 
     @Override
-    public void reinstalled(int replica) {
-        retained.reinstalled(replica);
+    public void onReinstalled(int replica) {
+        retained.onReinstalled(replica);
     }
 
     @Override
-    public void reported(int replica, ReplicaReport report, int journalEntries) {
-        sees(report);
-        bonds.reported(replica, report);
+    public void onReport(int replica, ReplicaReport report, int journalEntries) {
+        trackView(report);
+        durableState.onReport(replica, report);
         int window = limits.window();
         if (report.logSlots() > 2 * window) {
             findings.report(
@@ -453,9 +462,10 @@ public final class Checks implements Watch {
         }
         int clientsMax = options.clientsMax() + options.administrators();
         int queueMax = clientsMax * limits.sessionWindow() * limits.sessionsPerClient();
-        if (report.queued() > queueMax) {
+        if (report.queuedRequests() > queueMax) {
             findings.report(
-                    Check.MEMORY, "replica " + replica + " queues " + report.queued() + " requests of " + queueMax);
+                    Check.MEMORY,
+                    "replica " + replica + " queues " + report.queuedRequests() + " requests of " + queueMax);
         }
         if (report.resultBytes() > limits.resultBytesMax()) {
             findings.report(
@@ -464,9 +474,10 @@ public final class Checks implements Watch {
                             + limits.resultBytesMax() + " are allowed");
         }
         int answersMax = clientsMax * (2 * limits.sessionWindow() + Limits.BATCH_OPERATIONS_MAX);
-        if (report.answers() > answersMax) {
+        if (report.cachedReplies() > answersMax) {
             findings.report(
-                    Check.MEMORY, "replica " + replica + " keeps " + report.answers() + " answers of " + answersMax);
+                    Check.MEMORY,
+                    "replica " + replica + " keeps " + report.cachedReplies() + " answers of " + answersMax);
         }
         if (journalEntries > JOURNAL_ENTRIES_PER_SLOT * VIEWS_REMEMBERED * window) {
             findings.report(Check.MEMORY, "replica " + replica + " has " + journalEntries + " entries in its journal");
@@ -474,7 +485,7 @@ public final class Checks implements Watch {
     }
 
     @Override
-    public void noted(int replica, Effect.Note note) {
+    public void onNote(int replica, Effect.ReportEvent note) {
         if (note.event() == CoreEvent.CHECKPOINT_DIVERGED) {
             findings.report(
                     Check.CHECKPOINTS,
@@ -483,12 +494,12 @@ public final class Checks implements Watch {
     }
 
     @Override
-    public void accused(int replica, Signed<?> first, Signed<?> second) {
-        evidence.accused(replica, first, second);
+    public void onAccusation(int replica, Signed<?> first, Signed<?> second) {
+        evidence.onAccusation(replica, first, second);
     }
 
     @Override
-    public void failed(String node, Throwable cause) {
+    public void onFailure(String node, Throwable cause) {
         StringBuilder text = new StringBuilder(node + " ended with " + cause);
         StackTraceElement[] stack = cause.getStackTrace();
         for (int i = 0; i < Math.min(6, stack.length); i++) {
@@ -498,24 +509,24 @@ public final class Checks implements Watch {
     }
 
     @Override
-    public void invoked(int client, boolean correct, Call call, Bytes operation, boolean fast) {
+    public void onInvoked(int client, boolean correct, Call call, Bytes operation, boolean fast) {
         if (correct) {
-            order.issued(client, operation);
+            order.onIssued(client, operation);
         }
-        history.invoked(client, call, fast, world.now());
+        history.onInvoked(client, call, fast, world.now());
     }
 
     @Override
-    public void withdrawn(int client, Call call) {
-        history.withdrawn(call.number());
+    public void onWithdrawn(int client, Call call) {
+        history.onWithdrawn(call.number());
     }
 
     @Override
-    public void returned(int client, Call call, KeyModel.Answer answer, long seq) {
-        history.returned(call.number(), answer, world.now(), seq, order.last());
+    public void onReturned(int client, Call call, KeyModel.Response answer, long seq) {
+        history.onReturned(call.number(), answer, world.now(), seq, order.lastSeq());
         if (seq > 0) {
-            long place = order.place(client, call.encode()).orElse(0L);
-            if (place != seq && (place != 0 || !incomplete)) {
+            long place = order.seqOf(client, call.encode()).orElse(0L);
+            if (place != seq && (place != 0 || !logMayBeIncomplete)) {
                 findings.report(
                         Check.DURABILITY,
                         "client " + client + " was told that " + call + " stands at " + seq
@@ -525,7 +536,7 @@ public final class Checks implements Watch {
     }
 
     @Override
-    public void badReceipt(int client, String why) {
+    public void onBadReceipt(int client, String why) {
         findings.report(Check.RECEIPTS, "client " + client + ": " + why);
     }
 }

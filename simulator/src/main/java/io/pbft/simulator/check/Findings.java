@@ -10,13 +10,13 @@ import java.util.function.LongSupplier;
 /** Collects the violations that the checkers report. Not thread-safe. */
 public final class Findings {
     /** The number of violations stored per check. Later violations are only counted. */
-    private static final int KEPT_PER_CHECK = 5;
+    private static final int STORED_PER_CHECK = 5;
 
     /** A violated property, with the time of detection and a description. */
     public record Violation(Check check, long atMicros, String text) {}
 
     private final LongSupplier clock;
-    private final Consumer<Violation> heard;
+    private final Consumer<Violation> listener;
     private final List<Violation> violations = new ArrayList<>();
     private final Map<Check, Integer> counts = new EnumMap<>(Check.class);
 
@@ -24,17 +24,17 @@ public final class Findings {
         this(clock, violation -> {});
     }
 
-    /** Notifies {@code heard} of each stored violation immediately, so that a trace shows it right after its cause. */
-    Findings(LongSupplier clock, Consumer<Violation> heard) {
+    /** Notifies {@code listener} of each stored violation immediately, so that a trace shows it right after its cause. */
+    Findings(LongSupplier clock, Consumer<Violation> listener) {
         this.clock = clock;
-        this.heard = heard;
+        this.listener = listener;
     }
 
     public void report(Check check, String text) {
-        if (counts.merge(check, 1, Integer::sum) <= KEPT_PER_CHECK) {
+        if (counts.merge(check, 1, Integer::sum) <= STORED_PER_CHECK) {
             Violation violation = new Violation(check, clock.getAsLong(), text);
             violations.add(violation);
-            heard.accept(violation);
+            listener.accept(violation);
         }
     }
 

@@ -11,41 +11,41 @@ import java.util.function.Function;
 
 /** Compares the outcomes of an operation across executions, and collects state machine defects. Not thread-safe. */
 final class Divergences {
-    private static final int KEPT_MAX = 5;
+    private static final int STORED_MAX = 5;
 
-    private record Seen(String where, Outcome outcome) {}
+    private record Observation(String source, Outcome outcome) {}
 
     /** The first outcome at a correct replica, by operation and log position. */
-    private final Map<Bytes, Seen> first = new TreeMap<>();
+    private final Map<Bytes, Observation> firstOutcomes = new TreeMap<>();
 
-    private final List<String> found = new ArrayList<>();
+    private final List<String> findings = new ArrayList<>();
 
-    List<String> found() {
-        return List.copyOf(found);
+    List<String> findings() {
+        return List.copyOf(findings);
     }
 
     /** Reports an operation that threw an {@link Error}. */
-    void halts(Outcome.Halting error) {
+    void reportHalt(Outcome.Halting error) {
         add(String.valueOf(error.getMessage()));
     }
 
     /** Reports an operation that failed only because its result was too large. */
-    void tooLong(Operation operation, Outcome outcome) {
-        add("the operation " + Outcome.show(operation.payload()) + " of client " + operation.client()
+    void reportOversizedResult(Operation operation, Outcome outcome) {
+        add("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
                 + " cannot be answered: " + outcome.failure().orElse("") + "; give long answers in parts");
     }
 
     /** Reports a read that {@code apply} rejects. Reads reach {@code apply} if replicas return different results. */
-    void ordered(Operation question, Outcome applied) {
+    void reportRejectedRead(Operation question, Outcome applied) {
         applied.failure()
-                .ifPresent(why -> add("the question " + Outcome.show(question.payload()) + " of client "
+                .ifPresent(why -> add("the question " + Outcome.abbreviate(question.payload()) + " of client "
                         + question.client() + " is answered by query, and refused by apply: " + why
                         + "; a read without enough equal answers is ordered, and then apply has to answer it"));
     }
 
     /** A migration threw an exception, so the rest of the run does not test the new version. */
-    void notActivated(Operation activation, String why) {
-        add("the operation " + Outcome.show(activation.payload()) + " failed: " + why);
+    void reportFailedActivation(Operation activation, String why) {
+        add("the operation " + Outcome.abbreviate(activation.payload()) + " failed: " + why);
     }
 
     /** Runs an operation on copies of the state machine from different class loaders, and compares the copies. */
@@ -67,27 +67,27 @@ final class Divergences {
     }
 
     private void add(String finding) {
-        if (found.size() < KEPT_MAX && !found.contains(finding)) {
-            found.add(finding);
+        if (findings.size() < STORED_MAX && !findings.contains(finding)) {
+            findings.add(finding);
         }
     }
 
     /** Compares two executions of an operation on the same state. */
     void compare(Operation operation, Outcome one, String where, Outcome other, String elsewhere) {
         if (!one.equals(other)) {
-            add("the operation " + Outcome.show(operation.payload()) + " of client " + operation.client()
+            add("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
                     + " at sequence number " + operation.seq() + " has two outcomes: " + where + " " + one + "; "
                     + elsewhere + " " + other);
         }
     }
 
     /** Compares an outcome with that of the first replica that executed the operation at this log position. */
-    void agree(Bytes wrapped, Operation operation, Outcome outcome, String where) {
+    void compareWithFirst(Bytes wrapped, Operation operation, Outcome outcome, String where) {
         Bytes place = Bytes.utf8(operation.seq() + " " + operation.timeMillis() + " " + operation.client() + " ")
                 .concat(wrapped);
-        Seen before = first.putIfAbsent(place, new Seen(where, outcome));
+        Observation before = firstOutcomes.putIfAbsent(place, new Observation(where, outcome));
         if (before != null) {
-            compare(operation, before.outcome, before.where, outcome, where);
+            compare(operation, before.outcome, before.source, outcome, where);
         }
     }
 }

@@ -38,7 +38,7 @@ record Outcome(
 
         Halting(Operation operation, Error cause) {
             super(
-                    "the operation " + show(operation.payload()) + " of client " + operation.client()
+                    "the operation " + abbreviate(operation.payload()) + " of client " + operation.client()
                             + " at sequence number " + operation.seq() + " ends in " + cause
                             + ": a replica halts for that",
                     cause);
@@ -72,7 +72,7 @@ record Outcome(
     }
 
     private static Outcome of(Operation operation, State state, Function<State, Bytes> call) {
-        Overlay overlay = new Overlay(state);
+        BufferedState overlay = new BufferedState(state);
         try {
             Bytes result = withinLimit(call.apply(overlay));
             return new Outcome(result, Optional.empty(), overlay.changes(), overlay.events(), false);
@@ -95,7 +95,7 @@ record Outcome(
     }
 
     private static Outcome failed(Exception e) {
-        return new Outcome(Bytes.EMPTY, Optional.of(text(e)), new TreeMap<>(), List.of(), e instanceof TooLong);
+        return new Outcome(Bytes.EMPTY, Optional.of(failureText(e)), new TreeMap<>(), List.of(), e instanceof TooLong);
     }
 
     /** Fails an operation whose result is too large, and so discards its writes as a replica would. */
@@ -112,7 +112,7 @@ record Outcome(
     }
 
     /** Formats an exception as a replica does. Most JDK exceptions contribute only their class name. */
-    private static String text(Exception e) {
+    private static String failureText(Exception e) {
         Class<?> kind = e.getClass();
         boolean ownWords = !kind.getName().startsWith("java")
                 || kind == IllegalArgumentException.class
@@ -130,7 +130,7 @@ record Outcome(
     }
 
     /** Returns the result, or throws an exception that makes the replica reply with the failure. */
-    Bytes answer() {
+    Bytes resultOrThrow() {
         if (failure.isPresent()) {
             throw new IllegalStateException(failure.get());
         }
@@ -140,17 +140,19 @@ record Outcome(
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder(
-                failure.map(reason -> "failed: " + reason).orElseGet(() -> "answered " + show(result)));
+                failure.map(reason -> "failed: " + reason).orElseGet(() -> "answered " + abbreviate(result)));
         writes.forEach((key, value) -> text.append(", ")
-                .append(show(key))
+                .append(abbreviate(key))
                 .append(" = ")
-                .append(value.map(Outcome::show).orElse("deleted")));
-        events.forEach(event ->
-                text.append(", emitted ").append(show(event.key())).append(": ").append(show(event.value())));
+                .append(value.map(Outcome::abbreviate).orElse("deleted")));
+        events.forEach(event -> text.append(", emitted ")
+                .append(abbreviate(event.key()))
+                .append(": ")
+                .append(abbreviate(event.value())));
         return text.toString();
     }
 
-    static String show(Bytes bytes) {
+    static String abbreviate(Bytes bytes) {
         String text = bytes.toUtf8();
         boolean readable = text.length() <= SHOWN_BYTES_MAX && text.chars().noneMatch(c -> c < ' ' || c == '\uFFFD');
         String hex = bytes.slice(0, Math.min(bytes.size(), SHOWN_BYTES_MAX)).toHex();

@@ -88,7 +88,7 @@ public final class SimulatedCluster {
     private double readShare;
     private int replicas = 4;
     private int operationsPerSeed = 48;
-    private boolean travels = true;
+    private boolean variesLocale = true;
     private @Nullable List<StateMachine> reloadedMachines;
     private String service = "";
     private int version;
@@ -139,7 +139,7 @@ public final class SimulatedCluster {
      * Leaves the JVM's default locale and time zone unchanged. Use it if other tests run concurrently in the same JVM.
      */
     public SimulatedCluster sameSurroundings() {
-        travels = false;
+        variesLocale = false;
         return this;
     }
 
@@ -184,16 +184,16 @@ public final class SimulatedCluster {
         long operations = 0;
         long viewChanges = 0;
         long fingerprint = 0;
-        for (long i = 0; i < campaign.count(); i++) {
-            SimResult result = runSeed(withActivation(campaign.run(campaign.seed(i))));
+        for (long i = 0; i < campaign.seedCount(); i++) {
+            SimResult result = runSeed(withActivation(campaign.optionsForSeed(campaign.seed(i))));
             if (result.verdict() != SimResult.Verdict.OK) {
                 throw failure(result);
             }
             operations += result.committed();
-            viewChanges += result.views() > 0 ? 1 : 0;
+            viewChanges += result.highestView() > 0 ? 1 : 0;
             fingerprint = Mix.mix(fingerprint, result.traceHash());
         }
-        return new Summary(campaign.count(), operations, viewChanges, fingerprint);
+        return new Summary(campaign.seedCount(), operations, viewChanges, fingerprint);
     }
 
     private SimOptions withActivation(SimOptions drawn) {
@@ -303,8 +303,8 @@ public final class SimulatedCluster {
         }
 
         @Override
-        public boolean travels() {
-            return travels;
+        public boolean variesLocale() {
+            return variesLocale;
         }
 
         @Override

@@ -15,7 +15,7 @@ import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.Keyed;
 import java.util.List;
 import java.util.Optional;
@@ -42,7 +42,7 @@ final class UserApplication implements Application {
         String service();
 
         /** Returns whether trial executions use a different locale and time zone. */
-        boolean travels();
+        boolean variesLocale();
 
         /** Returns whether a random number between 0 and 1 selects a read. */
         boolean isRead(double unit);
@@ -51,32 +51,32 @@ final class UserApplication implements Application {
     }
 
     /** The final replay waits this long, so that a state machine that reads the clock produces different results. */
-    private static final long CLOCK_MILLIS = 2;
+    private static final long REPLAY_DELAY_MILLIS = 2;
 
     private final Settings settings;
-    private final Keyed keyed;
+    private final Keyed keyedRandom;
     private final Divergences divergences = new Divergences();
 
-    UserApplication(Settings settings, Keyed keyed) {
+    UserApplication(Settings settings, Keyed keyedRandom) {
         this.settings = settings;
-        this.keyed = keyed;
+        this.keyedRandom = keyedRandom;
     }
 
     @Override
     public StateMachine machine(String node, boolean correct) {
-        return new Watched(node, correct);
+        return new CheckedMachine(node, correct);
     }
 
     @Override
     public Call call(long number) {
-        boolean read = settings.isRead(keyed.unit(Fault.WORKLOAD, number, 2));
-        SplittableRandom random = new SplittableRandom(keyed.bits(Fault.WORKLOAD, number, 7));
+        boolean read = settings.isRead(keyedRandom.randomFraction(DecisionKind.WORKLOAD, number, 2));
+        SplittableRandom random = new SplittableRandom(keyedRandom.randomBits(DecisionKind.WORKLOAD, number, 7));
         Bytes payload = settings.operation(read, number, random);
         return new Call(number, read ? "get" : "run", "-", payload.toHex(), "");
     }
 
     @Override
-    public boolean fast(long number) {
+    public boolean isFastRead(long number) {
         return true;
     }
 
@@ -97,18 +97,18 @@ final class UserApplication implements Application {
     }
 
     private static Bytes unwrap(Bytes wrapped) {
-        return asked(wrapped).orElse(wrapped);
+        return userPayload(wrapped).orElse(wrapped);
     }
 
     /** Returns the user's payload, or empty for other bytes from a Byzantine client. */
-    private static Optional<Bytes> asked(Bytes wrapped) {
+    private static Optional<Bytes> userPayload(Bytes wrapped) {
         return Call.decode(wrapped)
-                .filter(call -> call.key().equals("-") && call.first().matches("([0-9a-f]{2})*"))
-                .map(call -> Bytes.fromHex(call.first()));
+                .filter(call -> call.key().equals("-") && call.firstArgument().matches("([0-9a-f]{2})*"))
+                .map(call -> Bytes.fromHex(call.firstArgument()));
     }
 
     /** Returns whether a correct client submitted the operation as a read. */
-    private static boolean isQuestion(Bytes wrapped) {
+    private static boolean isRead(Bytes wrapped) {
         return Call.decode(wrapped)
                 .filter(call -> call.isRead() && call.number() >= 0)
                 .isPresent();
@@ -118,20 +118,20 @@ final class UserApplication implements Application {
         return o.withPayload(unwrap(o.payload()));
     }
 
-    private Outcome elsewhere(Supplier<Outcome> run) {
-        return settings.travels() ? Abroad.run(run) : run.get();
+    private Outcome inUnusualLocale(Supplier<Outcome> run) {
+        return settings.variesLocale() ? UnusualLocale.run(run) : run.get();
     }
 
     /**
      * The state machine of one replica. It executes every operation twice on the same state: on a new instance with a
      * different locale and time zone, and on the replica's own instance.
      */
-    private final class Watched implements StateMachine {
+    private final class CheckedMachine implements StateMachine {
         private final String node;
         private final boolean correct;
         private final StateMachine machine = settings.machine();
 
-        Watched(String node, boolean correct) {
+        CheckedMachine(String node, boolean correct) {
             this.node = node;
             this.correct = correct;
         }
@@ -139,15 +139,15 @@ final class UserApplication implements Application {
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = elsewhere(() -> Outcome.ofApply(settings.machine(), operation, state));
+            Outcome trial = inUnusualLocale(() -> Outcome.ofApply(settings.machine(), operation, state));
             Outcome outcome = Outcome.ofApply(machine, operation, state);
             divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
             if (correct) {
-                divergences.agree(wrapped.payload(), operation, outcome, node);
+                divergences.compareWithFirst(wrapped.payload(), operation, outcome, node);
             }
             requireFits(wrapped, operation, outcome);
             outcome.writeTo(state);
-            return outcome.answer();
+            return outcome.resultOrThrow();
         }
 
         @Override
@@ -162,30 +162,31 @@ final class UserApplication implements Application {
 
         private int activate(String service, int from, int to, State state) {
             Operation operation = activation(service, from, to);
-            Outcome trial =
-                    elsewhere(() -> Outcome.ofActivation(settings.machine(), service, from, to, operation, state));
+            Outcome trial = inUnusualLocale(
+                    () -> Outcome.ofActivation(settings.machine(), service, from, to, operation, state));
             Outcome outcome = Outcome.ofActivation(machine, service, from, to, operation, state);
             divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
             outcome.writeTo(state);
-            return Integer.parseInt(outcome.answer().toUtf8());
+            return Integer.parseInt(outcome.resultOrThrow().toUtf8());
         }
 
         @Override
         public Bytes query(Operation wrapped, StateView state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = elsewhere(() -> Outcome.ofQuery(settings.machine(), operation, state));
+            Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(settings.machine(), operation, state));
             Outcome outcome = Outcome.ofQuery(machine, operation, state);
             divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
             requireFits(wrapped, operation, outcome);
-            if (correct && outcome.failure().isEmpty() && isQuestion(wrapped.payload())) {
-                divergences.ordered(operation, Outcome.ofApply(settings.machine(), operation, new Overlay(state)));
+            if (correct && outcome.failure().isEmpty() && isRead(wrapped.payload())) {
+                divergences.reportRejectedRead(
+                        operation, Outcome.ofApply(settings.machine(), operation, new BufferedState(state)));
             }
-            return outcome.answer();
+            return outcome.resultOrThrow();
         }
 
         private void requireFits(Operation wrapped, Operation operation, Outcome outcome) {
-            if (outcome.tooLong() && asked(wrapped.payload()).isPresent()) {
-                divergences.tooLong(operation, outcome);
+            if (outcome.tooLong() && userPayload(wrapped.payload()).isPresent()) {
+                divergences.reportOversizedResult(operation, outcome);
             }
         }
     }
@@ -193,25 +194,27 @@ final class UserApplication implements Application {
     /** Replays the agreed log at the end of the run. */
     private final class Replay implements Specification {
         private final StateMachine machine = settings.machine();
-        private final Overlay state = new Overlay(new Nothing());
+        private final BufferedState state = new BufferedState(new EmptyState());
         private long seq;
         private long timeMillis;
         private boolean anySucceeded;
-        private Optional<String> firstFailed = Optional.empty();
+        private Optional<String> firstFailure = Optional.empty();
 
         Replay() {
             long began = System.currentTimeMillis();
-            while (System.currentTimeMillis() - began < CLOCK_MILLIS) {
+            while (System.currentTimeMillis() - began < REPLAY_DELAY_MILLIS) {
                 Thread.onSpinWait();
             }
         }
 
         @Override
-        public Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultBudget.Meter room) {
+        public Optional<KeyModel.Response> apply(
+                Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter room) {
             seq = batch.seq();
             timeMillis = batch.timeMillis();
             if (call.client() >= Administrators.FIRST_ID) {
-                AdminOperation.Serve serve = (AdminOperation.Serve) AdminOperation.decode(call.operation());
+                AdminOperation.ActivateService serve =
+                        (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
                 activate(serve.change().change(), call.client(), room);
                 return Optional.empty();
             }
@@ -221,46 +224,47 @@ final class UserApplication implements Application {
                     batch.seq(),
                     batch.timeMillis(),
                     batch.seed(),
-                    call.rights(),
-                    room.available(call.client()));
+                    call.permissions(),
+                    room.availableBytes(call.client()));
             Outcome outcome;
             try {
                 outcome = run(operation, one -> Outcome.ofApply(one, operation, state));
             } catch (Outcome.Halting e) {
-                divergences.halts(e);
+                divergences.reportHalt(e);
                 return Optional.empty();
             }
-            divergences.agree(call.operation(), operation, outcome, "the replay at the end");
-            if (asked(call.operation()).isPresent()) {
+            divergences.compareWithFirst(call.operation(), operation, outcome, "the replay at the end");
+            if (userPayload(call.operation()).isPresent()) {
                 anySucceeded |= outcome.failure().isEmpty();
-                firstFailed = firstFailed.or(() -> outcome.failure()
-                        .map(why -> "all operations failed, " + Outcome.show(operation.payload()) + " of client "
+                firstFailure = firstFailure.or(() -> outcome.failure()
+                        .map(why -> "all operations failed, " + Outcome.abbreviate(operation.payload()) + " of client "
                                 + operation.client() + " first: " + why));
             }
-            if (!room.take(call.client(), outcome.size())) {
+            if (!room.tryCharge(call.client(), outcome.size())) {
                 return Optional.empty();
             }
             outcome.writeTo(state);
-            return Optional.of(answer(outcome));
+            return Optional.of(toResponse(outcome));
         }
 
         private void activate(ServiceChange change, int client, ResultBudget.Meter room) {
             String service = change.service();
-            Operation operation =
-                    activation(service, change.from(), change.to()).withSeq(seq);
+            Operation operation = activation(service, change.fromVersion(), change.toVersion())
+                    .withSeq(seq);
             try {
                 int active = VersionedService.find(machine, service).activeVersion(state);
                 Outcome outcome = run(
                         operation,
-                        one -> Outcome.ofActivation(one, service, change.from(), change.to(), operation, state));
+                        one -> Outcome.ofActivation(
+                                one, service, change.fromVersion(), change.toVersion(), operation, state));
                 // An administrator that lost a reply repeats its request, which then fails harmlessly.
-                if (active == change.from()) {
-                    outcome.failure().ifPresent(why -> divergences.notActivated(operation, why));
+                if (active == change.fromVersion()) {
+                    outcome.failure().ifPresent(why -> divergences.reportFailedActivation(operation, why));
                 }
-                room.take(client, outcome.size());
+                room.tryCharge(client, outcome.size());
                 outcome.writeTo(state);
             } catch (Outcome.Halting e) {
-                divergences.halts(e);
+                divergences.reportHalt(e);
             }
         }
 
@@ -271,38 +275,38 @@ final class UserApplication implements Application {
         }
 
         @Override
-        public KeyModel.Answer query(int client, Call call) {
+        public KeyModel.Response query(int client, Call call) {
             Operation operation = Operation.of(unwrap(call.encode()))
                     .withClient(client)
                     .withSeq(seq)
                     .withTimeMillis(timeMillis);
             try {
-                return answer(run(operation, one -> Outcome.ofQuery(one, operation, state)));
+                return toResponse(run(operation, one -> Outcome.ofQuery(one, operation, state)));
             } catch (Outcome.Halting e) {
-                divergences.halts(e);
-                return new KeyModel.Answer(true, String.valueOf(e.getMessage()));
+                divergences.reportHalt(e);
+                return new KeyModel.Response(true, String.valueOf(e.getMessage()));
             }
         }
 
-        private KeyModel.Answer answer(Outcome outcome) {
-            return new KeyModel.Answer(
+        private KeyModel.Response toResponse(Outcome outcome) {
+            return new KeyModel.Response(
                     outcome.failure().isPresent(),
                     outcome.failure().orElseGet(() -> outcome.result().toUtf8()));
         }
 
         @Override
         public Optional<String> allFailed() {
-            return anySucceeded ? Optional.empty() : firstFailed;
+            return anySucceeded ? Optional.empty() : firstFailure;
         }
 
         @Override
         public List<String> findings() {
-            return divergences.found();
+            return divergences.findings();
         }
     }
 
     /** The empty state. */
-    private static final class Nothing implements StateView {
+    private static final class EmptyState implements StateView {
         @Override
         public Optional<Bytes> get(Bytes key) {
             return Optional.empty();

@@ -38,7 +38,7 @@ public final class Linearizability {
     private Linearizability() {}
 
     /** Checks {@code history}, trying at most {@code stepsMax} operations. */
-    public static <S, I, O> Verdict check(Model<S, I, O> model, List<Entry<I, O>> history, long stepsMax) {
+    public static <S, I, O> Verdict check(Model<S, I, O> model, List<HistoryEntry<I, O>> history, long stepsMax) {
         return new Search<>(model, history).run(stepsMax);
     }
 
@@ -65,11 +65,11 @@ public final class Linearizability {
 
     private static final class Search<S, I, O> {
         private final Model<S, I, O> model;
-        private final List<Entry<I, O>> history;
+        private final List<HistoryEntry<I, O>> history;
         private final Node head = new Node(-1, null);
-        private int answersLeft;
+        private int returnsLeft;
 
-        Search(Model<S, I, O> model, List<Entry<I, O>> history) {
+        Search(Model<S, I, O> model, List<HistoryEntry<I, O>> history) {
             this.model = model;
             this.history = history;
             link();
@@ -80,10 +80,10 @@ public final class Linearizability {
         private void link() {
             List<Point> points = new ArrayList<>();
             for (int i = 0; i < history.size(); i++) {
-                Entry<I, O> entry = history.get(i);
+                HistoryEntry<I, O> entry = history.get(i);
                 points.add(new Point(entry.invokedAt(), false, i));
                 points.add(new Point(entry.returnedAt(), true, i));
-                answersLeft += entry.returnedAt() == Entry.NEVER ? 0 : 1;
+                returnsLeft += entry.returnedAt() == HistoryEntry.NEVER ? 0 : 1;
             }
             // At equal times, sort calls first. The operations then count as concurrent, which avoids false alarms.
             points.sort(Comparator.comparingLong(Point::time)
@@ -110,12 +110,12 @@ public final class Linearizability {
             S state = model.initial();
             Node at = head.next;
             long steps = 0;
-            while (answersLeft > 0) {
+            while (returnsLeft > 0) {
                 if (at != null && at.match != null) {
                     if (++steps > stepsMax) {
                         return Verdict.UNKNOWN;
                     }
-                    Entry<I, O> entry = history.get(at.operation);
+                    HistoryEntry<I, O> entry = history.get(at.operation);
                     Optional<S> after = model.apply(state, entry.input(), entry.output());
                     if (after.isPresent() && isNew(tried, done, at.operation, after.get())) {
                         stack.add(new Frame<>(at, state));
@@ -149,13 +149,13 @@ public final class Linearizability {
         private void lift(Node call) {
             unlink(call);
             unlink(Objects.requireNonNull(call.match));
-            answersLeft -= history.get(call.operation).returnedAt() == Entry.NEVER ? 0 : 1;
+            returnsLeft -= history.get(call.operation).returnedAt() == HistoryEntry.NEVER ? 0 : 1;
         }
 
         private void unlift(Node call) {
             relink(Objects.requireNonNull(call.match));
             relink(call);
-            answersLeft += history.get(call.operation).returnedAt() == Entry.NEVER ? 0 : 1;
+            returnsLeft += history.get(call.operation).returnedAt() == HistoryEntry.NEVER ? 0 : 1;
         }
 
         private static void unlink(Node node) {

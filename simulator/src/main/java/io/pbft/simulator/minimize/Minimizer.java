@@ -43,10 +43,11 @@ public final class Minimizer {
     private static final int ROUNDS_MAX = 5;
 
     /** Intervals are not shortened below this length. */
-    private static final long LASTING_MICROS_MIN = 1_000;
+    private static final long INTERVAL_MICROS_MIN = 1_000;
 
-    private static final List<String> SIZES = List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only");
-    private static final List<String> LASTING = List.of("--partition", "--cut", "--byzantine");
+    private static final List<String> SIZE_OPTIONS =
+            List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only");
+    private static final List<String> INTERVAL_OPTIONS = List.of("--partition", "--cut", "--byzantine");
     private static final Pattern INTERVAL =
             Pattern.compile("(?<from>[0-9]+)(?<fromUnit>us|ms)\\.\\.(?<to>[0-9]+)(?<toUnit>us|ms)");
 
@@ -57,7 +58,7 @@ public final class Minimizer {
     private final boolean tooManyFaulty;
 
     /** The command lines already tried, so that no run is repeated. */
-    private final Set<String> tried = new HashSet<>();
+    private final Set<String> triedCommands = new HashSet<>();
 
     private int runs;
     private boolean exhausted;
@@ -69,7 +70,7 @@ public final class Minimizer {
         this.runner = runner;
         this.progress = progress;
         this.runsMax = runsMax;
-        this.check = kind(failing)
+        this.check = failedCheck(failing)
                 .orElseThrow(() -> new IllegalArgumentException(
                         "cannot minimize a run that passed all checks: " + failing.command()));
         this.tooManyFaulty = failing.tooManyFaulty();
@@ -99,7 +100,7 @@ public final class Minimizer {
     }
 
     /** Returns the check of the first safety violation or, if there is none, of the first violation. */
-    static Optional<Check> kind(SimResult result) {
+    static Optional<Check> failedCheck(SimResult result) {
         List<Check> checks =
                 result.violations().stream().map(Findings.Violation::check).toList();
         return checks.stream()
@@ -116,11 +117,11 @@ public final class Minimizer {
             shrinkNumber("--ops", 1, bestResult.options().ops());
             shrinkSize("--clients", 1, bestResult.options().clients());
             shrinkSize("--replicas", Limits.REPLICAS_MIN, bestResult.options().replicas());
-            shrinkChance();
+            shrinkRandomFaults();
             shrinkTimes();
         }
-        forgetNeedlessChoice();
-        return found();
+        dropRedundantOnly();
+        return currentResult();
     }
 
     /** Returns a measure that decreases with every successful step, except steps that only shorten intervals. */
@@ -130,10 +131,12 @@ public final class Minimizer {
                 + options.ops()
                 + options.clients()
                 + options.replicas()
-                + options.only().map(Set::size).orElse(bestResult.plan().size());
+                + options.onlyFaults()
+                        .map(Set::size)
+                        .orElse(bestResult.firedFaults().size());
     }
 
-    private Minimized found() {
+    private Minimized currentResult() {
         return new Minimized(check, best.options(), bestResult, runs, exhausted);
     }
 
@@ -142,7 +145,7 @@ public final class Minimizer {
         List<Scenario.Part> fixed = new ArrayList<>();
         List<Scenario.Part> settings = new ArrayList<>();
         for (Scenario.Part part : best.parts()) {
-            (SIZES.contains(part.option()) ? fixed : settings).add(part);
+            (SIZE_OPTIONS.contains(part.option()) ? fixed : settings).add(part);
         }
         shrink(settings, rest -> {
             List<Scenario.Part> parts = new ArrayList<>(fixed);
@@ -169,8 +172,8 @@ public final class Minimizer {
     }
 
     /** Tries to remove the random faults that occurred, first all of them and then smaller subsets. */
-    private void shrinkChance() {
-        List<String> fired = bestResult.plan().stream()
+    private void shrinkRandomFaults() {
+        List<String> fired = bestResult.firedFaults().stream()
                 .map(FaultPlan.Decision::id)
                 .distinct()
                 .map(Long::toHexString)
@@ -179,13 +182,13 @@ public final class Minimizer {
     }
 
     /** Drops {@code --only none} if the run has no random faults anyway. */
-    private void forgetNeedlessChoice() {
+    private void dropRedundantOnly() {
         if (best.value("--only").filter("none"::equals).isPresent()) {
             Scenario without = best.with("--only", Optional.empty());
             Optional<SimResult> result = run(without);
             if (result.isPresent()
-                    && isSame(result.get())
-                    && result.get().plan().isEmpty()) {
+                    && isSameFailure(result.get())
+                    && result.get().firedFaults().isEmpty()) {
                 accept(without, result.get());
             }
         }
@@ -193,7 +196,7 @@ public final class Minimizer {
 
     private void shrinkTimes() {
         for (int i = 0; i < best.parts().size(); i++) {
-            if (lasts(best.parts().get(i).option())) {
+            if (hasInterval(best.parts().get(i).option())) {
                 shrinkInterval(i);
             }
         }
@@ -205,9 +208,9 @@ public final class Minimizer {
         }
     }
 
-    private static boolean lasts(String option) {
-        return LASTING.contains(option)
-                || NodeFault.Kind.of(option).filter(NodeFault.Kind::lasts).isPresent();
+    private static boolean hasInterval(String option) {
+        return INTERVAL_OPTIONS.contains(option)
+                || NodeFault.Kind.of(option).filter(NodeFault.Kind::hasDuration).isPresent();
     }
 
     /** Repeatedly halves an interval from either end while the run still fails. */
@@ -223,14 +226,14 @@ public final class Minimizer {
             long from = micros(interval.group("from"), interval.group("fromUnit"));
             long to = micros(interval.group("to"), interval.group("toUnit"));
             long half = (to - from) / 2;
-            if (half >= LASTING_MICROS_MIN) {
-                smaller = fails(best.with(index, between(part, interval, from, from + half)))
-                        || fails(best.with(index, between(part, interval, to - half, to)));
+            if (half >= INTERVAL_MICROS_MIN) {
+                smaller = fails(best.with(index, withInterval(part, interval, from, from + half)))
+                        || fails(best.with(index, withInterval(part, interval, to - half, to)));
             }
         }
     }
 
-    private static Scenario.Part between(Scenario.Part part, Matcher interval, long from, long to) {
+    private static Scenario.Part withInterval(Scenario.Part part, Matcher interval, long from, long to) {
         String value = part.value().substring(0, interval.start())
                 + OptionText.time(from) + ".." + OptionText.time(to)
                 + part.value().substring(interval.end());
@@ -269,7 +272,7 @@ public final class Minimizer {
     /** Returns whether {@code candidate} fails like the original run, and if so makes it the best candidate. */
     private boolean fails(Scenario candidate) {
         Optional<SimResult> result = run(candidate);
-        if (result.isEmpty() || !isSame(result.get())) {
+        if (result.isEmpty() || !isSameFailure(result.get())) {
             return false;
         }
         accept(candidate, result.get());
@@ -279,7 +282,7 @@ public final class Minimizer {
     /** Runs a candidate. Returns empty if it was already tried or the run limit is reached. */
     private Optional<SimResult> run(Scenario candidate) {
         SimOptions options = candidate.options();
-        if (!tried.add(options.toCommandLine())) {
+        if (!triedCommands.add(options.toCommandLine())) {
             return Optional.empty();
         }
         if (runs >= runsMax) {
@@ -290,7 +293,7 @@ public final class Minimizer {
         return Optional.of(runner.apply(options));
     }
 
-    private boolean isSame(SimResult result) {
+    private boolean isSameFailure(SimResult result) {
         return (tooManyFaulty || !result.tooManyFaulty())
                 && result.violations().stream().anyMatch(violation -> violation.check() == check);
     }
@@ -298,6 +301,6 @@ public final class Minimizer {
     private void accept(Scenario scenario, SimResult result) {
         best = scenario;
         bestResult = result;
-        progress.accept(found());
+        progress.accept(currentResult());
     }
 }

@@ -16,7 +16,7 @@ final class Scenario {
      */
     record Part(String option, String value) {}
 
-    private static final List<String> OF_THE_OUTPUT = List.of("--json", "--report", "--trace", "--minimize");
+    private static final List<String> OUTPUT_OPTIONS = List.of("--json", "--report", "--trace", "--minimize");
     private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec");
 
     private final List<Part> parts;
@@ -31,7 +31,7 @@ final class Scenario {
         for (int i = 0; i < words.size(); i++) {
             String option = words.get(i);
             String value = SWITCHES.contains(option) ? "" : words.get(++i);
-            if (!OF_THE_OUTPUT.contains(option)) {
+            if (!OUTPUT_OPTIONS.contains(option)) {
                 addParts(option, value, parts);
             }
         }
@@ -85,7 +85,7 @@ final class Scenario {
         List<Part> sizes = sized.parts.stream().filter(Scenario::isSize).toList();
         List<Part> possible = new ArrayList<>(sizes);
         for (Part part : sized.parts) {
-            if (!isSize(part) && isPossible(sizes, part)) {
+            if (!isSize(part) && isValidFor(sizes, part)) {
                 possible.add(part);
             }
         }
@@ -96,7 +96,7 @@ final class Scenario {
         return part.option.equals("--replicas") || part.option.equals("--clients");
     }
 
-    private static boolean isPossible(List<Part> sizes, Part part) {
+    private static boolean isValidFor(List<Part> sizes, Part part) {
         List<Part> alone = new ArrayList<>(sizes);
         alone.add(part);
         try {

@@ -14,75 +14,77 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class EraModels {
-    private record Begun(Step.Cross how, ProtocolModel model) {}
+    private record StartedEra(Step.Cross transition, ProtocolModel model) {}
 
     private final String nullBatch;
-    private final Set<Integer> liars;
-    private final ProtocolModel first;
+    private final Set<Integer> byzantine;
+    private final ProtocolModel firstEra;
 
     /** The eras after the first. */
-    private final TreeMap<Long, Begun> later = new TreeMap<>();
+    private final TreeMap<Long, StartedEra> laterEras = new TreeMap<>();
 
     /** The current era of each replica that has left the first era. */
-    private final Map<Integer, Long> eras = new HashMap<>();
+    private final Map<Integer, Long> eraByReplica = new HashMap<>();
 
-    /** @param liars the Byzantine replicas of all eras, which may send anything that they can sign */
-    EraModels(int replicas, int interval, int window, String nullBatch, Set<Integer> liars) {
+    /** @param byzantine the Byzantine replicas of all eras, which may send anything that they can sign */
+    EraModels(int replicas, int interval, int window, String nullBatch, Set<Integer> byzantine) {
         this.nullBatch = nullBatch;
-        this.liars = Set.copyOf(liars);
-        this.first = new ProtocolModel(Members.first(replicas), 0, 0, interval, window, nullBatch, liars);
+        this.byzantine = Set.copyOf(byzantine);
+        this.firstEra = new ProtocolModel(Members.initial(replicas), 0, 0, interval, window, nullBatch, byzantine);
     }
 
-    /** See {@link ProtocolModel#take}. */
+    /** See {@link ProtocolModel#apply}. */
     @Nullable
-    String take(Step step) {
-        return step instanceof Step.Cross cross ? cross(cross) : of(step.by()).take(step);
+    String apply(Step step) {
+        return step instanceof Step.Cross cross
+                ? cross(cross)
+                : modelOf(step.by()).apply(step);
     }
 
-    /** See {@link ProtocolModel#broken}. */
+    /** See {@link ProtocolModel#violatedInvariant}. */
     @Nullable
-    String broken(Step last) {
-        return last instanceof Step.Cross ? null : of(last.by()).broken(last);
+    String violatedInvariant(Step last) {
+        return last instanceof Step.Cross ? null : modelOf(last.by()).violatedInvariant(last);
     }
 
-    private ProtocolModel of(int replica) {
-        return model(eras.getOrDefault(replica, 0L));
+    private ProtocolModel modelOf(int replica) {
+        return model(eraByReplica.getOrDefault(replica, 0L));
     }
 
     private ProtocolModel model(long era) {
-        Begun begun = later.get(era);
-        return begun == null ? first : begun.model;
+        StartedEra begun = laterEras.get(era);
+        return begun == null ? firstEra : begun.model;
     }
 
     private @Nullable String cross(Step.Cross s) {
-        Begun known = later.get(s.era());
-        long now = eras.getOrDefault(s.by(), 0L);
+        StartedEra known = laterEras.get(s.era());
+        long now = eraByReplica.getOrDefault(s.by(), 0L);
         if (s.era() < now) {
             return "it has gone on to era " + now;
-        } else if (known != null && !s.agreesWith(known.how)) {
-            return "others have begun that era otherwise: " + known.how;
+        } else if (known != null && !s.agreesWith(known.transition)) {
+            return "others have begun that era otherwise: " + known.transition;
         } else if (!s.members().contains(s.by())) {
             return "it is no member of that era";
         } else if (known == null) {
-            String refused = begin(s);
+            String refused = startEra(s);
             if (refused != null) {
                 return refused;
             }
         }
-        eras.put(s.by(), s.era());
+        eraByReplica.put(s.by(), s.era());
         return null;
     }
 
-    private @Nullable String begin(Step.Cross s) {
-        if (s.era() > 1 && !later.containsKey(s.era() - 1)) {
+    private @Nullable String startEra(Step.Cross s) {
+        if (s.era() > 1 && !laterEras.containsKey(s.era() - 1)) {
             return "nobody has been in era " + (s.era() - 1);
         }
-        String refused = model(s.era() - 1).endsAt(s.base());
+        String refused = model(s.era() - 1).endEraAt(s.base());
         if (refused == null) {
             Members members = new Members(s.members());
             ProtocolModel model =
-                    new ProtocolModel(members, s.view(), s.base(), s.interval(), s.window(), nullBatch, liars);
-            later.put(s.era(), new Begun(s, model));
+                    new ProtocolModel(members, s.view(), s.base(), s.interval(), s.window(), nullBatch, byzantine);
+            laterEras.put(s.era(), new StartedEra(s, model));
         }
         return refused;
     }

@@ -48,7 +48,7 @@ public sealed interface Step {
     record Install(int by, long seq) implements Step {}
 
     /** VIEW-CHANGE. */
-    record LeaveView(Change change) implements Step {
+    record LeaveView(ViewChangeSummary change) implements Step {
         @Override
         public int by() {
             return change.by();
@@ -56,14 +56,14 @@ public sealed interface Step {
     }
 
     /** NEW-VIEW. Its sender also enters the view. */
-    record LeadView(int by, long view, List<Change> viewChanges, Plan begins) implements Step {
+    record LeadView(int by, long view, List<ViewChangeSummary> viewChanges, ViewPlan begins) implements Step {
         public LeadView {
             viewChanges = List.copyOf(viewChanges);
         }
     }
 
     /** A backup enters a view. */
-    record EnterView(int by, long view, List<Change> viewChanges, Plan begins) implements Step {
+    record EnterView(int by, long view, List<ViewChangeSummary> viewChanges, ViewPlan begins) implements Step {
         public EnterView {
             viewChanges = List.copyOf(viewChanges);
         }
@@ -120,8 +120,8 @@ public sealed interface Step {
     /**
      * A VIEW-CHANGE, with its stable checkpoint and one certificate per prepared sequence number, in ascending order.
      */
-    record Change(int by, long view, long stable, List<Certificate> prepared) {
-        public Change {
+    record ViewChangeSummary(int by, long view, long stable, List<Certificate> prepared) {
+        public ViewChangeSummary {
             prepared = List.copyOf(prepared);
         }
     }
@@ -130,8 +130,8 @@ public sealed interface Step {
     record Certificate(long seq, long view, String batch) {}
 
     /** The initial content of a view: a stable checkpoint and the batches for the following sequence numbers. */
-    record Plan(long stable, List<String> batches) {
-        public Plan {
+    record ViewPlan(long stable, List<String> batches) {
+        public ViewPlan {
             batches = List.copyOf(batches);
         }
 

@@ -50,7 +50,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
 
     private final Path file;
     private final OutputStream out;
-    private boolean broken;
+    private boolean writeFailed;
 
     /** Opens {@code file}, appending to it if it exists. */
     TraceFile(Path file, Config config) throws IOException {
@@ -73,14 +73,14 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
     }
 
     private void write(Object line) {
-        if (broken) {
+        if (writeFailed) {
             return;
         }
         try {
             out.write((JSON.writeValueAsString(line) + "\n").getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
             // Tracing is only a diagnostic aid, so a failure must not stop the replica.
-            broken = true;
+            writeFailed = true;
             LOG.warn("Cannot write trace {}, so it is incomplete and cannot be checked: {}", file, e.toString());
         }
     }
@@ -95,7 +95,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
      *
      * @throws TraceException if a file is not a trace, or the files belong to different clusters
      */
-    public static Merge.Result check(List<Path> files) throws IOException {
+    public static TraceMerge.Result check(List<Path> files) throws IOException {
         Map<Integer, List<Step>> traces = new TreeMap<>();
         Header cluster = null;
         for (Path file : files) {
@@ -125,14 +125,14 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
                 cluster.replicas(),
                 cluster.interval(),
                 cluster.window(),
-                Tap.name(Batch.NULL.digest()),
-                without(traces, cluster.replicas()));
-        return Merge.check(model, traces);
+                StepRecorder.batchId(Batch.NULL.digest()),
+                membersWithoutTrace(traces, cluster.replicas()));
+        return TraceMerge.check(model, traces);
     }
 
     /** Returns the past and present members that have no trace. */
-    private static Set<Integer> without(Map<Integer, List<Step>> traces, int replicas) {
-        Set<Integer> members = new HashSet<>(Members.first(replicas).ids());
+    private static Set<Integer> membersWithoutTrace(Map<Integer, List<Step>> traces, int replicas) {
+        Set<Integer> members = new HashSet<>(Members.initial(replicas).ids());
         for (List<Step> steps : traces.values()) {
             for (Step step : steps) {
                 if (step instanceof Step.Cross cross) {

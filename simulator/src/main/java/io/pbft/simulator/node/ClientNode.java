@@ -13,8 +13,8 @@ import io.pbft.protocol.message.Message;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
-import io.pbft.simulator.world.Fault;
-import io.pbft.simulator.world.Parcel;
+import io.pbft.simulator.world.DecisionKind;
+import io.pbft.simulator.world.InFlightMessage;
 import io.pbft.simulator.world.SimNetwork;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +30,7 @@ import java.util.TreeSet;
  */
 public final class ClientNode implements SimNetwork.Endpoint {
     /** The maximum number of operations that one client has in flight. */
-    private static final int OUTSTANDING_MAX = 3;
+    private static final int IN_FLIGHT_MAX = 3;
 
     /** Sends a client's messages to the network, possibly after altering them. */
     @FunctionalInterface
@@ -43,45 +43,45 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private final String name;
     private final int index;
     private final boolean correct;
-    private final Watch watch;
+    private final RunObserver observer;
     private final Application application;
     private final ClientProcess process;
     private final int endpoint;
-    private final long quietMicros;
+    private final long faultsEndMicros;
 
     /** The operations in flight, by ticket. The ticket is the operation number. */
-    private final Map<Long, Call> waiting = new TreeMap<>();
+    private final Map<Long, Call> inFlight = new TreeMap<>();
 
-    private final Map<Long, Long> askedMicros = new TreeMap<>();
+    private final Map<Long, Long> submittedAtMicros = new TreeMap<>();
     private final Set<Long> fastTickets = new TreeSet<>();
     private Outbox outbox;
     private Runnable onTick = () -> {};
-    private long next;
+    private long nextOperation;
     /** Whether an ordered operation submitted after the last fault has completed. Only that proves liveness. */
-    private boolean servedInTheEnd;
+    private boolean servedAfterFaults;
 
     /** Whether the next operation is waiting for an in-flight operation to finish. */
     private boolean blocked;
 
-    private final Optional<EventReader> reader;
-    private boolean begun;
+    private final Optional<EventSubscriber> subscriber;
+    private boolean started;
 
-    public ClientNode(World world, int index, boolean correct, Application application, Watch watch) {
+    public ClientNode(World world, int index, boolean correct, Application application, RunObserver observer) {
         this.world = world;
         this.node = NodeId.client(index);
         this.name = "c" + index;
         this.index = index;
         this.correct = correct;
         this.application = application;
-        this.watch = watch;
-        this.quietMicros = world.options().quietMicros();
-        this.process = new ClientProcess(world, node, name, world.takeKey(node), watch, new User());
+        this.observer = observer;
+        this.faultsEndMicros = world.options().faultsEndMicros();
+        this.process = new ClientProcess(world, node, name, world.takeKey(node), observer, new ProcessCallbacks());
         this.endpoint = world.network().add(this);
         this.outbox = (to, message) -> world.network().send(endpoint, NodeId.replica(to), message, 0);
-        this.next = index;
+        this.nextOperation = index;
         boolean follows = correct && world.options().parameters().eventBytesMax() > 0;
-        this.reader = follows
-                ? Optional.of(new EventReader(world, index, watch.followed(), process::step))
+        this.subscriber = follows
+                ? Optional.of(new EventSubscriber(world, index, observer.subscriptions(), process::step))
                 : Optional.empty();
     }
 
@@ -112,11 +112,11 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     @Override
-    public Optional<PublicKey> connectsWith() {
-        return world.connectsWith(process.key());
+    public Optional<PublicKey> connectionKey() {
+        return world.connectionKey(process.key());
     }
 
-    public boolean correct() {
+    public boolean isCorrect() {
         return correct;
     }
 
@@ -126,45 +126,45 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     @Override
-    public boolean reachableFrom(int from, long now) {
+    public boolean isReachableFrom(int from, long now) {
         return true;
     }
 
-    public void corrupt(Outbox mouth, Runnable everyTick) {
+    public void makeByzantine(Outbox mouth, Runnable everyTick) {
         outbox = mouth;
         onTick = everyTick;
     }
 
     /** Returns whether all operations are complete, including one submitted after the last fault. */
     public boolean isDone() {
-        return hasAskedAll() && waiting.isEmpty() && wasServedInTheEnd();
+        return hasSubmittedAll() && inFlight.isEmpty() && wasServedAfterFaults();
     }
 
     /** Returns whether the client has received all events that it subscribes to. */
-    public boolean isTold() {
-        return reader.map(EventReader::isDone).orElse(true);
+    public boolean hasAllEvents() {
+        return subscriber.map(EventSubscriber::isDone).orElse(true);
     }
 
-    private boolean hasAskedAll() {
-        return next >= world.options().ops();
+    private boolean hasSubmittedAll() {
+        return nextOperation >= world.options().ops();
     }
 
     /** Returns whether the client was served after the last fault, or does not need to be. */
-    public boolean wasServedInTheEnd() {
-        return servedInTheEnd || !correct || index >= world.options().ops();
+    public boolean wasServedAfterFaults() {
+        return servedAfterFaults || !correct || index >= world.options().ops();
     }
 
-    public int waiting() {
-        return waiting.size();
+    public int inFlightCount() {
+        return inFlight.size();
     }
 
     /** Starts the client's timer and workload. */
     public void start() {
-        begun = true;
-        process.askForSession();
-        reader.ifPresent(EventReader::begin);
-        tickLater();
-        askLater();
+        started = true;
+        process.openSession();
+        subscriber.ifPresent(EventSubscriber::subscribe);
+        scheduleTick();
+        scheduleSubmit();
     }
 
     /**
@@ -178,55 +178,55 @@ public final class ClientNode implements SimNetwork.Endpoint {
     /** Restarts the process with a new key and returns the previous key. */
     NodeKey restart(NodeKey next) {
         NodeKey before = process.key();
-        world.trace().event("restart", name(), waiting.size(), 0, "");
-        for (long ticket : List.copyOf(waiting.keySet())) {
+        world.trace().event("restart", name(), inFlight.size(), 0, "");
+        for (long ticket : List.copyOf(inFlight.keySet())) {
             finish(ticket, Optional.empty(), 0);
         }
-        process.renew(next);
-        if (begun) {
-            process.askForSession();
-            reader.ifPresent(EventReader::begin);
+        process.resetCore(next);
+        if (started) {
+            process.openSession();
+            subscriber.ifPresent(EventSubscriber::subscribe);
         }
         return before;
     }
 
-    private void tickLater() {
+    private void scheduleTick() {
         world.events().after(world.options().parameters().tickMillis() * 1_000L, () -> {
             onTick.run();
             process.step(new Input.Tick());
-            if (!isDone() || reader.isPresent()) {
-                tickLater();
+            if (!isDone() || subscriber.isPresent()) {
+                scheduleTick();
             }
         });
     }
 
-    private void askLater() {
+    private void scheduleSubmit() {
         long think = world.options().thinkMicros();
-        long pause = world.keyed().between(Fault.WORKLOAD, next, 5, think / 4, think * 7 / 4);
+        long pause = world.keyedRandom().between(DecisionKind.WORKLOAD, nextOperation, 5, think / 4, think * 7 / 4);
         // Delay the last operation until all faults have ended, so that its reply proves liveness.
-        long from = isLast() ? Math.max(world.now(), quietMicros) : world.now();
-        world.events().at(from + Math.max(pause, hasAskedAll() ? 1_000 : 0), this::ask);
+        long from = isLastOperation() ? Math.max(world.now(), faultsEndMicros) : world.now();
+        world.events().at(from + Math.max(pause, hasSubmittedAll() ? 1_000 : 0), this::submitNext);
     }
 
-    private boolean isLast() {
-        return next + world.options().clients() >= world.options().ops();
+    private boolean isLastOperation() {
+        return nextOperation + world.options().clients() >= world.options().ops();
     }
 
-    private void ask() {
-        if (isDone() || (hasAskedAll() && !waiting.isEmpty())) {
+    private void submitNext() {
+        if (isDone() || (hasSubmittedAll() && !inFlight.isEmpty())) {
             return;
         }
-        if (waiting.size() >= OUTSTANDING_MAX) {
+        if (inFlight.size() >= IN_FLIGHT_MAX) {
             blocked = true;
             return;
         }
-        Call call = application.call(next);
-        boolean fast = !isLast() && call.isRead() && application.fast(next);
-        next += world.options().clients();
-        waiting.put(call.number(), call);
-        askedMicros.put(call.number(), world.now());
+        Call call = application.call(nextOperation);
+        boolean fast = !isLastOperation() && call.isRead() && application.isFastRead(nextOperation);
+        nextOperation += world.options().clients();
+        inFlight.put(call.number(), call);
+        submittedAtMicros.put(call.number(), world.now());
         Bytes operation = call.encode();
-        watch.invoked(index, correct, call, operation, fast);
+        observer.onInvoked(index, correct, call, operation, fast);
         world.trace().event(fast ? "read" : "ask", name(), call.number(), 0, operation.toUtf8());
         if (fast) {
             fastTickets.add(call.number());
@@ -234,63 +234,63 @@ public final class ClientNode implements SimNetwork.Endpoint {
         } else {
             process.step(new Input.Submit(call.number(), operation));
         }
-        askLater();
+        scheduleSubmit();
     }
 
     @Override
-    public void deliver(Parcel parcel) {
+    public void deliver(InFlightMessage parcel) {
         process.deliver(parcel);
     }
 
     @Override
-    public void deliverSpoilt(Parcel parcel) {
-        process.verdict(parcel);
+    public void deliverCorrupted(InFlightMessage parcel) {
+        process.verify(parcel);
     }
 
     /** Handles the output of the client core. */
-    private final class User implements ClientProcess.User {
+    private final class ProcessCallbacks implements ClientProcess.Callbacks {
         @Override
         public void send(int to, Message message) {
             outbox.send(to, message);
         }
 
         @Override
-        public void answered(long ticket, AgreedReply answer) {
+        public void onReply(long ticket, AgreedReply answer) {
             complete(ticket, answer);
         }
 
         @Override
-        public void read(long ticket, Effect.CompleteRead read) {
-            KeyModel.Answer answer = new KeyModel.Answer(
-                    read.answer().outcome() == Outcome.FAILED,
-                    read.answer().result().toUtf8());
+        public void onReadReply(long ticket, Effect.CompleteRead read) {
+            KeyModel.Response answer = new KeyModel.Response(
+                    read.reply().outcome() == Outcome.FAILED,
+                    read.reply().result().toUtf8());
             finish(ticket, Optional.of(answer), 0);
         }
 
         @Override
-        public void failed(long ticket, Failure failure) {
+        public void onFailure(long ticket, Failure failure) {
             fail(ticket, failure);
         }
 
         @Override
-        public void told(Effect effect) {
-            reader.ifPresent(follower -> follower.take(effect, world.highestAnswered()));
+        public void onSubscriptionEffect(Effect effect) {
+            subscriber.ifPresent(follower -> follower.onEffect(effect, world.highestReplySeq()));
         }
     }
 
     private void complete(long ticket, AgreedReply answer) {
-        Call call = waiting.get(ticket);
+        Call call = inFlight.get(ticket);
         if (call == null) {
             return;
         }
         if (correct) {
-            ReceiptCheck.faults(
+            ReceiptCheck.problems(
                             call, answer, process.verifier(), world.options().quorum())
-                    .forEach(fault -> watch.badReceipt(index, fault));
+                    .forEach(fault -> observer.onBadReceipt(index, fault));
         }
         Outcome outcome = answer.leaf().outcome();
         if (outcome == Outcome.EXECUTED || outcome == Outcome.FAILED) {
-            KeyModel.Answer told = new KeyModel.Answer(
+            KeyModel.Response told = new KeyModel.Response(
                     outcome == Outcome.FAILED, answer.result().toUtf8());
             finish(ticket, Optional.of(told), answer.leaf().seq());
         } else {
@@ -308,36 +308,36 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     private void withdraw(long ticket) {
-        Call call = waiting.get(ticket);
+        Call call = inFlight.get(ticket);
         if (call != null && correct) {
-            watch.withdrawn(index, call);
+            observer.onWithdrawn(index, call);
         }
         finish(ticket, Optional.empty(), 0);
     }
 
-    private void finish(long ticket, Optional<KeyModel.Answer> answer, long seq) {
-        Call call = waiting.remove(ticket);
+    private void finish(long ticket, Optional<KeyModel.Response> answer, long seq) {
+        Call call = inFlight.remove(ticket);
         if (call == null) {
             return;
         }
         boolean ordered = !fastTickets.remove(ticket) || seq > 0;
-        long asked = Objects.requireNonNull(askedMicros.remove(ticket));
+        long asked = Objects.requireNonNull(submittedAtMicros.remove(ticket));
         if (answer.isPresent()) {
-            world.answered(world.now() - asked, seq);
-            servedInTheEnd |= ordered && asked >= quietMicros;
+            world.recordReply(world.now() - asked, seq);
+            servedAfterFaults |= ordered && asked >= faultsEndMicros;
         }
         String text =
                 answer.map(a -> (a.failed() ? "refused: " : "") + a.text()).orElse("outcome unknown");
         world.trace().event(ordered ? "answer" : "read-answer", name(), ticket, seq, text);
         if (correct) {
-            answer.ifPresent(a -> watch.returned(index, call, a, seq));
+            answer.ifPresent(a -> observer.onReturned(index, call, a, seq));
         }
-        application.ended(call, answer);
+        application.onCallEnded(call, answer);
         // Like a real user, a rejected client submits further operations until one succeeds.
-        boolean refused = hasAskedAll() && waiting.isEmpty() && !wasServedInTheEnd();
+        boolean refused = hasSubmittedAll() && inFlight.isEmpty() && !wasServedAfterFaults();
         if (blocked || refused) {
             blocked = false;
-            askLater();
+            scheduleSubmit();
         }
     }
 }

@@ -13,11 +13,11 @@ import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
-import io.pbft.simulator.check.Probes;
-import io.pbft.simulator.world.Fault;
-import io.pbft.simulator.world.Parcel;
+import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.world.DecisionKind;
+import io.pbft.simulator.world.InFlightMessage;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -28,17 +28,17 @@ import java.util.TreeMap;
  */
 final class ClientProcess {
     /** The application that submits operations and receives their outcomes. */
-    interface User {
+    interface Callbacks {
         void send(int to, Message message);
 
-        void answered(long ticket, AgreedReply answer);
+        void onReply(long ticket, AgreedReply answer);
 
-        void read(long ticket, Effect.CompleteRead read);
+        void onReadReply(long ticket, Effect.CompleteRead read);
 
-        void failed(long ticket, Failure failure);
+        void onFailure(long ticket, Failure failure);
 
         /** Receives the effects that concern event subscriptions. */
-        void told(Effect effect);
+        void onSubscriptionEffect(Effect effect);
     }
 
     private final World world;
@@ -46,22 +46,22 @@ final class ClientProcess {
     private final int index;
     private final String name;
     private Verifier verifier;
-    private final Watch watch;
-    private final User user;
+    private final RunObserver observer;
+    private final Callbacks callbacks;
     private final Effects effects = new Effects();
-    private final Map<Long, Signed<Request>> signed = new TreeMap<>();
+    private final Map<Long, Signed<Request>> signedRequests = new TreeMap<>();
     private NodeKey key;
     private ClientCore core;
-    private long sessions;
+    private long sessionCount;
 
-    ClientProcess(World world, NodeId node, String name, NodeKey key, Watch watch, User user) {
+    ClientProcess(World world, NodeId node, String name, NodeKey key, RunObserver observer, Callbacks callbacks) {
         this.world = world;
         this.node = node;
         this.index = node.index();
         this.name = name;
         this.verifier = world.verifierOf(node);
-        this.watch = watch;
-        this.user = user;
+        this.observer = observer;
+        this.callbacks = callbacks;
         this.key = key;
         this.core = newCore();
     }
@@ -75,64 +75,64 @@ final class ClientProcess {
     }
 
     private ClientCore newCore() {
-        VerifierContext file = world.eras().told();
+        VerifierContext file = world.eras().clientContext();
         Config config = Config.of(
                 index,
                 file.era().members(),
                 file.era().number(),
                 file.parameters(),
-                world.options().spreadBytes());
+                world.options().broadcastBytes());
         return new ClientCore(config, newEpoch());
     }
 
     /** Derives a session epoch from the clock, as a real client does. */
     private long newEpoch() {
-        long clock = World.WALL_MILLIS + world.options().clientClockAheadMillis(index, world.now());
-        return newEpoch(clock + world.now() / 1_000 + sessions);
+        long clock = World.START_WALL_MILLIS + world.options().clientClockAheadMillis(index, world.now());
+        return newEpoch(clock + world.now() / 1_000 + sessionCount);
     }
 
     /**
      * Derives a session epoch from a given time, such as the time that the core suggests after a session was rejected.
      */
     private long newEpoch(long millis) {
-        sessions++;
-        return millis << 20 | (world.keyed().bits(Fault.KEY, ~index, sessions) & 0xfffff);
+        sessionCount++;
+        return millis << 20 | (world.keyedRandom().randomBits(DecisionKind.KEY, ~index, sessionCount) & 0xfffff);
     }
 
     /** Opens a session, as a real client does before its first request. */
-    void askForSession() {
-        step(new Input.SessionBegan(newEpoch(), true));
+    void openSession() {
+        step(new Input.SessionStarted(newEpoch(), true));
     }
 
     /** Restarts with the given key. The outcomes of in-flight operations remain unknown. */
     void restart(NodeKey next) {
-        renew(next);
-        askForSession();
+        resetCore(next);
+        openSession();
     }
 
     /** Replaces the core and the key without opening a session. */
-    void renew(NodeKey next) {
+    void resetCore(NodeKey next) {
         key = next;
-        signed.clear();
+        signedRequests.clear();
         verifier = world.verifierOf(node);
         core = newCore();
     }
 
-    void deliver(Parcel parcel) {
-        if (verdict(parcel).orElse(null) instanceof Verdict.Accepted accepted) {
+    void deliver(InFlightMessage parcel) {
+        if (verify(parcel).orElse(null) instanceof Verdict.Accepted accepted) {
             step(new Input.Received(accepted.message()));
         }
     }
 
-    Optional<Verdict> verdict(Parcel parcel) {
+    Optional<Verdict> verify(InFlightMessage parcel) {
         try {
             Verdict verdict = parcel.verdict(verifier);
             if (verdict instanceof Verdict.Rejected rejected) {
-                world.probe(Probes.rejected(rejected.reason()));
+                world.probe(CoverageProbes.rejected(rejected.reason()));
             }
             return Optional.of(verdict);
         } catch (RuntimeException e) {
-            watch.failed(name, e);
+            observer.onFailure(name, e);
             return Optional.empty();
         }
     }
@@ -141,42 +141,42 @@ final class ClientProcess {
         try {
             core.step(input, effects);
         } catch (RuntimeException e) {
-            watch.failed(name, e);
+            observer.onFailure(name, e);
             return;
         }
         for (Effect effect : effects.drain()) {
-            carryOut(effect);
+            applyEffect(effect);
         }
     }
 
-    private Signed<Request> signed(Request request) {
-        return signed.computeIfAbsent(
-                request.first(), first -> key.sealer().seal(request).message());
+    private Signed<Request> sign(Request request) {
+        return signedRequests.computeIfAbsent(
+                request.firstNumber(), first -> key.sealer().seal(request).message());
     }
 
-    private void carryOut(Effect effect) {
+    private void applyEffect(Effect effect) {
         if (effect instanceof Effect.SendRequest e) {
-            Signed<Request> request = signed(e.request());
-            e.to().forEach(replica -> user.send(replica, request));
-        } else if (effect instanceof Effect.SpreadRequest e) {
-            Spread spread = new Spread(signed(e.request()));
-            e.to().forEach(replica -> user.send(replica, spread));
-        } else if (effect instanceof Effect.ForgetRequest e) {
-            signed.remove(e.first());
+            Signed<Request> request = sign(e.request());
+            e.to().forEach(replica -> callbacks.send(replica, request));
+        } else if (effect instanceof Effect.BroadcastLargeRequest e) {
+            BroadcastRequest spread = new BroadcastRequest(sign(e.request()));
+            e.to().forEach(replica -> callbacks.send(replica, spread));
+        } else if (effect instanceof Effect.ReleaseRequest e) {
+            signedRequests.remove(e.first());
         } else if (effect instanceof Effect.Send e) {
-            user.send(e.to(), e.message());
+            callbacks.send(e.to(), e.message());
         } else if (effect instanceof Effect.Complete e) {
-            user.answered(e.ticket(), e.answer());
+            callbacks.onReply(e.ticket(), e.reply());
         } else if (effect instanceof Effect.CompleteRead e) {
-            user.read(e.ticket(), e);
+            callbacks.onReadReply(e.ticket(), e);
         } else if (effect instanceof Effect.Fail e) {
-            user.failed(e.ticket(), e.failure());
+            callbacks.onFailure(e.ticket(), e.failure());
         } else if (effect instanceof Effect.BeginSession e) {
             world.probe("session ended: " + e.reason());
-            signed.clear();
-            step(new Input.SessionBegan(newEpoch(e.millis())));
+            signedRequests.clear();
+            step(new Input.SessionStarted(newEpoch(e.millis())));
         } else {
-            user.told(effect);
+            callbacks.onSubscriptionEffect(effect);
         }
     }
 }

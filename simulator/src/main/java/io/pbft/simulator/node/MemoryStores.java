@@ -15,9 +15,9 @@ public final class MemoryStores {
     private final World world;
     private final long key;
     private final MemoryStateStore.Disk disk = new MemoryStateStore.Disk();
-    private long opened;
-    private long writes;
-    private long lastWriteEnds;
+    private long generation;
+    private long writeCount;
+    private long lastWriteEndMicros;
 
     /** @param key identifies the disk in keyed random decisions */
     public MemoryStores(World world, long key) {
@@ -31,21 +31,22 @@ public final class MemoryStores {
      * @param failed notified if the disk or the store fails a write; the store is inactive afterwards
      */
     public StateStore open(DiskHealth health, Consumer<Throwable> failed) {
-        long self = ++opened;
+        long self = ++generation;
         return new MemoryStateStore(disk, write -> schedule(self, health, write, failed));
     }
 
     private void schedule(long by, DiskHealth health, Runnable write, Consumer<Throwable> failed) {
         SimOptions.Disk latency = world.options().disk();
         long micros = health.writeMicros(
-                world.keyed(), ~key, writes++, latency.latencyMinMicros(), latency.latencyMaxMicros());
-        lastWriteEnds = Math.max(lastWriteEnds, Math.max(world.now(), health.stateStalledUntilMicros()) + micros);
-        world.events().at(lastWriteEnds, () -> {
-            if (by != opened) {
+                world.keyedRandom(), ~key, writeCount++, latency.latencyMinMicros(), latency.latencyMaxMicros());
+        lastWriteEndMicros =
+                Math.max(lastWriteEndMicros, Math.max(world.now(), health.stateStalledUntilMicros()) + micros);
+        world.events().at(lastWriteEndMicros, () -> {
+            if (by != generation) {
                 return;
             }
             if (health.isFailing()) {
-                opened++;
+                generation++;
                 failed.accept(new StorageFailure("the disk refuses to write the state"));
             } else {
                 run(write, failed);
@@ -57,19 +58,19 @@ public final class MemoryStores {
         try {
             write.run();
         } catch (RuntimeException e) {
-            opened++;
+            generation++;
             failed.accept(e);
         }
     }
 
     /** Simulates a process crash, which discards all data that is not durable. */
     public void crash() {
-        opened++;
+        generation++;
     }
 
     /** Replaces the disk with an empty disk. */
-    public void lose() {
-        opened++;
+    public void loseDisk() {
+        generation++;
         disk.wipe();
     }
 }

@@ -1,7 +1,7 @@
 package io.pbft.simulator.node;
 
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.DecisionKind;
 
 /** A replica's clock, with a configurable offset, drift and steps. Not thread-safe. */
 final class NodeClock {
@@ -18,7 +18,7 @@ final class NodeClock {
     /** Returns the drift in parts per million. A positive value means that the clock runs fast. */
     private long drift() {
         int max = world.options().clocks().driftPpm();
-        return max == 0 ? 0 : world.keyed().between(Fault.LATENCY, ~endpoint, 0, -max, max);
+        return max == 0 ? 0 : world.keyedRandom().between(DecisionKind.LATENCY, ~endpoint, 0, -max, max);
     }
 
     long tickMicros() {
@@ -29,6 +29,6 @@ final class NodeClock {
     long wallMillis() {
         SimOptions options = world.options();
         long passed = world.now() + world.now() * drift() / 1_000_000;
-        return World.WALL_MILLIS + options.clockAheadMillis(replica, world.now()) + passed / 1_000;
+        return World.START_WALL_MILLIS + options.clockAheadMillis(replica, world.now()) + passed / 1_000;
     }
 }

@@ -17,17 +17,17 @@ interface ProcessHost {
     Sealer sealer();
 
     /** Returns whether the replica follows the protocol. Its disk may still report errors. */
-    boolean correct();
+    boolean isCorrect();
 
     /** Returns whether Byzantine behaviours alter the core's messages. */
-    boolean lies();
+    boolean isByzantine();
 
-    /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.Tap}. */
-    SortedMap<Long, NewView> entered();
+    /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.StepRecorder}. */
+    SortedMap<Long, NewView> enteredViews();
 
     /** Verifies a reassembled proposal after a delay, so that other messages can overtake it as in a real server. */
-    void completes(NodeId from, Proposal proposal);
+    void onProposalAssembled(NodeId from, Proposal proposal);
 
     /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
-    void crosses(Link link);
+    void onEraTransition(Link link);
 }

@@ -19,7 +19,7 @@ final class ReceiptCheck {
     /**
      * Returns the reasons why {@code answer} does not prove the result of {@code call}, or an empty list if it does.
      */
-    static List<String> faults(Call call, AgreedReply answer, Verifier verifier, Quorum quorum) {
+    static List<String> problems(Call call, AgreedReply answer, Verifier verifier, Quorum quorum) {
         List<String> faults = new ArrayList<>();
         Digest operation = Digest.of(call.encode());
         if (!answer.leaf().operation().equals(operation)) {
@@ -34,7 +34,7 @@ final class ReceiptCheck {
             var root = attestation.root().statement();
             boolean leads =
                     MerkleTree.verify(root.root(), leaf, attestation.index(), root.leaves(), attestation.path());
-            if (!leads || !verifier.isSigned(attestation.root())) {
+            if (!leads || !verifier.isValidlySigned(attestation.root())) {
                 faults.add("replica " + attestation.replica() + "'s word for " + call + " does not hold");
             }
             replicas.add(attestation.replica());

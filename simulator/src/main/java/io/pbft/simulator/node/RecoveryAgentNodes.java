@@ -13,7 +13,7 @@ import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.NodeFault;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.Mix;
 import io.pbft.simulator.world.SendOnlyEndpoint;
 import java.util.ArrayList;
@@ -28,39 +28,39 @@ import java.util.stream.IntStream;
 public final class RecoveryAgentNodes {
     private static final int PERIOD_SECONDS = 1;
     private static final long RESEND_MICROS = 300_000;
-    private static final long THIEF_PAUSE_MICROS = 60_000;
-    private static final int ABUSES = 7;
+    private static final long THIEF_INTERVAL_MICROS = 60_000;
+    private static final int FORBIDDEN_PLAN_KINDS = 7;
 
     private final World world;
-    private final Machines machines;
+    private final ReplicaHosts hosts;
     private final List<NodeKey> keys = new ArrayList<>();
     private final List<Integer> endpoints = new ArrayList<>();
 
     /** The latest plan that an agent has seen. */
-    private Optional<Plan> current = Optional.empty();
+    private Optional<Plan> currentPlan = Optional.empty();
 
     /** The new key of the replica that is stopped for its recovery. */
-    private Optional<NodeKey> next = Optional.empty();
+    private Optional<NodeKey> nextKey = Optional.empty();
 
     private long resendMicros;
-    private long sent;
+    private long sentCount;
 
-    RecoveryAgentNodes(World world, Machines machines) {
+    RecoveryAgentNodes(World world, ReplicaHosts hosts) {
         this.world = world;
-        this.machines = machines;
+        this.hosts = hosts;
         for (int replica = 0; replica < world.options().replicas(); replica++) {
-            NodeId node = NodeId.client(RecoveryAgents.client(replica));
+            NodeId node = NodeId.client(RecoveryAgents.clientId(replica));
             keys.add(world.newKey(node));
             endpoints.add(world.network().add(new SendOnlyEndpoint(node, "agent-" + replica, false)));
         }
     }
 
     private long nowMillis() {
-        return World.WALL_MILLIS + world.now() / 1_000;
+        return World.START_WALL_MILLIS + world.now() / 1_000;
     }
 
     /** Returns {@code plan} with proactive recovery enabled. */
-    Plan enabling(Plan plan) {
+    Plan withRecoveryEnabled(Plan plan) {
         List<RecoveryPolicy.Agent> agents = IntStream.range(0, keys.size())
                 .mapToObj(replica ->
                         new RecoveryPolicy.Agent(replica, keys.get(replica).publicKey(), nowMillis()))
@@ -69,34 +69,34 @@ public final class RecoveryAgentNodes {
     }
 
     /** Advances the recovery of {@code replica}, and returns whether it is over. */
-    boolean recover(int replica, AdminResult.Standing now) {
+    boolean recover(int replica, AdminResult.EraStatus now) {
         Plan plan = now.plan().orElseThrow().plan();
-        current = Optional.of(plan);
+        currentPlan = Optional.of(plan);
         Optional<RecoveryPolicy.Agent> agent = plan.recovery().agent(replica);
-        if (next.isPresent() && plan.keys().contains(next.get().publicKey())) {
-            machines.reinstall(replica, next.get(), now);
-            next = Optional.empty();
+        if (nextKey.isPresent() && plan.keys().contains(nextKey.get().publicKey())) {
+            hosts.reinstall(replica, nextKey.get(), now);
+            nextKey = Optional.empty();
             return true;
         }
         List<Integer> peers = plan.members().ids().stream()
                 .filter(id -> id != replica
-                        && !world.options().faulty().contains(id)
-                        && !world.options().gone().contains(id))
+                        && !world.options().faultyReplicas().contains(id)
+                        && !world.options().permanentlyDown().contains(id))
                 .toList();
         int quorum = plan.members().quorum().quorum();
         if (agent.isEmpty() || peers.size() < quorum || mayAgreedTimeBeAhead()) {
             // A real agent would find no fault margin, or give up and restart its replica.
             return true;
         }
-        if (next.isEmpty()
+        if (nextKey.isEmpty()
                 && nowMillis() >= plan.recovery().nextRenewalMillis(agent.get())
-                && peers.stream().filter(machines::votes).count() >= quorum) {
-            machines.hold(replica);
-            next = Optional.of(world.newKey(NodeId.replica(replica)));
+                && peers.stream().filter(hosts::isVoting).count() >= quorum) {
+            hosts.holdDown(replica);
+            nextKey = Optional.of(world.newKey(NodeId.replica(replica)));
         }
-        if (next.isPresent() && now.border() == 0 && world.now() >= resendMicros) {
+        if (nextKey.isPresent() && now.boundary() == 0 && world.now() >= resendMicros) {
             resendMicros = world.now() + RESEND_MICROS;
-            submit(replica, Renewal.plan(plan, replica, next.get().publicKey(), peers.get(0), nowMillis()), plan);
+            submit(replica, Renewal.plan(plan, replica, nextKey.get().publicKey(), peers.get(0), nowMillis()), plan);
         }
         return false;
     }
@@ -112,26 +112,29 @@ public final class RecoveryAgentNodes {
     }
 
     /** Makes a thief of the replica's recovery key submit forbidden plans until the last fault ends. */
-    public void steal(int replica) {
-        world.events().after(THIEF_PAUSE_MICROS, () -> {
-            current.ifPresent(plan -> plan.recovery().agent(replica).ifPresent(agent -> abuse(plan, agent)));
-            if (world.now() < world.options().quietMicros()) {
-                steal(replica);
+    public void stealRecoveryKey(int replica) {
+        world.events().after(THIEF_INTERVAL_MICROS, () -> {
+            currentPlan.ifPresent(
+                    plan -> plan.recovery().agent(replica).ifPresent(agent -> submitForbiddenPlan(plan, agent)));
+            if (world.now() < world.options().faultsEndMicros()) {
+                stealRecoveryKey(replica);
             }
         });
     }
 
     /** Submits a plan that breaks exactly one of the rules for renewals. */
-    private void abuse(Plan plan, RecoveryPolicy.Agent agent) {
+    private void submitForbiddenPlan(Plan plan, RecoveryPolicy.Agent agent) {
         int own = agent.replica();
         int other = plan.members().ids().stream()
                 .filter(id -> id != own)
                 .findFirst()
                 .orElseThrow();
-        PublicKey key = world.newKey(NodeId.client(RecoveryAgents.client(own))).publicKey();
+        PublicKey key =
+                world.newKey(NodeId.client(RecoveryAgents.clientId(own))).publicKey();
         Plan legal = Renewal.plan(plan, own, key, other, nowMillis());
         RecoveryPolicy policy = legal.recovery();
-        Plan forbidden = switch ((int) world.keyed().between(Fault.KEY, Mix.mix(9, own), sent, 0, ABUSES - 1)) {
+        Plan forbidden = switch ((int) world.keyedRandom()
+                .between(DecisionKind.KEY, Mix.mix(9, own), sentCount, 0, FORBIDDEN_PLAN_KINDS - 1)) {
             case 0 -> with(legal, Renewal.plan(legal, other, spareKey(), own, 0).replicas(), policy);
             case 1 -> with(legal, legal.replicas(), new RecoveryPolicy(PERIOD_SECONDS + 1, 0, policy.agents()));
             case 2 ->
@@ -147,7 +150,7 @@ public final class RecoveryAgentNodes {
             case 3 -> Renewal.plan(plan, own, key, other, agent.renewedMillis() + 1);
             case 4 -> Renewal.plan(plan, own, key, other, nowMillis() + 3_600_000);
             case 5 ->
-                Renewal.plan(plan, own, world.founders().registered().get(0).key(), other, nowMillis());
+                Renewal.plan(plan, own, world.genesis().registrations().get(0).key(), other, nowMillis());
             default -> Renewal.plan(plan, own, world.replicaKey(own), other, nowMillis());
         };
         world.probe("a thief abuses a recovery key");
@@ -159,15 +162,15 @@ public final class RecoveryAgentNodes {
     }
 
     private static Plan with(Plan plan, List<ClusterConfig.ReplicaInfo> replicas, RecoveryPolicy policy) {
-        return new Plan(plan.era(), replicas, plan.parameters(), plan.leader(), plan.validUntilMillis(), policy);
+        return new Plan(plan.era(), replicas, plan.parameters(), plan.firstPrimary(), plan.validUntilMillis(), policy);
     }
 
     private void submit(int replica, Plan plan, Plan before) {
         NodeKey key = keys.get(replica);
-        Bytes operation = new AdminOperation.Adopt(plan.approve(world.clusterId(), List.of(key.signer()))).encode();
-        long epoch = nowMillis() << 20 | ++sent;
+        Bytes operation = new AdminOperation.AdoptPlan(plan.approve(world.clusterId(), List.of(key.signer()))).encode();
+        long epoch = nowMillis() << 20 | ++sentCount;
         Message request = key.sealer()
-                .seal(new Request(RecoveryAgents.client(replica), epoch, 1, 1, -1, List.of(operation)))
+                .seal(new Request(RecoveryAgents.clientId(replica), epoch, 1, 1, -1, List.of(operation)))
                 .message();
         for (int to : before.members().ids()) {
             world.network().send(endpoints.get(replica), NodeId.replica(to), request, 0);

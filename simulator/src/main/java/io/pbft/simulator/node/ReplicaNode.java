@@ -18,11 +18,11 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.check.Probes;
+import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.DiskHealth;
-import io.pbft.simulator.world.Fault;
+import io.pbft.simulator.world.InFlightMessage;
 import io.pbft.simulator.world.MessageKey;
-import io.pbft.simulator.world.Parcel;
 import io.pbft.simulator.world.SimJournal;
 import io.pbft.simulator.world.SimNetwork;
 import java.util.ArrayDeque;
@@ -50,22 +50,22 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private final int index;
     private final NodeId node;
     private final String name;
-    private final StartFiles files;
+    private final StartupFiles files;
     private final boolean correct;
     private final SimJournal.Disk disk = new SimJournal.Disk();
     private final DiskHealth health = new DiskHealth();
     private final MemoryStores stores;
-    private final Watch watch;
-    private final Deque<Parcel> queue = new ArrayDeque<>();
+    private final RunObserver runObserver;
+    private final Deque<InFlightMessage> queue = new ArrayDeque<>();
     private final int endpoint;
     private final NodeClock clock;
-    private final SortedMap<Long, NewView> entered = new TreeMap<>();
+    private final SortedMap<Long, NewView> enteredViews = new TreeMap<>();
     private Outbox outbox;
-    private Side side = (from, now) -> true;
-    private Hearing hearing = (from, message) -> true;
+    private TwinFilter twinFilter = (from, now) -> true;
+    private InboundFilter inboundFilter = (from, message) -> true;
     private Runnable onTick = () -> {};
     private @Nullable SimProcess process;
-    private boolean lies;
+    private boolean byzantine;
     private boolean paused;
 
     /** Whether the replica is a stopping primary that is waiting for its successor to take over. */
@@ -78,25 +78,25 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private Runnable onEraEnded = () -> {};
 
     /** Whether the replica is about to start in the next era, and whether it will still be rejoining then. */
-    private boolean crosses;
+    private boolean enteringNextEra;
 
-    private boolean rejoins;
+    private boolean rejoinInNextEra;
     /** Whether a recovery agent keeps the replica from starting. */
-    private boolean held;
+    private boolean heldDown;
 
-    private long starts;
+    private long startCount;
     private long ticks;
 
     /** Filters the incoming messages of a Byzantine replica. */
     @FunctionalInterface
-    public interface Hearing {
-        boolean hears(NodeId from, Message message);
+    public interface InboundFilter {
+        boolean shouldDeliver(NodeId from, Message message);
     }
 
     /** Decides whether an endpoint's messages reach this twin. */
     @FunctionalInterface
-    public interface Side {
-        boolean hears(int fromEndpoint, long nowMicros);
+    public interface TwinFilter {
+        boolean isReachableFrom(int fromEndpoint, long nowMicros);
     }
 
     /**
@@ -105,20 +105,21 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
      * @param second whether this is the second of a pair of twins
      * @param sealer the replica's sealer, which twins share
      */
-    public ReplicaNode(World world, int index, boolean second, Sealer sealer, boolean correct, Watch watch) {
+    public ReplicaNode(
+            World world, int index, boolean second, Sealer sealer, boolean correct, RunObserver runObserver) {
         this.world = world;
         this.index = index;
         this.node = NodeId.replica(index);
         this.name = "r" + index + (second ? "'" : "");
-        this.files = new StartFiles(world, index, sealer);
+        this.files = new StartupFiles(world, index, sealer);
         this.correct = correct;
         this.stores = new MemoryStores(world, second ? ~index : index);
-        this.watch = watch;
+        this.runObserver = runObserver;
         this.endpoint = world.network().add(this);
         this.clock = new NodeClock(world, index, endpoint);
         this.outbox = new HonestOutbox();
         if (correct) {
-            disk.watch(entry -> watch.durable(index, entry));
+            disk.observe(entry -> runObserver.onDurable(index, entry));
         }
     }
 
@@ -138,8 +139,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     /** Returns the number of times that the process was started. */
-    public long starts() {
-        return starts;
+    public long startCount() {
+        return startCount;
     }
 
     public int endpoint() {
@@ -157,7 +158,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public boolean correct() {
+    public boolean isCorrect() {
         return correct;
     }
 
@@ -167,40 +168,40 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public boolean reachableFrom(int from, long now) {
-        return side.hears(from, now);
+    public boolean isReachableFrom(int from, long now) {
+        return twinFilter.isReachableFrom(from, now);
     }
 
     /** A faulty replica accepts any connection. */
     @Override
-    public boolean takes(NodeId client, PublicKey key) {
+    public boolean acceptsConnection(NodeId client, PublicKey key) {
         SimProcess p = process;
-        return !correct || (p != null && p.serves(client, key));
+        return !correct || (p != null && p.acceptsClient(client, key));
     }
 
     @Override
-    public SortedMap<Long, NewView> entered() {
-        return entered;
+    public SortedMap<Long, NewView> enteredViews() {
+        return enteredViews;
     }
 
     @Override
-    public boolean lies() {
-        return lies;
+    public boolean isByzantine() {
+        return byzantine;
     }
 
     /**
      * Makes the replica Byzantine. Outgoing messages pass through {@code mouth}, and {@code ears} filters incoming
      * messages.
      */
-    public void corrupt(Outbox mouth, Hearing ears, Runnable everyTick) {
-        lies = true;
+    public void makeByzantine(Outbox mouth, InboundFilter ears, Runnable everyTick) {
+        byzantine = true;
         outbox = mouth;
-        hearing = ears;
+        inboundFilter = ears;
         onTick = everyTick;
     }
 
-    public void listenOn(Side half) {
-        side = half;
+    public void setTwinFilter(TwinFilter half) {
+        twinFilter = half;
     }
 
     public boolean isUp() {
@@ -235,66 +236,66 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public void crosses(Link link) {
-        long start = starts;
+    public void onEraTransition(Link link) {
+        long start = startCount;
         world.trace()
                 .event("cross", name, link.border().seq(), link.plan().plan().era(), "");
         if (correct) {
-            watch.crosses(index, files.config(), link);
+            runObserver.onEraTransition(index, files.config(), link);
         }
-        rejoins &= report().filter(report -> report.status() == ReplicaReport.Status.REJOINING
+        rejoinInNextEra &= report().filter(report -> report.status() == ReplicaReport.Status.REJOINING
                         || report.status() == ReplicaReport.Status.JOINING)
                 .isPresent();
-        files.cross(link);
+        files.enterEra(link);
         // Defer the shutdown until the current step has finished.
         world.events().after(0, () -> {
             SimProcess p = process;
-            if (p != null && start == starts) {
-                p.leave();
-                ended();
-                crosses = true;
+            if (p != null && start == startCount) {
+                p.leaveEra();
+                onProcessEnded();
+                enteringNextEra = true;
                 onEraEnded.run();
             }
         });
     }
 
     /** Starts the process for the next era unless the replica was stopped meanwhile. Returns whether it started. */
-    public boolean goOn() {
-        boolean goesOn = crosses;
+    public boolean startNextEra() {
+        boolean goesOn = enteringNextEra;
         if (goesOn) {
-            start(rejoins);
+            start(rejoinInNextEra);
         }
         return goesOn;
     }
 
     /** Configures a new replica to start in the current era. */
-    public void joins(AdminResult.Standing now) {
+    public void joinCurrentEra(AdminResult.EraStatus now) {
         files.join(now);
     }
 
     /** Keeps the replica from starting until {@link #reinstall}. */
-    public void hold() {
-        held = true;
+    public void holdDown() {
+        heldDown = true;
     }
 
     /** Replaces the key, configuration and disk. The replica stays correct, because its new key has never voted. */
-    public void reinstall(NodeKey key, AdminResult.Standing now) {
+    public void reinstall(NodeKey key, AdminResult.EraStatus now) {
         crash();
-        world.trace().event("reinstall", name, starts, now.number(), "");
+        world.trace().event("reinstall", name, startCount, now.number(), "");
         disk.lose();
-        stores.lose();
-        watch.reinstalled(index);
+        stores.loseDisk();
+        runObserver.onReinstalled(index);
         files.reinstall(key, now);
-        held = false;
+        heldDown = false;
     }
 
     /** Returns whether {@code replica} is a member of this replica's current era. */
-    public boolean knows(int replica) {
+    public boolean hasMember(int replica) {
         return files.config().era().members().has(replica);
     }
 
     /** Returns whether this replica is in an era after the first. */
-    public boolean isLate() {
+    public boolean isInLaterEra() {
         return files.config().era().number() > 0;
     }
 
@@ -305,46 +306,47 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Starts the process from the data on its disk. */
     public void start(boolean rejoin) {
-        if (process != null || held) {
+        if (process != null || heldDown) {
             return;
         }
-        starts++;
-        crosses = false;
-        rejoins = rejoin;
-        world.trace().event("start", name, starts, rejoin ? 1 : 0, "");
+        startCount++;
+        enteringNextEra = false;
+        rejoinInNextEra = rejoin;
+        world.trace().event("start", name, startCount, rejoin ? 1 : 0, "");
         SimOptions.Disk latency = world.options().disk();
         wasStoppedByDisk = false;
         SimJournal journal = new SimJournal(
                 disk,
                 health,
-                this::diskFailed,
+                this::onDiskFailure,
                 world.events(),
-                world.keyed(),
+                world.keyedRandom(),
                 endpoint,
                 latency.latencyMinMicros(),
                 latency.latencyMaxMicros());
         if (correct) {
-            watch.started(index);
+            runObserver.onStarted(index);
         }
         try {
             SimProcess started = new SimProcess(
                     world,
                     this,
-                    watch,
+                    runObserver,
                     files.config(),
-                    new SimProcess.Machine(journal, stores.open(health, this::diskFailed), outbox, this::failed),
+                    new SimProcess.Resources(
+                            journal, stores.open(health, this::onDiskFailure), outbox, this::onFailure),
                     rejoin);
             process = started;
             started.reportStore();
             if (correct) {
-                watch.reported(index, started.report(), disk.size());
+                runObserver.onReport(index, started.report(), disk.size());
             }
         } catch (RuntimeException e) {
-            failed(e);
+            onFailure(e);
             return;
         }
         long period = clock.tickMicros();
-        scheduleTick(starts, world.keyed().between(Fault.LATENCY, endpoint, -starts, 0, period));
+        scheduleTick(startCount, world.keyedRandom().between(DecisionKind.LATENCY, endpoint, -startCount, 0, period));
     }
 
     /** Returns the configuration for the next start. */
@@ -358,7 +360,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     /** Returns the end of the log window. No replica that relied on this replica's vote has executed beyond it. */
-    public long reached() {
+    public long windowEnd() {
         long highest = 0;
         for (JournalEntry entry : disk.entries()) {
             highest = Math.max(highest, entry.seq());
@@ -373,21 +375,21 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Kills the process. Data that is not durable is lost. */
     public void crash() {
-        crosses = false;
+        enteringNextEra = false;
         SimProcess p = process;
         if (p != null) {
-            world.trace().event("crash", name, starts, 0, "");
+            world.trace().event("crash", name, startCount, 0, "");
             p.kill();
-            ended();
+            onProcessEnded();
         }
     }
 
     /** Begins a graceful shutdown. Returns whether the process keeps running for now to hand over as primary. */
-    public boolean handsOver() {
+    public boolean startHandover() {
         handingOver = process != null && !paused && process.report().primary();
         if (handingOver) {
-            world.trace().event("hand-over", name, starts, 0, "");
-            handle(new Input.Stopping());
+            world.trace().event("hand-over", name, startCount, 0, "");
+            handle(new Input.ShutdownRequested());
         }
         return isHandingOver();
     }
@@ -399,19 +401,19 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Shuts the process down gracefully. */
     public void stop() {
-        crosses = false;
+        enteringNextEra = false;
         SimProcess p = process;
         if (p != null) {
-            world.trace().event("stop", name, starts, 0, "");
+            world.trace().event("stop", name, startCount, 0, "");
             if (correct) {
-                watch.stops(index);
+                runObserver.onStopping(index);
             }
             p.stop();
-            ended();
+            onProcessEnded();
         }
     }
 
-    private void ended() {
+    private void onProcessEnded() {
         stores.crash();
         process = null;
         paused = false;
@@ -422,13 +424,13 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     public void loseDisk() {
         crash();
-        world.trace().event("lose-disk", name, starts, 0, "");
-        watch.losesDisk(index);
+        world.trace().event("lose-disk", name, startCount, 0, "");
+        runObserver.onDiskLost(index);
         disk.lose();
-        stores.lose();
+        stores.loseDisk();
         // The operator may restore any earlier cluster.json that still lists the replica's current key.
-        if (files.hasOlder() && world.keyed().bits(Fault.KEY, ~endpoint, starts) < 0) {
-            files.goBack();
+        if (files.hasOlderConfig() && world.keyedRandom().randomBits(DecisionKind.KEY, ~endpoint, startCount) < 0) {
+            files.restoreInitialConfig();
         }
         wasDiskLost = true;
     }
@@ -436,7 +438,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public void pause() {
         if (process != null) {
             paused = true;
-            world.trace().event("pause", name, starts, 0, "");
+            world.trace().event("pause", name, startCount, 0, "");
         }
     }
 
@@ -446,32 +448,32 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             return;
         }
         paused = false;
-        world.trace().event("resume", name, starts, queue.size(), "");
+        world.trace().event("resume", name, startCount, queue.size(), "");
         if (tickWhilePaused) {
             tickWhilePaused = false;
             handle(new Input.Tick(clock.wallMillis()));
         }
         while (!queue.isEmpty() && !paused) {
-            hear(queue.remove());
+            receive(queue.remove());
         }
     }
 
     /** Reports that the connection to a peer was established or lost. */
-    public void connection(int replica, boolean up) {
+    public void onConnectionChange(int replica, boolean up) {
         if (process != null && !paused) {
-            handle(new Input.Connection(replica, up));
+            handle(new Input.ConnectionChanged(replica, up));
         }
     }
 
     /** Reports that a peer was not running when this replica started. */
-    public void absent(int replica) {
+    public void onPeerAbsent(int replica) {
         if (process != null && !paused) {
-            handle(new Input.Absent(replica));
+            handle(new Input.PeerNotConnected(replica));
         }
     }
 
     @Override
-    public void deliver(Parcel parcel) {
+    public void deliver(InFlightMessage parcel) {
         if (process == null) {
             return;
         }
@@ -481,38 +483,41 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             }
             return;
         }
-        hear(parcel);
+        receive(parcel);
     }
 
-    private void hear(Parcel parcel) {
-        if (!hearing.hears(parcel.from(), parcel.message())) {
+    private void receive(InFlightMessage parcel) {
+        if (!inboundFilter.shouldDeliver(parcel.from(), parcel.message())) {
             return;
         }
         SimProcess p = process;
         // Replicas with even IDs model a server whose verifiers run ahead of its core, and so verify obsolete votes.
-        if (p == null || (index % 2 == 1 && p.isSpent(parcel.message()))) {
+        if (p == null || (index % 2 == 1 && p.isObsoleteVote(parcel.message()))) {
             return;
         }
-        judged(parcel.from(), parcel.message(), verdict(parcel));
+        onVerdict(parcel.from(), parcel.message(), verify(parcel));
     }
 
     @Override
-    public void completes(NodeId from, Proposal proposal) {
-        long start = starts;
-        world.events().after(world.keyed().between(Fault.LATENCY, endpoint, MessageKey.of(proposal), 0, 2_000), () -> {
-            SimProcess p = process;
-            if (p != null && start == starts && !paused) {
-                judged(from, proposal, p.verifier().verify(from, proposal));
-            }
-        });
+    public void onProposalAssembled(NodeId from, Proposal proposal) {
+        long start = startCount;
+        world.events()
+                .after(
+                        world.keyedRandom().between(DecisionKind.LATENCY, endpoint, MessageKey.of(proposal), 0, 2_000),
+                        () -> {
+                            SimProcess p = process;
+                            if (p != null && start == startCount && !paused) {
+                                onVerdict(from, proposal, p.verifier().verify(from, proposal));
+                            }
+                        });
     }
 
-    private void judged(NodeId from, Message message, @Nullable Verdict verdict) {
+    private void onVerdict(NodeId from, Message message, @Nullable Verdict verdict) {
         SimProcess p = process;
         if (p != null && verdict instanceof Verdict.Accepted accepted) {
             p.receive(new Input.Received(accepted.message()));
         } else if (verdict instanceof Verdict.Rejected rejected) {
-            world.probe(Probes.rejected(rejected.reason()));
+            world.probe(CoverageProbes.rejected(rejected.reason()));
             world.trace()
                     .event(
                             "reject",
@@ -521,22 +526,22 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                             0,
                             rejected.reason().name());
             if (correct) {
-                watch.refused(index, from, message, rejected);
+                runObserver.onRejected(index, from, message, rejected);
             }
         }
     }
 
     @Override
-    public void deliverSpoilt(Parcel parcel) {
-        verdict(parcel);
+    public void deliverCorrupted(InFlightMessage parcel) {
+        verify(parcel);
     }
 
-    private @Nullable Verdict verdict(Parcel parcel) {
+    private @Nullable Verdict verify(InFlightMessage parcel) {
         try {
             SimProcess p = process;
             return parcel.verdict(p == null ? world.verifier() : p.verifier());
         } catch (RuntimeException e) {
-            watch.failed(name, e);
+            runObserver.onFailure(name, e);
             return null;
         }
     }
@@ -550,7 +555,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private void scheduleTick(long start, long delayMicros) {
         world.events().after(delayMicros, () -> {
-            if (start == starts && process != null) {
+            if (start == startCount && process != null) {
                 tick();
                 scheduleTick(start, clock.tickMicros());
             }
@@ -566,13 +571,13 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         onTick.run();
         handle(new Input.Tick(clock.wallMillis()));
         if (correct && ticks % REPORT_TICKS == 0) {
-            report().ifPresent(report -> watch.reported(index, report, disk.size()));
+            report().ifPresent(report -> runObserver.onReport(index, report, disk.size()));
             Optional.ofNullable(process).ifPresent(SimProcess::reportStore);
         }
     }
 
     /** Halts the process immediately after a disk error, as a real server does. */
-    private void diskFailed(Throwable cause) {
+    private void onDiskFailure(Throwable cause) {
         SimProcess p = process;
         if (p != null) {
             // Any other exception from a store is a bug and is reported as a violation.
@@ -588,11 +593,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         }
     }
 
-    private void failed(Throwable cause) {
-        world.trace().event("halt", name, starts, 0, String.valueOf(cause));
+    private void onFailure(Throwable cause) {
+        world.trace().event("halt", name, startCount, 0, String.valueOf(cause));
         process = null;
         if (correct && !wasStoppedByDisk) {
-            watch.failed(name, cause);
+            runObserver.onFailure(name, cause);
         }
     }
 

@@ -13,10 +13,10 @@ import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.replica.DriverListener;
-import io.pbft.replica.FetchPace;
+import io.pbft.replica.JournalRecovery;
 import io.pbft.replica.Outbox;
-import io.pbft.replica.Recovery;
 import io.pbft.replica.ReplicaDriver;
+import io.pbft.replica.TransferThrottle;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
 import io.pbft.replica.core.Effect;
@@ -25,9 +25,9 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
-import io.pbft.replica.server.disk.OwnVotes;
-import io.pbft.simulator.check.Probes;
-import io.pbft.simulator.model.Tap;
+import io.pbft.replica.server.disk.LostVoteDetector;
+import io.pbft.simulator.check.CoverageProbes;
+import io.pbft.simulator.model.StepRecorder;
 import io.pbft.simulator.world.SimJournal;
 import java.util.List;
 import java.util.Map;
@@ -39,64 +39,66 @@ import java.util.function.Consumer;
  */
 final class SimProcess {
     /** The process's access to its disk and the network. */
-    record Machine(SimJournal journal, StateStore store, Outbox outbox, Consumer<Throwable> halted) {}
+    record Resources(SimJournal journal, StateStore store, Outbox outbox, Consumer<Throwable> onHalt) {}
 
     private final World world;
     private final ProcessHost node;
-    private final Watch watch;
-    private final Machine machine;
+    private final RunObserver observer;
+    private final Resources resources;
     private final long era;
     private Verifier verifier;
 
     /** The client keys that the replicated state authorizes, if the cluster has a registry. */
-    private Map<Integer, PublicKey> served = Map.of();
+    private Map<Integer, PublicKey> clientKeys = Map.of();
 
-    private final OwnVotes ownVotes;
+    private final LostVoteDetector ownVotes;
     private final ReplicaDriver driver;
-    private boolean over;
+    private boolean ended;
 
     /**
      * Recovers from the disk and starts the process.
      *
      * @throws RuntimeException if a real server would fail to start, for example with a {@link StorageFailure}
      */
-    SimProcess(World world, ProcessHost node, Watch watch, Config config, Machine machine, boolean rejoin) {
+    SimProcess(
+            World world, ProcessHost node, RunObserver observer, Config config, Resources resources, boolean rejoin) {
         this.world = world;
         this.node = node;
-        this.watch = watch;
-        this.machine = machine;
+        this.observer = observer;
+        this.resources = resources;
         this.verifier = world.verifier(config);
         this.era = config.era().number();
         // The journal may contain requests from clients that are no longer authorized.
-        Verifier own = world.hasFounders() ? verifier.ofOwnJournal() : verifier;
-        Recovered recovered = Recovery.recover(config, machine.journal(), machine.store(), own, node.name(), rejoin);
-        this.ownVotes = new OwnVotes(node.index(), recovered);
+        Verifier own = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
+        Recovered recovered =
+                JournalRecovery.recover(config, resources.journal(), resources.store(), own, node.name(), rejoin);
+        this.ownVotes = new LostVoteDetector(node.index(), recovered);
         boolean isMember = config.era().members().has(node.index());
-        Core core = new WatchedCore(
+        Core core = new ObservedCore(
                 isMember ? Replica.withInvariantChecks(config, recovered) : new Learner(config, recovered),
                 world,
                 node,
-                watch);
-        Outbox gate = new Gate();
-        if (node.correct() && isMember) {
-            Tap tap = new Tap(config, recovered, watch::did, node.entered());
-            core = tap.core(core);
-            gate = tap.outbox(gate);
+                observer);
+        Outbox gate = new ObservedOutbox();
+        if (node.isCorrect() && isMember) {
+            StepRecorder tap = new StepRecorder(config, recovered, observer::onModelStep, node.enteredViews());
+            core = tap.wrapCore(core);
+            gate = tap.wrapOutbox(gate);
         }
         this.driver = new ReplicaDriver(
                 config,
                 core,
                 recovered.reserved(),
-                new ReplicaDriver.Seams(
+                new ReplicaDriver.Dependencies(
                         node.sealer(),
-                        machine.journal(),
-                        machine.store(),
-                        world.application().machine(node.name(), node.correct()),
+                        resources.journal(),
+                        resources.store(),
+                        world.application().machine(node.name(), node.isCorrect()),
                         gate,
                         new Listener(),
                         Runnable::run),
-                FetchPace.FULL,
-                world.readBytes());
+                TransferThrottle.UNTHROTTLED,
+                world.readBudgetBytes());
     }
 
     Verifier verifier() {
@@ -104,8 +106,8 @@ final class SimProcess {
     }
 
     /** Returns whether the process accepts a connection from a client or administrator that presents this key. */
-    boolean serves(NodeId client, PublicKey key) {
-        return key.equals(served.get(client.index()));
+    boolean acceptsClient(NodeId client, PublicKey key) {
+        return key.equals(clientKeys.get(client.index()));
     }
 
     ReplicaReport report() {
@@ -114,12 +116,12 @@ final class SimProcess {
 
     /** Reports to the checkers whether the store can serve the root of the stable checkpoint. */
     void reportStore() {
-        if (node.correct()) {
+        if (node.isCorrect()) {
             long stable = driver.report().stableCheckpoint();
-            watch.stores(
+            observer.onStoreReport(
                     node.index(),
                     stable,
-                    machine.store().node(stable, Bytes.EMPTY).isPresent());
+                    resources.store().node(stable, Bytes.EMPTY).isPresent());
         }
     }
 
@@ -128,8 +130,8 @@ final class SimProcess {
     }
 
     /** Returns whether a vote is obsolete. A server skips such votes unless its verifiers run ahead of its core. */
-    boolean isSpent(Message message) {
-        return driver.spentVotes().has(message);
+    boolean isObsoleteVote(Message message) {
+        return driver.obsoleteVotes().isObsolete(message);
     }
 
     /**
@@ -137,7 +139,7 @@ final class SimProcess {
      * check, because their core is unaware of the votes that the behaviours sent.
      */
     void receive(Input.Received received) {
-        if (!node.lies()) {
+        if (!node.isByzantine()) {
             try {
                 ownVotes.check(received.message().message());
             } catch (StorageFailure lost) {
@@ -155,56 +157,56 @@ final class SimProcess {
     /** Kills the process. A random part of the write in progress survives. */
     void kill() {
         reportStore();
-        over = true;
-        machine.journal().crash();
+        ended = true;
+        resources.journal().crash();
     }
 
     /** Shuts down gracefully and flushes the journal. */
     void stop() {
         reportStore();
-        over = true;
-        driver.rest();
-        machine.journal().finish();
+        ended = true;
+        driver.releaseReservation();
+        resources.journal().flush();
     }
 
     /** Flushes the journal before the replica continues in the next era. */
-    void leave() {
-        machine.journal().finish();
+    void leaveEra() {
+        resources.journal().flush();
     }
 
     /** Forwards outgoing messages while the process runs, and reports them to the checkers. */
-    private final class Gate implements Outbox {
+    private final class ObservedOutbox implements Outbox {
         @Override
         public void send(NodeId to, Message message) {
-            if (isOpen(message)) {
-                machine.outbox().send(to, message);
+            if (admit(message)) {
+                resources.outbox().send(to, message);
             }
         }
 
         @Override
         public void broadcast(Message message) {
-            if (isOpen(message)) {
-                ownVotes.sent(message);
-                machine.outbox().broadcast(message);
+            if (admit(message)) {
+                ownVotes.recordSent(message);
+                resources.outbox().broadcast(message);
             }
         }
 
         @Override
         public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-            if (isOpen(proposal)) {
-                ownVotes.sent(proposal);
-                machine.outbox().propose(proposal, outlines);
+            if (admit(proposal)) {
+                ownVotes.recordSent(proposal);
+                resources.outbox().propose(proposal, outlines);
             }
         }
 
-        private boolean isOpen(Message message) {
-            if (over) {
+        private boolean admit(Message message) {
+            if (ended) {
                 return false;
             }
-            if (node.correct()) {
-                watch.sent(node.index(), message);
-            } else if (!node.lies()) {
-                watch.sentByUnreliable(node.index(), driver.report().stableCheckpoint(), message);
+            if (node.isCorrect()) {
+                observer.onSent(node.index(), message);
+            } else if (!node.isByzantine()) {
+                observer.onSentByUnreliable(node.index(), driver.report().stableCheckpoint(), message);
             }
             return true;
         }
@@ -212,16 +214,16 @@ final class SimProcess {
 
     private final class Listener implements DriverListener {
         @Override
-        public void note(Effect.Note note) {
-            world.probe(Probes.note(note.event()));
+        public void onCoreEvent(Effect.ReportEvent note) {
+            world.probe(CoverageProbes.note(note.event()));
             world.trace().event("note", node.name(), note.view(), note.seq(), note.event() + ": " + note.detail());
-            if (node.correct()) {
-                watch.noted(node.index(), note);
+            if (node.isCorrect()) {
+                observer.onNote(node.index(), note);
             }
         }
 
         @Override
-        public void accuse(Signed<?> first, Signed<?> second) {
+        public void onEquivocation(Signed<?> first, Signed<?> second) {
             world.trace()
                     .event(
                             "accuse",
@@ -229,31 +231,31 @@ final class SimProcess {
                             0,
                             0,
                             String.valueOf(first.statement().signer()));
-            watch.accused(node.index(), first, second);
+            observer.onAccusation(node.index(), first, second);
         }
 
         @Override
-        public void completes(NodeId from, Proposal proposal) {
-            node.completes(from, proposal);
+        public void onProposalReconstructed(NodeId from, Proposal proposal) {
+            node.onProposalAssembled(from, proposal);
         }
 
         @Override
-        public void serves(Map<Integer, PublicKey> clients, List<Succession> successions) {
-            served = clients;
-            verifier = world.eras().verifierServing(era, clients);
+        public void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {
+            clientKeys = clients;
+            verifier = world.eras().verifierFor(era, clients);
         }
 
         @Override
-        public void crosses(Link link) {
-            over = true;
-            node.crosses(link);
+        public void onEraEnded(Link link) {
+            ended = true;
+            node.onEraTransition(link);
         }
 
         @Override
-        public void halted(Throwable cause) {
-            over = true;
-            machine.journal().crash();
-            machine.halted().accept(cause);
+        public void onHalted(Throwable cause) {
+            ended = true;
+            resources.journal().crash();
+            resources.onHalt().accept(cause);
         }
     }
 }

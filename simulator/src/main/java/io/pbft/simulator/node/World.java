@@ -19,10 +19,10 @@ import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.workload.Application;
-import io.pbft.simulator.workload.Generator;
+import io.pbft.simulator.workload.BuiltInApplication;
+import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.EventQueue;
 import io.pbft.simulator.world.FastScheme;
-import io.pbft.simulator.world.Fault;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.Keyed;
 import io.pbft.simulator.world.Mix;
@@ -41,18 +41,18 @@ import java.util.function.Function;
  * out only once, to its owner, so a node cannot obtain another node's current key. Not thread-safe.
  */
 public final class World {
-    private static final long CROWDED_READ_BYTES = 1 << 10;
+    private static final long SMALL_READ_BUDGET_BYTES = 1 << 10;
 
     /** The size of each verifier's signature cache. */
     private static final int CACHE_ENTRIES = 4_096;
 
     /** The wall-clock time at the start of every run (2025-01-01), in milliseconds since the epoch. */
-    public static final long WALL_MILLIS = 1_735_689_600_000L;
+    public static final long START_WALL_MILLIS = 1_735_689_600_000L;
 
     private final SimOptions options;
     private final EventQueue events = new EventQueue();
-    private final FaultPlan plan;
-    private final Keyed keyed;
+    private final FaultPlan faultPlan;
+    private final Keyed keyedRandom;
     private final Trace trace;
     private final SimNetwork network;
     private final SignatureScheme scheme;
@@ -65,31 +65,31 @@ public final class World {
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<VerifierContext, Verifier> verifiers = new HashMap<>();
 
-    private final Eras eras;
+    private final EraRegistry eras;
 
     /** The keys of the replicas that may join later. */
     private final List<PublicKey> spareKeys;
 
-    private final GenesisRegistry founders;
+    private final GenesisRegistry genesis;
     private final Application application;
     private final Map<NodeId, Signer> signers = new TreeMap<>();
 
     /** The former keys of each node, which attackers may use. */
-    private final Map<NodeId, List<NodeKey>> leaked = new TreeMap<>();
+    private final Map<NodeId, List<NodeKey>> leakedKeys = new TreeMap<>();
 
-    private final Map<NodeId, Long> keysMade = new TreeMap<>();
+    private final Map<NodeId, Long> generatedKeyCounts = new TreeMap<>();
     private final Map<String, Long> probes = new TreeMap<>();
     private final List<Long> latenciesMicros = new ArrayList<>();
-    private long highestAnswered;
+    private long highestReplySeq;
 
     public World(SimOptions options, boolean keepTrace) {
         this(
                 options,
                 keepTrace,
-                keyed -> new Generator(
+                keyedRandom -> new BuiltInApplication(
                         options.workload(),
                         options.readShare(),
-                        keyed,
+                        keyedRandom,
                         options.faults().stream()
                                 .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
                                 .mapToInt(fault -> Math.max(1, fault.replica()))
@@ -100,11 +100,11 @@ public final class World {
     /** @param applications creates the replicated application from the run's source of randomness */
     public World(SimOptions options, boolean keepTrace, Function<Keyed, Application> applications) {
         this.options = options;
-        this.plan = new FaultPlan(options.removed(), options.only());
-        this.keyed = new Keyed(options.seed(), plan);
-        this.application = applications.apply(keyed);
+        this.faultPlan = new FaultPlan(options.removedFaults(), options.onlyFaults());
+        this.keyedRandom = new Keyed(options.seed(), faultPlan);
+        this.application = applications.apply(keyedRandom);
         this.trace = new Trace(events, keepTrace);
-        this.network = new SimNetwork(events, keyed, trace, options);
+        this.network = new SimNetwork(events, keyedRandom, trace, options);
         this.scheme = options.realCrypto() ? new Ed25519() : new FastScheme();
         this.clientKeys = keys(NodeId.Kind.CLIENT, options.clientsMax());
         this.context = new VerifierContext(
@@ -114,23 +114,23 @@ public final class World {
                 clientKeys.subList(0, options.clients()),
                 options.parameters(),
                 Optional.empty());
-        this.founders = options.administrators() == 0
+        this.genesis = options.administrators() == 0
                 ? GenesisRegistry.NONE
                 : GenesisRegistry.of(
                                 (options.administrators() + 1) / 2,
-                                clientKeys.subList(0, options.founders()),
+                                clientKeys.subList(0, options.initialClientCount()),
                                 keys(NodeId.Kind.CLIENT, Administrators.FIRST_ID, options.administrators()),
                                 context.replicas())
-                        .after(options.administratorsAfter());
-        this.eras = new Eras(context, founders, scheme, CACHE_ENTRIES);
+                        .activatedAfter(options.administratorsAfter());
+        this.eras = new EraRegistry(context, genesis, scheme, CACHE_ENTRIES);
         this.verifier =
-                hasFounders() ? eras.verifierServing(0, Map.of()) : new Verifier(context, scheme, CACHE_ENTRIES);
-        this.spareKeys = keys(NodeId.Kind.REPLICA, options.replicas(), options.spares());
+                hasReplicatedRegistry() ? eras.verifierFor(0, Map.of()) : new Verifier(context, scheme, CACHE_ENTRIES);
+        this.spareKeys = keys(NodeId.Kind.REPLICA, options.replicas(), options.spareReplicaCount());
     }
 
     /** Returns the read budget per tick. Some seeds make it so small that most reads have to queue. */
-    long readBytes() {
-        return Math.floorMod(options.seed(), 4) == 3 ? CROWDED_READ_BYTES : ReplicaDriver.READ_BYTES_MAX;
+    long readBudgetBytes() {
+        return Math.floorMod(options.seed(), 4) == 3 ? SMALL_READ_BUDGET_BYTES : ReplicaDriver.READ_BYTES_MAX;
     }
 
     private List<PublicKey> keys(NodeId.Kind kind, int count) {
@@ -151,7 +151,7 @@ public final class World {
     private Signer signer(long which) {
         byte[] secret = new byte[PublicKey.SIZE];
         for (int j = 0; j < secret.length; j++) {
-            secret[j] = (byte) keyed.bits(Fault.KEY, which, j);
+            secret[j] = (byte) keyedRandom.randomBits(DecisionKind.KEY, which, j);
         }
         return scheme.signer(Bytes.wrap(secret));
     }
@@ -176,7 +176,7 @@ public final class World {
 
     /** Generates a new key for {@code node}. */
     public NodeKey newKey(NodeId node) {
-        long made = keysMade.merge(node, 1L, Long::sum);
+        long made = generatedKeyCounts.merge(node, 1L, Long::sum);
         return key(node, signer(Mix.mix(node.isReplica() ? 6 : 3, node.index(), made)));
     }
 
@@ -189,47 +189,45 @@ public final class World {
     }
 
     /** Returns whether the client registry is part of the replicated state. */
-    public boolean hasFounders() {
-        return founders.needed() > 0;
+    public boolean hasReplicatedRegistry() {
+        return genesis.requiredApprovals() > 0;
     }
 
-    public GenesisRegistry founders() {
-        return founders;
+    public GenesisRegistry genesis() {
+        return genesis;
     }
 
-    /** Implements {@link SimNetwork.Endpoint#connectsWith} for a client or administrator with this key. */
-    Optional<PublicKey> connectsWith(NodeKey key) {
-        return hasFounders() ? Optional.of(key.publicKey()) : Optional.empty();
+    /** Implements {@link SimNetwork.Endpoint#connectionKey} for a client or administrator with this key. */
+    Optional<PublicKey> connectionKey(NodeKey key) {
+        return hasReplicatedRegistry() ? Optional.of(key.publicKey()) : Optional.empty();
     }
 
     /** Makes a replaced key available to attackers. */
     void leak(NodeId node, NodeKey key) {
         trace.event("leak", "world", node.index(), 0, "");
-        leaked.computeIfAbsent(node, none -> new ArrayList<>()).add(key);
+        leakedKeys.computeIfAbsent(node, none -> new ArrayList<>()).add(key);
     }
 
     /** Returns the leaked former keys of {@code node}, oldest first. */
-    public List<NodeKey> leaked(NodeId node) {
-        return List.copyOf(leaked.getOrDefault(node, List.of()));
+    public List<NodeKey> leakedKeys(NodeId node) {
+        return List.copyOf(leakedKeys.getOrDefault(node, List.of()));
     }
 
     /**
      * Returns a separate verifier for a client, which accepts only messages addressed to it, or for checking receipts.
      */
     Verifier verifierOf(NodeId node) {
-        return new Verifier(eras.told().withSelf(node), scheme, CACHE_ENTRIES);
+        return new Verifier(eras.clientContext().withSelf(node), scheme, CACHE_ENTRIES);
     }
 
     /** Returns a verifier without a cache, so that checkers always verify signatures themselves. */
-    Verifier verifierWithoutMemory() {
+    Verifier uncachedVerifier() {
         return new Verifier(context, scheme, 0);
     }
 
     /** Returns whether the statement is signed with {@code key}, regardless of the key's owner. */
     public boolean isSignedBy(PublicKey key, Signed<?> statement) {
-        return verifierWithoutMemory()
-                .withClientsInState(client -> List.of(key))
-                .isSigned(statement);
+        return uncachedVerifier().withClientsInState(client -> List.of(key)).isValidlySigned(statement);
     }
 
     /**
@@ -238,13 +236,13 @@ public final class World {
      */
     public boolean isSigned(Signed<?> statement) {
         if (statement.statement() instanceof Request request && request.client() >= Administrators.FIRST_ID) {
-            return founders.registered().stream()
+            return genesis.registrations().stream()
                     .anyMatch(one -> one.id() == request.client() && isSignedBy(one.key(), statement));
         }
         return eras.isSigned(statement);
     }
 
-    public Eras eras() {
+    public EraRegistry eras() {
         return eras;
     }
 
@@ -262,8 +260,8 @@ public final class World {
 
     /** Returns the shared verifier for replicas with this configuration. */
     Verifier verifier(Config config) {
-        if (hasFounders()) {
-            return eras.verifierServing(config.era().number(), Map.of());
+        if (hasReplicatedRegistry()) {
+            return eras.verifierFor(config.era().number(), Map.of());
         }
         VerifierContext own = new VerifierContext(
                 context.clusterId(),
@@ -293,12 +291,12 @@ public final class World {
         return events.now();
     }
 
-    public FaultPlan plan() {
-        return plan;
+    public FaultPlan faultPlan() {
+        return faultPlan;
     }
 
-    public Keyed keyed() {
-        return keyed;
+    public Keyed keyedRandom() {
+        return keyedRandom;
     }
 
     public Trace trace() {
@@ -310,14 +308,14 @@ public final class World {
     }
 
     /** Records the latency and sequence number of a reply. */
-    void answered(long micros, long seq) {
+    void recordReply(long micros, long seq) {
         latenciesMicros.add(micros);
-        highestAnswered = Math.max(highestAnswered, seq);
+        highestReplySeq = Math.max(highestReplySeq, seq);
     }
 
     /** Returns the highest sequence number in any reply that a client has received. */
-    long highestAnswered() {
-        return highestAnswered;
+    long highestReplySeq() {
+        return highestReplySeq;
     }
 
     /** Returns the client latencies in virtual microseconds, in order of completion. */

@@ -8,13 +8,13 @@ import java.util.Set;
 
 /** Formats an event as a line of text with the time in milliseconds, the kind, the node and the named fields. */
 final class EventText {
-    private static final int DIGEST_SHOWN = 8;
-    private static final Set<String> ELSEWHERE = Set.of("t", "e", "from", "to", "m", "key", "id");
+    private static final int DIGEST_CHARS = 8;
+    private static final Set<String> HEADER_FIELDS = Set.of("t", "e", "from", "to", "m", "key", "id");
 
     private EventText() {}
 
     static String message(JsonNode line, String behaviour) {
-        StringBuilder out = head(line.path("t").asLong(), line.path("e").asText());
+        StringBuilder out = linePrefix(line.path("t").asLong(), line.path("e").asText());
         out.append(String.format(
                 Locale.ROOT,
                 "%-3s → %-3s %-13s",
@@ -27,7 +27,7 @@ final class EventText {
     }
 
     static String event(Event event, JsonNode line, List<Lane> lanes) {
-        StringBuilder out = head(event.atMicros(), event.kind());
+        StringBuilder out = linePrefix(event.atMicros(), event.kind());
         out.append(String.format(
                 Locale.ROOT,
                 "%-3s ",
@@ -71,17 +71,17 @@ final class EventText {
         return out.toString();
     }
 
-    private static StringBuilder head(long atMicros, String kind) {
+    private static StringBuilder linePrefix(long atMicros, String kind) {
         return new StringBuilder(String.format(Locale.ROOT, "%12s %-9s ", millis(atMicros), kind));
     }
 
     private static void fields(JsonNode line, StringBuilder out) {
         for (Map.Entry<String, JsonNode> field : line.properties()) {
-            if (!ELSEWHERE.contains(field.getKey())) {
+            if (!HEADER_FIELDS.contains(field.getKey())) {
                 String value = field.getValue().asText();
-                boolean digest = field.getKey().equals("digest") && value.length() > DIGEST_SHOWN;
+                boolean digest = field.getKey().equals("digest") && value.length() > DIGEST_CHARS;
                 out.append(' ').append(field.getKey()).append(' ');
-                out.append(digest ? value.substring(0, DIGEST_SHOWN) : value.isEmpty() ? "-" : value);
+                out.append(digest ? value.substring(0, DIGEST_CHARS) : value.isEmpty() ? "-" : value);
             }
         }
     }

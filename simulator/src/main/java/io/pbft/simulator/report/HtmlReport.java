@@ -28,9 +28,9 @@ public final class HtmlReport {
     private HtmlReport() {}
 
     /** A run on the page, with its anchor name and an introduction for the reader. */
-    private record Part(String name, String what, SimResult result, ReportModel model) {
-        Part(String name, String what, SimResult result) {
-            this(name, what, result, ReportModel.of(result));
+    private record RunSection(String name, String introduction, SimResult result, ReportModel model) {
+        RunSection(String name, String introduction, SimResult result) {
+            this(name, introduction, result, ReportModel.of(result));
         }
     }
 
@@ -40,7 +40,7 @@ public final class HtmlReport {
      * @throws IllegalArgumentException if the result has no trace; request a report or a trace in the run's options
      */
     public static String render(SimResult result) {
-        return page(List.of(new Part("whole", "", result)));
+        return page(List.of(new RunSection("whole", "", result)));
     }
 
     /**
@@ -51,13 +51,13 @@ public final class HtmlReport {
      */
     public static String render(SimResult result, SimResult smallest) {
         return page(List.of(
-                new Part(
+                new RunSection(
                         "smallest",
                         "This is the smallest run found that fails in the same way. "
                                 + "<a href=\"#whole\">Show the original run</a> ("
                                 + result.messages() + " messages).",
                         smallest),
-                new Part(
+                new RunSection(
                         "whole",
                         "This is the original run. "
                                 + "<a href=\"#smallest\">Show the smallest run found that fails in the same way</a> ("
@@ -65,48 +65,48 @@ public final class HtmlReport {
                         result)));
     }
 
-    private static String page(List<Part> parts) {
+    private static String page(List<RunSection> parts) {
         SimResult asked = parts.get(parts.size() - 1).result;
         String title = "PBFT run, seed " + asked.options().seed() + ": "
                 + asked.verdict().label();
         StringBuilder page = new StringBuilder(1 << 20);
         for (String line : resource("page.html").split("(?=\\{\\{)|(?<=\\}\\})")) {
             switch (line) {
-                case "{{title}}" -> page.append(text(title));
+                case "{{title}}" -> page.append(escapeHtml(title));
                 case "{{css}}" -> page.append(resource("report.css"));
                 case "{{js}}" -> page.append(resource("report.js"));
                 case "{{guide}}" -> page.append(resource("guide.html"));
                 case "{{data}}" -> parts.forEach(part -> data(part, page));
-                case "{{verdict}}" -> parts.forEach(part -> head(part, page));
-                case "{{events}}" -> parts.forEach(part -> list(part, page));
+                case "{{verdict}}" -> parts.forEach(part -> appendHeader(part, page));
+                case "{{events}}" -> parts.forEach(part -> appendEventList(part, page));
                 default -> page.append(line);
             }
         }
         return page.toString();
     }
 
-    private static void data(Part part, StringBuilder page) {
+    private static void data(RunSection part, StringBuilder page) {
         page.append("<script type=\"application/json\" data-run=\"")
                 .append(part.name)
                 .append("\">")
-                .append(script(data(part.model, part.result)))
+                .append(scriptSafeJson(data(part.model, part.result)))
                 .append("</script>\n");
     }
 
-    private static void head(Part part, StringBuilder page) {
+    private static void appendHeader(RunSection part, StringBuilder page) {
         page.append("<section data-run=\"").append(part.name).append("\">\n");
-        if (!part.what.isEmpty()) {
-            page.append("<p class=\"note\">").append(part.what).append("</p>\n");
+        if (!part.introduction.isEmpty()) {
+            page.append("<p class=\"note\">").append(part.introduction).append("</p>\n");
         }
-        verdict(part.model, part.result, page);
+        appendVerdict(part.model, part.result, page);
         page.append("<details><summary>Run options and how to reproduce it</summary>\n");
-        options(part.result, page);
+        appendOptions(part.result, page);
         page.append("</details>\n</section>\n");
     }
 
-    private static void list(Part part, StringBuilder page) {
+    private static void appendEventList(RunSection part, StringBuilder page) {
         page.append("<div class=\"list\" data-run=\"").append(part.name).append("\">\n");
-        events(part.model.lines(), page);
+        appendEvents(part.model.lines(), page);
         page.append("</div>\n");
     }
 
@@ -131,7 +131,7 @@ public final class HtmlReport {
         return json;
     }
 
-    private static void verdict(ReportModel model, SimResult result, StringBuilder page) {
+    private static void appendVerdict(ReportModel model, SimResult result, StringBuilder page) {
         page.append("<p class=\"verdict ").append(result.verdict().label()).append("\"><strong>");
         page.append(
                 switch (result.verdict()) {
@@ -140,11 +140,11 @@ public final class HtmlReport {
                     case LIVENESS -> "Liveness is violated.";
                 });
         page.append("</strong> ")
-                .append(result.answered())
+                .append(result.replyCount())
                 .append(" of ")
                 .append(result.options().ops())
                 .append(" operations answered, highest view ")
-                .append(result.views())
+                .append(result.highestView())
                 .append(", ")
                 .append(result.messages())
                 .append(" messages, ")
@@ -155,16 +155,18 @@ public final class HtmlReport {
                     .append(result.options().quorum().faulty())
                     .append(" replicas are faulty in this run, so PBFT gives no guarantees.</p>\n");
         }
-        violations(result, page);
-        model.firstWrong().ifPresent(event -> place("First Byzantine message", event, model, page));
-        model.anchor().ifPresent(event -> place("Violation detected at", event, model, page));
-        if (model.firstWrong().isEmpty() && result.verdict() != SimResult.Verdict.OK) {
-            page.append("<p class=\"note\">").append(blame(result.options())).append("</p>\n");
+        appendViolations(result, page);
+        model.firstByzantineEvent().ifPresent(event -> appendEventLink("First Byzantine message", event, model, page));
+        model.violationEvent().ifPresent(event -> appendEventLink("Violation detected at", event, model, page));
+        if (model.firstByzantineEvent().isEmpty() && result.verdict() != SimResult.Verdict.OK) {
+            page.append("<p class=\"note\">")
+                    .append(describeFaults(result.options()))
+                    .append("</p>\n");
         }
     }
 
     /** Lists each failed check with an explanation and its violations. */
-    private static void violations(SimResult result, StringBuilder page) {
+    private static void appendViolations(SimResult result, StringBuilder page) {
         List<Check> checks = result.violations().stream()
                 .map(Findings.Violation::check)
                 .distinct()
@@ -175,11 +177,13 @@ public final class HtmlReport {
         page.append("<ul class=\"violations\">\n");
         for (Check check : checks) {
             page.append("<li><strong>").append(check.label()).append("</strong>: ");
-            page.append(text(meaning(check)));
+            page.append(escapeHtml(explain(check)));
             for (Findings.Violation violation : result.violations()) {
                 if (violation.check() == check) {
                     page.append("<br>").append(EventText.millis(violation.atMicros()));
-                    page.append(" ms <code>").append(text(violation.text())).append("</code>");
+                    page.append(" ms <code>")
+                            .append(escapeHtml(violation.text()))
+                            .append("</code>");
                 }
             }
             page.append("</li>\n");
@@ -187,17 +191,17 @@ public final class HtmlReport {
         page.append("</ul>\n");
     }
 
-    private static void place(String what, int event, ReportModel model, StringBuilder page) {
+    private static void appendEventLink(String what, int event, ReportModel model, StringBuilder page) {
         page.append("<p class=\"note\">")
                 .append(what)
                 .append(": <a href=\"#\" data-event=\"")
                 .append(event)
                 .append("\">")
-                .append(text(model.lines().get(event).strip()))
+                .append(escapeHtml(model.lines().get(event).strip()))
                 .append("</a></p>\n");
     }
 
-    private static String blame(SimOptions options) {
+    private static String describeFaults(SimOptions options) {
         boolean twins = options.byzantine().values().stream()
                 .flatMap(List::stream)
                 .anyMatch(spec -> spec.name().equals("twin"));
@@ -205,54 +209,54 @@ public final class HtmlReport {
             return "No single message is invalid. Each twin (such as r0 and r0') follows the protocol, but both sign"
                     + " with the same key.";
         }
-        return options.faulty().isEmpty() && options.byzantineClients().isEmpty()
+        return options.faultyReplicas().isEmpty() && options.byzantineClients().isEmpty()
                 ? "This run has no Byzantine nodes, so a correct node caused the violation."
                 : "No message was tampered with in this run. The event list shows any withheld messages.";
     }
 
-    private static void options(SimResult result, StringBuilder page) {
+    private static void appendOptions(SimResult result, StringBuilder page) {
         page.append("<p>Reproduce: <code class=\"command\">")
-                .append(text(result.command()))
+                .append(escapeHtml(result.command()))
                 .append("</code> <button class=\"copy\">copy</button></p>\n<table>\n");
-        row("seed", Long.toString(result.options().seed()), page);
-        row(
+        appendRow("seed", Long.toString(result.options().seed()), page);
+        appendRow(
                 "replicas",
                 result.options().replicas() + ", at most f = "
                         + result.options().quorum().faulty() + " may be faulty, a quorum is "
                         + result.options().quorum().quorum(),
                 page);
-        behaviours("replica", result.options().byzantine(), page);
-        behaviours("client", result.options().byzantineClients(), page);
-        row("random faults", Integer.toString(result.plan().size()), page);
-        row("trace", Long.toHexString(result.traceHash()), page);
+        appendBehaviours("replica", result.options().byzantine(), page);
+        appendBehaviours("client", result.options().byzantineClients(), page);
+        appendRow("random faults", Integer.toString(result.firedFaults().size()), page);
+        appendRow("trace", Long.toHexString(result.traceHash()), page);
         page.append("</table>\n");
     }
 
-    private static <T> void behaviours(String kind, SortedMap<Integer, List<T>> byNode, StringBuilder page) {
-        byNode.forEach((node, specs) -> row("Byzantine " + kind + " " + node, String.valueOf(specs), page));
+    private static <T> void appendBehaviours(String kind, SortedMap<Integer, List<T>> byNode, StringBuilder page) {
+        byNode.forEach((node, specs) -> appendRow("Byzantine " + kind + " " + node, String.valueOf(specs), page));
     }
 
-    private static void row(String name, String value, StringBuilder page) {
+    private static void appendRow(String name, String value, StringBuilder page) {
         page.append("<tr><th>")
-                .append(text(name))
+                .append(escapeHtml(name))
                 .append("</th><td>")
-                .append(text(value))
+                .append(escapeHtml(value))
                 .append("</td></tr>\n");
     }
 
-    private static void events(List<String> lines, StringBuilder page) {
+    private static void appendEvents(List<String> lines, StringBuilder page) {
         for (int i = 0; i < lines.size(); i += LINES_PER_BLOCK) {
             // Browsers drop the first line break in a <pre>.
             page.append("<pre>\n");
             for (int k = i; k < Math.min(lines.size(), i + LINES_PER_BLOCK); k++) {
-                page.append(text(lines.get(k))).append('\n');
+                page.append(escapeHtml(lines.get(k))).append('\n');
             }
             page.append("</pre>\n");
         }
     }
 
     /** Explains a violation of {@code check} to a first-time reader. */
-    static String meaning(Check check) {
+    static String explain(Check check) {
         return switch (check) {
             case AGREEMENT -> "Two correct replicas executed different batches at the same sequence number.";
             case VALIDITY ->
@@ -293,7 +297,7 @@ public final class HtmlReport {
     }
 
     /** Serializes JSON so that no data can close the enclosing script element. */
-    static String script(ObjectNode json) {
+    static String scriptSafeJson(ObjectNode json) {
         try {
             return new ObjectMapper()
                     .writeValueAsString(json)
@@ -305,7 +309,7 @@ public final class HtmlReport {
         }
     }
 
-    static String text(String plain) {
+    static String escapeHtml(String plain) {
         return plain.replace("&", "&amp;")
                 .replace("<", "&lt;")
                 .replace(">", "&gt;")

@@ -25,13 +25,13 @@ final class ReportModel {
     private static final int NONE = -1;
 
     /** The kinds of trace line that describe a replica's state rather than an action. */
-    private static final Set<String> REMARKS = Set.of("marks", "timer");
+    private static final Set<String> STATE_LINE_KINDS = Set.of("marks", "timer");
 
     /** An additional delivery of a duplicated message. */
-    record Again(int message, int event) {}
+    record DuplicateDelivery(int message, int event) {}
 
     /** One message to one receiver. */
-    static final class Sent {
+    static final class SentMessage {
         final long id;
         final int from;
         final int to;
@@ -39,10 +39,10 @@ final class ReportModel {
         final int sendEvent;
         int endEvent = NONE;
         String behaviour = "";
-        Optional<JsonNode> instead = Optional.empty();
-        boolean inCone;
+        Optional<JsonNode> original = Optional.empty();
+        boolean inCausalPast;
 
-        Sent(long id, int from, int to, int content, int sendEvent) {
+        SentMessage(long id, int from, int to, int content, int sendEvent) {
             this.id = id;
             this.from = from;
             this.to = to;
@@ -52,26 +52,26 @@ final class ReportModel {
     }
 
     /** A Byzantine message that appears in the trace but has not been sent yet. */
-    private record Announced(String key, String to, String behaviour, Optional<JsonNode> instead) {}
+    private record PendingForgery(String key, String to, String behaviour, Optional<JsonNode> original) {}
 
     private final List<Lane> lanes = new ArrayList<>();
     private final List<Event> events = new ArrayList<>();
     private final List<String> lines = new ArrayList<>();
-    private final List<Sent> messages = new ArrayList<>();
+    private final List<SentMessage> messages = new ArrayList<>();
     private final List<JsonNode> contents = new ArrayList<>();
-    private final List<Again> again = new ArrayList<>();
+    private final List<DuplicateDelivery> duplicates = new ArrayList<>();
 
     /** These maps are used only for lookups, so their iteration order cannot affect the report. */
     private final Map<String, Integer> laneOf = new HashMap<>();
 
     private final Map<String, Integer> contentOf = new HashMap<>();
     private final Map<Long, Integer> messageOf = new HashMap<>();
-    private final Map<Integer, Announced> announced = new HashMap<>();
+    private final Map<Integer, PendingForgery> pendingForgeries = new HashMap<>();
 
-    private Bands bands = new Bands(0);
+    private StatusBands bands = new StatusBands(0);
     private TimerBars timers = new TimerBars(0, events);
-    private OptionalInt anchor = OptionalInt.empty();
-    private OptionalInt firstWrong = OptionalInt.empty();
+    private OptionalInt violationEvent = OptionalInt.empty();
+    private OptionalInt firstByzantineEvent = OptionalInt.empty();
     private long slot = NONE;
 
     private ReportModel() {}
@@ -81,8 +81,8 @@ final class ReportModel {
             throw new IllegalArgumentException("a report requires a trace; run with --report or --trace");
         }
         ReportModel model = new ReportModel();
-        model.lanes(result.options());
-        model.bands = new Bands(model.lanes.size());
+        model.addLanes(result.options());
+        model.bands = new StatusBands(model.lanes.size());
         model.timers = new TimerBars(model.lanes.size(), model.events);
         ObjectMapper mapper = new ObjectMapper();
         try {
@@ -94,35 +94,35 @@ final class ReportModel {
         }
         model.bands.end(model.events.size() - 1);
         model.timers.end(model.events.size() - 1);
-        model.cone();
-        model.findFirstWrong();
+        model.markCausalPast();
+        model.findFirstByzantineEvent();
         return model;
     }
 
-    private void lanes(SimOptions options) {
+    private void addLanes(SimOptions options) {
         for (int i = 0; i < options.clients(); i++) {
             String why = String.valueOf(options.byzantineClients().getOrDefault(i, List.of()));
-            lane(new Lane("c" + i, false, options.byzantineClients().containsKey(i), why));
+            addLane(new Lane("c" + i, false, options.byzantineClients().containsKey(i), why));
         }
         if (options.administrators() > 0) {
-            lane(new Lane("admin", false, false, "[]"));
-            options.rotated().forEach(client -> lane(new Lane("thief-" + client, false, true, "an old key")));
+            addLane(new Lane("admin", false, false, "[]"));
+            options.rotatedClients().forEach(client -> addLane(new Lane("thief-" + client, false, true, "an old key")));
         }
         for (int i = 0; i < options.replicas(); i++) {
             var specs = options.byzantine().getOrDefault(i, List.of());
-            boolean faulty = options.faulty().contains(i);
-            lane(new Lane("r" + i, true, faulty, specs.isEmpty() && faulty ? "disk" : words(specs)));
+            boolean faulty = options.faultyReplicas().contains(i);
+            addLane(new Lane("r" + i, true, faulty, specs.isEmpty() && faulty ? "disk" : behaviourNames(specs)));
             if (specs.stream().anyMatch(spec -> spec.name().equals("twin"))) {
-                lane(new Lane("r" + i + "'", true, true, words(specs)));
+                addLane(new Lane("r" + i + "'", true, true, behaviourNames(specs)));
             }
         }
     }
 
-    private static String words(List<io.pbft.simulator.BehaviourSpec> specs) {
+    private static String behaviourNames(List<io.pbft.simulator.BehaviourSpec> specs) {
         return String.join(", ", specs.stream().map(spec -> spec.name()).toList());
     }
 
-    private void lane(Lane lane) {
+    private void addLane(Lane lane) {
         laneOf.put(lane.name(), lanes.size());
         lanes.add(lane);
     }
@@ -131,11 +131,11 @@ final class ReportModel {
         return List.copyOf(events);
     }
 
-    List<Sent> messages() {
+    List<SentMessage> messages() {
         return List.copyOf(messages);
     }
 
-    List<Band> bands() {
+    List<StatusBand> bands() {
         return bands.all();
     }
 
@@ -149,13 +149,13 @@ final class ReportModel {
     }
 
     /** Returns the event of the first Byzantine message, preferring messages that led to the violation. */
-    OptionalInt firstWrong() {
-        return firstWrong;
+    OptionalInt firstByzantineEvent() {
+        return firstByzantineEvent;
     }
 
     /** Returns the event that caused the first violation. */
-    OptionalInt anchor() {
-        return anchor;
+    OptionalInt violationEvent() {
+        return violationEvent;
     }
 
     private void read(JsonNode line) {
@@ -176,32 +176,32 @@ final class ReportModel {
         if (kind.equals("send")) {
             message = messages.size();
             messageOf.put(id, message);
-            Sent sent = new Sent(id, from, to, content(line), index);
+            SentMessage sent = new SentMessage(id, from, to, content(line), index);
             messages.add(sent);
-            Announced lie = announced.remove(from);
+            PendingForgery lie = pendingForgeries.remove(from);
             if (lie != null
                     && lie.key.equals(line.path("key").asText())
                     && (lie.to + "'").startsWith(line.path("to").asText())) {
                 sent.behaviour = lie.behaviour;
-                sent.instead = lie.instead;
+                sent.original = lie.original;
             }
         } else {
             message = messageOf.getOrDefault(id, NONE);
             if (message == NONE) {
                 throw new IllegalStateException("the trace has no send event for " + line);
             }
-            Sent sent = messages.get(message);
+            SentMessage sent = messages.get(message);
             if (sent.endEvent == NONE) {
                 sent.endEvent = index;
             } else {
-                again.add(new Again(message, index));
+                duplicates.add(new DuplicateDelivery(message, index));
             }
         }
-        Sent sent = messages.get(message);
+        SentMessage sent = messages.get(message);
         // Sends and drops belong to the sender's lane, and all other message events to the receiver's.
         int lane = kind.equals("send") || kind.equals("drop") ? from : to;
         events.add(new Event(line.path("t").asLong(), kind, lane, message, 0, 0, sent.behaviour));
-        bands.message(kind, from, line, lanes, index);
+        bands.onMessage(kind, from, line, lanes, index);
         lines.add(EventText.message(line, sent.behaviour));
     }
 
@@ -230,24 +230,24 @@ final class ReportModel {
         events.add(event);
         lines.add(EventText.event(event, line, lanes));
         if (kind.equals("lie")) {
-            announced.put(
+            pendingForgeries.put(
                     lane,
-                    new Announced(
+                    new PendingForgery(
                             line.path("key").asText(),
                             line.path("to").asText(),
                             event.detail(),
                             Optional.ofNullable(line.get("instead"))));
-        } else if (kind.equals("violation") && anchor.isEmpty()) {
-            anchor = lastWithLane(index);
+        } else if (kind.equals("violation") && violationEvent.isEmpty()) {
+            violationEvent = lastWithLane(index);
         }
-        bands.event(event, index);
-        timers.event(event, index);
+        bands.onEvent(event, index);
+        timers.onEvent(event, index);
     }
 
     private OptionalInt lastWithLane(int before) {
         for (int i = before - 1; i >= 0; i--) {
             Event event = events.get(i);
-            if (event.lane() != NONE && !REMARKS.contains(event.kind())) {
+            if (event.lane() != NONE && !STATE_LINE_KINDS.contains(event.kind())) {
                 return OptionalInt.of(i);
             }
         }
@@ -258,16 +258,16 @@ final class ReportModel {
      * Marks the relevant causal past of the violation, which consists of messages about the affected sequence number,
      * its requests, and view changes. The search goes backward along each lane and from each delivery to its send.
      */
-    private void cone() {
-        if (anchor.isEmpty()) {
+    private void markCausalPast() {
+        if (violationEvent.isEmpty()) {
             return;
         }
-        int last = anchor.getAsInt();
+        int last = violationEvent.getAsInt();
         slot = slotOf(last);
         boolean[] matters = new boolean[contents.size()];
         List<String> requests = requestsOf(slot);
         for (int i = 0; i < matters.length; i++) {
-            matters[i] = matters(contents.get(i), requests) || isReplyBehind(last, contents.get(i));
+            matters[i] = isRelevant(contents.get(i), requests) || isAcceptedReply(last, contents.get(i));
         }
         int[] known = new int[lanes.size()];
         Arrays.fill(known, NONE);
@@ -281,9 +281,9 @@ final class ReportModel {
                 known[event.lane()] = Math.max(known[event.lane()], i);
             }
             if (event.kind().equals("deliver") && i <= known[event.lane()]) {
-                Sent sent = messages.get(event.message());
+                SentMessage sent = messages.get(event.message());
                 if (matters[sent.content]) {
-                    sent.inCone = true;
+                    sent.inCausalPast = true;
                     known[sent.from] = Math.max(known[sent.from], sent.sendEvent);
                 }
             }
@@ -306,7 +306,7 @@ final class ReportModel {
     }
 
     /** Returns whether {@code content} matches the reply that made the client accept its result. */
-    private boolean isReplyBehind(int answer, JsonNode content) {
+    private boolean isAcceptedReply(int answer, JsonNode content) {
         if (!events.get(answer).kind().equals("answer")
                 || !content.path("m").asText().equals("REPLY")) {
             return false;
@@ -331,7 +331,7 @@ final class ReportModel {
         return requests;
     }
 
-    private boolean matters(JsonNode content, List<String> requests) {
+    private boolean isRelevant(JsonNode content, List<String> requests) {
         String type = content.path("m").asText();
         if (type.equals("VIEW_CHANGE") || type.equals("NEW_VIEW")) {
             return true;
@@ -346,18 +346,18 @@ final class ReportModel {
         return content.path("seq").asLong(NONE) == slot;
     }
 
-    private void findFirstWrong() {
-        for (Sent sent : messages) {
-            if (sent.inCone && !sent.behaviour.isEmpty()) {
-                firstWrong = OptionalInt.of(sent.sendEvent);
+    private void findFirstByzantineEvent() {
+        for (SentMessage sent : messages) {
+            if (sent.inCausalPast && !sent.behaviour.isEmpty()) {
+                firstByzantineEvent = OptionalInt.of(sent.sendEvent);
                 return;
             }
         }
-        for (int i = 0; i < events.size() && firstWrong.isEmpty(); i++) {
+        for (int i = 0; i < events.size() && firstByzantineEvent.isEmpty(); i++) {
             String kind = events.get(i).kind();
             if (kind.equals("send")
                     && !messages.get(events.get(i).message()).behaviour.isEmpty()) {
-                firstWrong = OptionalInt.of(i);
+                firstByzantineEvent = OptionalInt.of(i);
             }
         }
     }
@@ -370,7 +370,7 @@ final class ReportModel {
                     .put("name", lane.name())
                     .put("replica", lane.replica())
                     .put("faulty", lane.faulty())
-                    .put("why", lane.why());
+                    .put("why", lane.faultDescription());
         }
         ArrayNode rows = json.putArray("events");
         for (Event e : events) {
@@ -385,18 +385,18 @@ final class ReportModel {
         }
         json.putArray("contents").addAll(contents);
         ArrayNode sentRows = json.putArray("messages");
-        for (Sent m : messages) {
+        for (SentMessage m : messages) {
             ArrayNode row = sentRows.addArray().add(m.id).add(m.from).add(m.to).add(m.content);
-            row.add(m.sendEvent).add(m.endEvent).add(m.inCone ? 1 : 0);
+            row.add(m.sendEvent).add(m.endEvent).add(m.inCausalPast ? 1 : 0);
             if (!m.behaviour.isEmpty()) {
                 row.add(m.behaviour);
-                m.instead.ifPresent(row::add);
+                m.original.ifPresent(row::add);
             }
         }
         ArrayNode againRows = json.putArray("again");
-        again.forEach(a -> againRows.addArray().add(a.message).add(a.event));
+        duplicates.forEach(a -> againRows.addArray().add(a.message).add(a.event));
         ArrayNode bandRows = json.putArray("bands");
-        for (Band b : bands.all()) {
+        for (StatusBand b : bands.all()) {
             bandRows.addArray()
                     .add(b.lane())
                     .add(b.from())
@@ -409,9 +409,9 @@ final class ReportModel {
             ArrayNode row = timerRows.addArray().add(b.lane()).add(b.from()).add(b.to());
             row.add(b.awaited()).add(b.ticks()).add(b.end().name());
         }
-        json.put("anchor", anchor.orElse(NONE));
+        json.put("anchor", violationEvent.orElse(NONE));
         json.put("slot", slot);
-        json.put("firstWrong", firstWrong.orElse(NONE));
+        json.put("firstWrong", firstByzantineEvent.orElse(NONE));
         return json;
     }
 }

@@ -6,7 +6,7 @@ import java.util.List;
 /** Derives the periods during which each replica's timer ran, and how each period ended. Not thread-safe. */
 final class TimerBars {
     /** The reason why a timer period ended. */
-    enum End {
+    enum EndReason {
         /** The awaited event occurred and nothing else is pending. */
         STOPPED,
         /** The awaited event occurred and the timer restarted for the next event. */
@@ -25,17 +25,17 @@ final class TimerBars {
      * @param to the event that ended it
      * @param ticks the timeout
      */
-    record Bar(int lane, int from, int to, String awaited, long ticks, End end) {}
+    record Bar(int lane, int from, int to, String awaited, long ticks, EndReason end) {}
 
-    private record Running(int from, String awaited, long ticks) {}
+    private record RunningTimer(int from, String awaited, long ticks) {}
 
     private final List<Bar> all = new ArrayList<>();
     private final List<Event> events;
-    private final Running[] running;
+    private final RunningTimer[] running;
 
     /** @param events the events of the run so far, to which the caller keeps appending */
     TimerBars(int lanes, List<Event> events) {
-        this.running = new Running[lanes];
+        this.running = new RunningTimer[lanes];
         this.events = events;
     }
 
@@ -44,23 +44,23 @@ final class TimerBars {
     }
 
     /** Processes the event at {@code index}. */
-    void event(Event event, int index) {
+    void onEvent(Event event, int index) {
         if (event.lane() < 0) {
             return;
         }
         switch (event.kind()) {
             case "timer" -> {
-                end(event.lane(), index, event.detail().isEmpty() ? End.STOPPED : End.RESTARTED);
+                end(event.lane(), index, event.detail().isEmpty() ? EndReason.STOPPED : EndReason.RESTARTED);
                 if (!event.detail().isEmpty()) {
-                    running[event.lane()] = new Running(index, event.detail(), event.second());
+                    running[event.lane()] = new RunningTimer(index, event.detail(), event.second());
                 }
             }
-            case "crash", "halt", "lose-disk" -> end(event.lane(), index, End.CUT_OFF);
+            case "crash", "halt", "lose-disk" -> end(event.lane(), index, EndReason.CUT_OFF);
             case "note" -> {
                 if (event.detail().startsWith("REQUEST_TIMED_OUT")) {
-                    expired(event, "REQUEST");
+                    markExpired(event, "REQUEST");
                 } else if (event.detail().startsWith("VIEW_CHANGE_TIMED_OUT")) {
-                    expired(event, "NEW_VIEW");
+                    markExpired(event, "NEW_VIEW");
                 }
             }
             default -> {}
@@ -68,22 +68,22 @@ final class TimerBars {
     }
 
     /** Marks the last period as expired. A core reports a timeout in the same step, just after the timer has ended. */
-    private void expired(Event note, String awaited) {
+    private void markExpired(Event note, String awaited) {
         for (int i = all.size() - 1; i >= 0; i--) {
             Bar bar = all.get(i);
             if (bar.lane() == note.lane()) {
                 boolean same =
                         bar.awaited().equals(awaited) && events.get(bar.to()).atMicros() == note.atMicros();
                 if (same) {
-                    all.set(i, new Bar(bar.lane(), bar.from(), bar.to(), awaited, bar.ticks(), End.EXPIRED));
+                    all.set(i, new Bar(bar.lane(), bar.from(), bar.to(), awaited, bar.ticks(), EndReason.EXPIRED));
                 }
                 return;
             }
         }
     }
 
-    private void end(int lane, int index, End end) {
-        Running was = running[lane];
+    private void end(int lane, int index, EndReason end) {
+        RunningTimer was = running[lane];
         running[lane] = null;
         if (was != null) {
             all.add(new Bar(lane, was.from(), index, was.awaited(), was.ticks(), end));
@@ -92,7 +92,7 @@ final class TimerBars {
 
     void end(int lastEvent) {
         for (int lane = 0; lane < running.length; lane++) {
-            end(lane, lastEvent, End.CUT_OFF);
+            end(lane, lastEvent, EndReason.CUT_OFF);
         }
     }
 }

@@ -24,14 +24,14 @@ public interface Application {
      *
      * @param answer the result, or empty if the operation was rejected or its outcome is unknown
      */
-    default void ended(Call call, Optional<KeyModel.Answer> answer) {}
+    default void onCallEnded(Call call, Optional<KeyModel.Response> answer) {}
 
     /** Returns whether a read bypasses ordering. */
-    boolean fast(long number);
+    boolean isFastRead(long number);
 
     /** The name of the service whose versions administrators activate. */
     default String versionedService() {
-        return Versions.SERVICE;
+        return WorkloadVersions.SERVICE;
     }
 
     /** Returns a custom specification, or empty if results are checked against {@link KeyModel}. */

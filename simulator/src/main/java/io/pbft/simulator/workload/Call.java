@@ -10,12 +10,12 @@ import java.util.regex.Pattern;
  *
  * @param number a unique ID within the run; negative for an operation that an attacker invented
  */
-public record Call(long number, String verb, String key, String first, String second) {
+public record Call(long number, String verb, String key, String firstArgument, String secondArgument) {
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,18}");
 
     public Bytes encode() {
-        String text = number + " " + verb + " " + key + (first.isEmpty() ? "" : " " + first);
-        return Bytes.utf8(second.isEmpty() ? text : text + " " + second);
+        String text = number + " " + verb + " " + key + (firstArgument.isEmpty() ? "" : " " + firstArgument);
+        return Bytes.utf8(secondArgument.isEmpty() ? text : text + " " + secondArgument);
     }
 
     /** Parses the output of {@link #encode}, or returns empty for any other input. */

@@ -4,20 +4,20 @@ import io.pbft.simulator.linear.Model;
 import java.util.Optional;
 
 /** The sequential specification of one key. Its state is the key's value. */
-public final class KeyModel implements Model<Optional<String>, Call, KeyModel.Answer> {
+public final class KeyModel implements Model<Optional<String>, Call, KeyModel.Response> {
     /** The result that a client receives, and whether the operation failed. */
-    public record Answer(boolean failed, String text) {}
+    public record Response(boolean failed, String text) {}
 
     /** The new value and the result. */
-    public record Outcome(Optional<String> value, Answer answer) {}
+    public record Outcome(Optional<String> value, Response response) {}
 
     /** Runs {@code call} on a key that has {@code value}. */
     public static Outcome run(Call call, Optional<String> value) {
         try {
-            Semantics.Effect effect = Semantics.apply(call, value);
-            return new Outcome(effect.value(), new Answer(false, effect.answer()));
+            CallSemantics.Effect effect = CallSemantics.apply(call, value);
+            return new Outcome(effect.value(), new Response(false, effect.result()));
         } catch (IllegalArgumentException e) {
-            return new Outcome(value, new Answer(true, String.valueOf(e.getMessage())));
+            return new Outcome(value, new Response(true, String.valueOf(e.getMessage())));
         }
     }
 
@@ -27,9 +27,9 @@ public final class KeyModel implements Model<Optional<String>, Call, KeyModel.An
     }
 
     @Override
-    public Optional<Optional<String>> apply(Optional<String> state, Call call, Optional<Answer> output) {
+    public Optional<Optional<String>> apply(Optional<String> state, Call call, Optional<Response> output) {
         Outcome outcome = run(call, state);
-        boolean possible = output.isEmpty() || output.get().equals(outcome.answer());
+        boolean possible = output.isEmpty() || output.get().equals(outcome.response());
         return possible ? Optional.of(outcome.value()) : Optional.empty();
     }
 }

@@ -10,10 +10,10 @@ public interface Specification {
     /**
      * Executes the next operation. Returns empty if it was rolled back because its result did not fit in {@code room}.
      */
-    Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultBudget.Meter room);
+    Optional<KeyModel.Response> apply(Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter room);
 
     /** Executes a read on the current state. */
-    KeyModel.Answer query(int client, Call call);
+    KeyModel.Response query(int client, Call call);
 
     /**
      * Returns a description if all operations of correct clients failed, or empty if any succeeded or there were none.

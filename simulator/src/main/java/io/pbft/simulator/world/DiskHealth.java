@@ -16,11 +16,11 @@ public final class DiskHealth {
         return failing;
     }
 
-    public void failing(boolean value) {
+    public void setFailing(boolean value) {
         failing = value;
     }
 
-    public void slow(boolean value) {
+    public void setSlow(boolean value) {
         slow = value;
     }
 
@@ -35,7 +35,9 @@ public final class DiskHealth {
 
     /** Returns the latency of write {@code number} on the disk identified by {@code key}, in virtual microseconds. */
     public long writeMicros(Keyed keyed, long key, long number, long minMicros, long maxMicros) {
-        long micros = keyed.between(Fault.DISK_LATENCY, key, number, minMicros, maxMicros);
-        return slow ? micros * keyed.between(Fault.SLOW_DISK, key, number, SLOW_FACTOR_MIN, SLOW_FACTOR_MAX) : micros;
+        long micros = keyed.between(DecisionKind.DISK_LATENCY, key, number, minMicros, maxMicros);
+        return slow
+                ? micros * keyed.between(DecisionKind.SLOW_DISK, key, number, SLOW_FACTOR_MIN, SLOW_FACTOR_MAX)
+                : micros;
     }
 }

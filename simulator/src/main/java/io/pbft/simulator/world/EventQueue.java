@@ -15,7 +15,7 @@ public final class EventQueue {
     private int size;
     private long nextOrder;
     private long now;
-    private long executed;
+    private long executedCount;
 
     /** Returns the virtual microseconds since the start of the run. */
     public long now() {
@@ -23,8 +23,8 @@ public final class EventQueue {
     }
 
     /** Returns the number of events executed so far. */
-    public long executed() {
-        return executed;
+    public long executedCount() {
+        return executedCount;
     }
 
     /** Returns the time of the next event, or {@link Long#MAX_VALUE} if there is none. */
@@ -54,7 +54,7 @@ public final class EventQueue {
         Runnable event = Objects.requireNonNull(events[0]);
         now = times[0];
         removeFirst();
-        executed++;
+        executedCount++;
         event.run();
         return true;
     }
@@ -69,7 +69,7 @@ public final class EventQueue {
             move(parent, at);
             at = parent;
         }
-        place(at, time, order, event);
+        setAt(at, time, order, event);
     }
 
     private void removeFirst() {
@@ -87,7 +87,7 @@ public final class EventQueue {
             if (child >= size) {
                 break;
             }
-            if (child + 1 < size && before(child + 1, child)) {
+            if (child + 1 < size && isBefore(child + 1, child)) {
                 child++;
             }
             if (time < times[child] || (time == times[child] && order < orders[child])) {
@@ -96,10 +96,10 @@ public final class EventQueue {
             move(child, at);
             at = child;
         }
-        place(at, time, order, event);
+        setAt(at, time, order, event);
     }
 
-    private boolean before(int left, int right) {
+    private boolean isBefore(int left, int right) {
         return times[left] < times[right] || (times[left] == times[right] && orders[left] < orders[right]);
     }
 
@@ -109,7 +109,7 @@ public final class EventQueue {
         events[to] = events[from];
     }
 
-    private void place(int at, long time, long order, Runnable event) {
+    private void setAt(int at, long time, long order, Runnable event) {
         times[at] = time;
         orders[at] = order;
         events[at] = event;

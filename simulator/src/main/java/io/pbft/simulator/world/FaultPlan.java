@@ -12,7 +12,7 @@ import java.util.TreeSet;
  */
 public final class FaultPlan {
     /** A fault that occurred, with the ID of its random decision and its time. */
-    public record Decision(Fault kind, long id, long atMicros) {}
+    public record Decision(DecisionKind kind, long id, long atMicros) {}
 
     private final SortedSet<Long> removed;
     private final Optional<SortedSet<Long>> only;
@@ -33,12 +33,12 @@ public final class FaultPlan {
         this.only = only.map(TreeSet::new);
     }
 
-    boolean isRemoved(Fault kind, long id) {
+    boolean isRemoved(DecisionKind kind, long id) {
         return (!removed.isEmpty() && removed.contains(id))
-                || (only.isPresent() && kind.planned() && !only.get().contains(id));
+                || (only.isPresent() && kind.isRemovable() && !only.get().contains(id));
     }
 
-    void fired(Fault kind, long id, long atMicros) {
+    void fired(DecisionKind kind, long id, long atMicros) {
         fired.add(new Decision(kind, id, atMicros));
     }
 

@@ -18,32 +18,32 @@ public final class Keyed {
     }
 
     /** Returns 64 random bits for a decision. */
-    public long bits(Fault kind, long key, long occurrence) {
+    public long randomBits(DecisionKind kind, long key, long occurrence) {
         return Mix.mix(seed, kind.code(), key, occurrence);
     }
 
     /** Returns a number from 0 (inclusive) to 1 (exclusive). */
-    public double unit(Fault kind, long key, long occurrence) {
-        return (bits(kind, key, occurrence) >>> 11) * UNIT;
+    public double randomFraction(DecisionKind kind, long key, long occurrence) {
+        return (randomBits(kind, key, occurrence) >>> 11) * UNIT;
     }
 
     /** Returns a number from {@code min} to {@code max}, both inclusive. */
-    public long between(Fault kind, long key, long occurrence, long min, long max) {
-        return max <= min ? min : min + Long.remainderUnsigned(bits(kind, key, occurrence), max - min + 1);
+    public long between(DecisionKind kind, long key, long occurrence, long min, long max) {
+        return max <= min ? min : min + Long.remainderUnsigned(randomBits(kind, key, occurrence), max - min + 1);
     }
 
     /**
      * Decides whether a fault occurs, and records it in the plan if so. Faults that the plan suppresses never occur.
      */
-    public boolean fires(Fault kind, double probability, long key, long occurrence, long now) {
+    public boolean shouldFire(DecisionKind kind, double probability, long key, long occurrence, long now) {
         if (probability <= 0) {
             return false;
         }
-        long bits = bits(kind, key, occurrence);
+        long bits = randomBits(kind, key, occurrence);
         if ((bits >>> 11) * UNIT >= probability || plan.isRemoved(kind, bits)) {
             return false;
         }
-        if (kind.planned()) {
+        if (kind.isRemovable()) {
             plan.fired(kind, bits, now);
         }
         return true;

@@ -7,33 +7,33 @@ import io.pbft.protocol.Statement;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.StateFetch;
 import io.pbft.protocol.message.StateNodes;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 
 /**
  * Computes a 64-bit hash of a message's content that is the same on every machine. Record hash codes are unsuitable,
@@ -55,13 +55,13 @@ public final class MessageKey {
         } else if (message instanceof Refusal m) {
             return Mix.mix(type, m.epoch(), m.number(), m.reason().code());
         } else if (message instanceof ReadRequest m) {
-            return Mix.mix(type, m.nonce(), (m.upToDate() ? 1L : 0L) + (m.full() ? 2L : 0L), of(m.operation()));
+            return Mix.mix(type, m.nonce(), (m.upToDate() ? 1L : 0L) + (m.fullResult() ? 2L : 0L), of(m.operation()));
         } else if (message instanceof ReadReply m) {
             long head = Mix.mix(m.nonce(), m.seq(), m.timeMillis(), m.outcome().code());
             return Mix.mix(type, head, m.digest().prefix(), m.result().isPresent() ? 1 : 0);
         } else if (message instanceof Status m) {
-            long flags = (m.changingView() ? 1L : 0L) + (m.answer() ? 2L : 0L);
-            return Mix.mix(Mix.mix(type, flags), m.view(), m.lastExecuted(), m.stable());
+            long flags = (m.changingView() ? 1L : 0L) + (m.isResponse() ? 2L : 0L);
+            return Mix.mix(Mix.mix(type, flags), m.view(), m.lastExecuted(), m.stableSeq());
         } else if (message instanceof Decision m) {
             long head = Mix.mix(
                     m.certificate().view(),
@@ -101,27 +101,27 @@ public final class MessageKey {
     }
 
     private static long sinceVersion2(long type, Message message) {
-        if (message instanceof Spread m) {
+        if (message instanceof BroadcastRequest m) {
             return Mix.mix(type, of(m.request().statement()));
-        } else if (message instanceof Held m) {
+        } else if (message instanceof BroadcastAck m) {
             return Mix.mix(type, m.request().prefix());
-        } else if (message instanceof Notice m) {
-            return Mix.mix(Mix.mix(type, m.wanted() ? 1 : 0), m.client(), m.epoch(), m.first());
+        } else if (message instanceof RequestNotice m) {
+            return Mix.mix(Mix.mix(type, m.isFetch() ? 1 : 0), m.client(), m.epoch(), m.firstNumber());
         } else if (message instanceof Outline m) {
-            long key = Mix.mix(type, of(m.prePrepare().statement()), of(m.rest()));
-            for (var digest : m.leftOut()) {
+            long key = Mix.mix(type, of(m.prePrepare().statement()), of(m.partialBatch()));
+            for (var digest : m.omittedDigests()) {
                 key = Mix.mix(key, digest.prefix());
             }
             return key;
-        } else if (message instanceof Follow m) {
-            long head = Mix.mix(m.id(), m.nonce(), m.until(), (m.upToDate() ? 1L : 0L) + (m.full() ? 2L : 0L));
+        } else if (message instanceof SubscribeRequest m) {
+            long head = Mix.mix(m.id(), m.nonce(), m.untilSeq(), (m.upToDate() ? 1L : 0L) + (m.fullEvents() ? 2L : 0L));
             return Mix.mix(Mix.mix(type, head), m.after().seq(), m.after().index(), of(m.prefix()));
         } else if (message instanceof Events m) {
-            long head =
-                    Mix.mix(m.id(), m.nonce(), m.standing().code(), m.content().isPresent() ? 1 : 0);
+            long head = Mix.mix(
+                    m.id(), m.nonce(), m.availability().code(), m.content().isPresent() ? 1 : 0);
             long key = Mix.mix(Mix.mix(type, head), m.upTo().seq(), m.upTo().index());
-            for (Events.Mark mark : m.marks()) {
-                key = Mix.mix(key, mark.place().seq(), mark.digest().prefix());
+            for (Events.ChainMark mark : m.marks()) {
+                key = Mix.mix(key, mark.position().seq(), mark.digest().prefix());
             }
             return key;
         }
@@ -131,8 +131,8 @@ public final class MessageKey {
     private static long of(Statement statement) {
         long type = statement.type().code();
         if (statement instanceof Request s) {
-            long key = Mix.mix(type, s.client(), s.epoch(), s.first());
-            key = Mix.mix(key, s.lowest(), s.replier());
+            long key = Mix.mix(type, s.client(), s.epoch(), s.firstNumber());
+            key = Mix.mix(key, s.lowestUnacked(), s.replier());
             for (Bytes operation : s.operations()) {
                 key = Mix.mix(key, of(operation));
             }

@@ -5,17 +5,17 @@ import io.pbft.protocol.NodeId;
 /** An endpoint that sends messages in the name of a node and receives none. */
 public record SendOnlyEndpoint(NodeId node, String name, boolean faulty) implements SimNetwork.Endpoint {
     @Override
-    public boolean reachableFrom(int from, long now) {
+    public boolean isReachableFrom(int from, long now) {
         return false;
     }
 
     @Override
-    public void deliver(Parcel parcel) {
+    public void deliver(InFlightMessage parcel) {
         throw new IllegalStateException(name + " receives no messages");
     }
 
     @Override
-    public void deliverSpoilt(Parcel parcel) {
+    public void deliverCorrupted(InFlightMessage parcel) {
         deliver(parcel);
     }
 }

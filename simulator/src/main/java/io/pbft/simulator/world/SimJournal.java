@@ -19,20 +19,20 @@ import java.util.function.Supplier;
 public final class SimJournal implements Journal {
     /** The durable entries and the disk's faults. It survives crashes. */
     public static final class Disk {
-        private final TreeMap<Place, JournalEntry> durable = new TreeMap<>();
-        private long writes;
+        private final TreeMap<EntryKey, JournalEntry> durable = new TreeMap<>();
+        private long writeCount;
         private long entriesWritten;
-        private long forgottenTo;
+        private long truncatedSeq;
         private boolean corrupt;
         private boolean misdirects;
-        private Consumer<JournalEntry> witness = entry -> {};
+        private Consumer<JournalEntry> entryObserver = entry -> {};
 
         /** The last reservation written, even if the write was misdirected. */
-        private Reservation reserved = Reservation.NONE;
+        private Reservation reservation = Reservation.NONE;
 
         /** Passes each entry to {@code observer} as it becomes durable. */
-        public void watch(Consumer<JournalEntry> observer) {
-            witness = observer;
+        public void observe(Consumer<JournalEntry> observer) {
+            entryObserver = observer;
         }
 
         /** Every durable entry, in ascending order of (kind, seq, view). */
@@ -41,9 +41,9 @@ public final class SimJournal implements Journal {
         }
 
         /** Returns whether the entry exists, or was made obsolete by a stable checkpoint. */
-        public boolean holds(JournalEntry.Kind kind, long seq, long view) {
-            Place place = new Place(kind, seq, view);
-            return durable.containsKey(place) || isBehind(place, forgottenTo);
+        public boolean contains(JournalEntry.Kind kind, long seq, long view) {
+            EntryKey place = new EntryKey(kind, seq, view);
+            return durable.containsKey(place) || isSuperseded(place, truncatedSeq);
         }
 
         public int size() {
@@ -53,14 +53,14 @@ public final class SimJournal implements Journal {
         /** Replaces the disk with an empty disk. */
         public void lose() {
             durable.clear();
-            forgottenTo = 0;
-            reserved = Reservation.NONE;
+            truncatedSeq = 0;
+            reservation = Reservation.NONE;
             corrupt = false;
             misdirects = false;
         }
 
         /** Flips a bit in every entry written from now on. */
-        public void corruptNext() {
+        public void corruptFutureWrites() {
             corrupt = true;
         }
 
@@ -69,31 +69,31 @@ public final class SimJournal implements Journal {
             misdirects = true;
         }
 
-        /** Like {@link #holds}, but also true for a PRE-PREPARE or PREPARE that the reservation covers. */
-        public boolean bounds(JournalEntry.Kind kind, long seq, long view) {
+        /** Like {@link #contains}, but also true for a PRE-PREPARE or PREPARE that the reservation covers. */
+        public boolean covers(JournalEntry.Kind kind, long seq, long view) {
             boolean mayBeLost = kind == JournalEntry.Kind.PROPOSAL || kind == JournalEntry.Kind.PREPARE;
-            return holds(kind, seq, view) || (mayBeLost && reserved.covers(view, seq));
+            return contains(kind, seq, view) || (mayBeLost && reservation.covers(view, seq));
         }
 
         private void put(JournalEntry original) {
-            JournalEntry entry = corrupt ? spoilt(original) : original;
-            witness.accept(original);
-            durable.put(new Place(entry.kind(), entry.seq(), entry.view()), entry);
+            JournalEntry entry = corrupt ? withFlippedBit(original) : original;
+            entryObserver.accept(original);
+            durable.put(new EntryKey(entry.kind(), entry.seq(), entry.view()), entry);
         }
 
         /** Writes {@code entry} over a different entry, selected by {@code which}. */
-        private void putElsewhere(JournalEntry entry, long which) {
-            List<Place> places = new ArrayList<>(durable.keySet());
-            places.remove(new Place(entry.kind(), entry.seq(), entry.view()));
+        private void putMisdirected(JournalEntry entry, long which) {
+            List<EntryKey> places = new ArrayList<>(durable.keySet());
+            places.remove(new EntryKey(entry.kind(), entry.seq(), entry.view()));
             if (places.isEmpty()) {
                 put(entry);
                 return;
             }
-            Place place = places.get((int) Long.remainderUnsigned(which, places.size()));
+            EntryKey place = places.get((int) Long.remainderUnsigned(which, places.size()));
             durable.put(place, new JournalEntry(place.kind, place.seq, place.view, entry.content()));
         }
 
-        private static JournalEntry spoilt(JournalEntry entry) {
+        private static JournalEntry withFlippedBit(JournalEntry entry) {
             byte[] content = entry.content().toByteArray();
             if (content.length > 0) {
                 content[content.length / 2] ^= 0x10;
@@ -101,12 +101,12 @@ public final class SimJournal implements Journal {
             return new JournalEntry(entry.kind(), entry.seq(), entry.view(), Bytes.wrap(content));
         }
 
-        private void forget(long seq) {
-            forgottenTo = Math.max(forgottenTo, seq);
-            durable.entrySet().removeIf(at -> isBehind(at.getKey(), seq));
+        private void truncate(long seq) {
+            truncatedSeq = Math.max(truncatedSeq, seq);
+            durable.entrySet().removeIf(at -> isSuperseded(at.getKey(), seq));
         }
 
-        private static boolean isBehind(Place place, long seq) {
+        private static boolean isSuperseded(EntryKey place, long seq) {
             return switch (place.kind) {
                 case PROPOSAL, PREPARED, PREPARE, COMMIT -> place.seq <= seq;
                 case CHECKPOINT -> place.seq < seq;
@@ -115,9 +115,9 @@ public final class SimJournal implements Journal {
         }
     }
 
-    private record Place(JournalEntry.Kind kind, long seq, long view) implements Comparable<Place> {
+    private record EntryKey(JournalEntry.Kind kind, long seq, long view) implements Comparable<EntryKey> {
         @Override
-        public int compareTo(Place other) {
+        public int compareTo(EntryKey other) {
             int byKind = kind.compareTo(other.kind);
             if (byKind != 0) {
                 return byKind;
@@ -138,13 +138,13 @@ public final class SimJournal implements Journal {
 
     private final Disk disk;
     private final DiskHealth health;
-    private final Consumer<Throwable> failed;
+    private final Consumer<Throwable> onFailure;
     private final EventQueue events;
-    private final Keyed keyed;
+    private final Keyed keyedRandom;
     private final long key;
     private final long minMicros;
     private final long maxMicros;
-    private List<Append> waiting = new ArrayList<>();
+    private List<Append> pendingAppends = new ArrayList<>();
     private List<InFlight> inFlight = List.of();
 
     /**
@@ -159,23 +159,23 @@ public final class SimJournal implements Journal {
     /**
      * Opens a journal on {@code disk}.
      *
-     * @param failed notified if a write fails
+     * @param onFailure notified if a write fails
      * @param key identifies the disk in keyed random decisions
      */
     public SimJournal(
             Disk disk,
             DiskHealth health,
-            Consumer<Throwable> failed,
+            Consumer<Throwable> onFailure,
             EventQueue events,
-            Keyed keyed,
+            Keyed keyedRandom,
             long key,
             long minMicros,
             long maxMicros) {
         this.disk = disk;
         this.health = health;
-        this.failed = failed;
+        this.onFailure = onFailure;
         this.events = events;
-        this.keyed = keyed;
+        this.keyedRandom = keyedRandom;
         this.key = key;
         this.minMicros = minMicros;
         this.maxMicros = maxMicros;
@@ -191,9 +191,9 @@ public final class SimJournal implements Journal {
         if (crashed) {
             return;
         }
-        waiting.add(new Append(entries, onDurable, false));
+        pendingAppends.add(new Append(entries, onDurable, false));
         if (inFlight.isEmpty()) {
-            write();
+            startWrite();
         }
     }
 
@@ -201,62 +201,62 @@ public final class SimJournal implements Journal {
     @Override
     public void appendReserved(List<JournalEntry> entries) {
         if (!crashed) {
-            waiting.add(new Append(() -> entries, () -> {}, true));
+            pendingAppends.add(new Append(() -> entries, () -> {}, true));
         }
     }
 
-    private void write() {
-        List<InFlight> group = new ArrayList<>(waiting.size());
-        for (Append append : waiting) {
+    private void startWrite() {
+        List<InFlight> group = new ArrayList<>(pendingAppends.size());
+        for (Append append : pendingAppends) {
             group.add(new InFlight(append.entries.get(), append.onDurable));
         }
-        waiting = new ArrayList<>();
+        pendingAppends = new ArrayList<>();
         inFlight = group;
         truncateInFlight = Math.max(truncateInFlight, truncateNext);
         truncateNext = 0;
-        long number = disk.writes++;
-        long micros = health.writeMicros(keyed, key, number, minMicros, maxMicros);
-        events.after(micros, () -> written(group));
+        long number = disk.writeCount++;
+        long micros = health.writeMicros(keyedRandom, key, number, minMicros, maxMicros);
+        events.after(micros, () -> onWritten(group));
     }
 
-    private void written(List<InFlight> group) {
+    private void onWritten(List<InFlight> group) {
         if (crashed) {
             return;
         }
         if (health.isFailing()) {
             crash();
-            failed.accept(new StorageFailure("the disk reports an error of a synchronous write of the journal"));
+            onFailure.accept(new StorageFailure("the disk reports an error of a synchronous write of the journal"));
             return;
         }
         for (InFlight append : group) {
             append.entries.forEach(this::put);
         }
         if (truncateInFlight > 0) {
-            disk.forget(truncateInFlight);
+            disk.truncate(truncateInFlight);
             truncateInFlight = 0;
         }
         for (InFlight append : group) {
             append.onDurable.run();
         }
         inFlight = List.of();
-        if (!crashed && waiting.stream().anyMatch(append -> !append.mayBeLost)) {
-            write();
+        if (!crashed && pendingAppends.stream().anyMatch(append -> !append.mayBeLost)) {
+            startWrite();
         }
     }
 
     /** Writes all appended entries for a graceful shutdown, without running their callbacks. */
-    public void finish() {
+    public void flush() {
         if (crashed) {
             return;
         }
         crashed = true;
         inFlight.forEach(append -> append.entries.forEach(this::put));
-        waiting.forEach(append -> append.entries.get().forEach(this::put));
+        pendingAppends.forEach(append -> append.entries.get().forEach(this::put));
         inFlight = List.of();
-        waiting.clear();
+        pendingAppends.clear();
         long superfluous = Math.max(truncateInFlight, truncateNext);
         if (superfluous > 0) {
-            disk.forget(superfluous);
+            disk.truncate(superfluous);
         }
     }
 
@@ -264,23 +264,23 @@ public final class SimJournal implements Journal {
     public void crash() {
         crashed = true;
         if (!inFlight.isEmpty()) {
-            long kept = keyed.between(Fault.TORN_WRITE, key, disk.writes, 0, inFlight.size());
+            long kept = keyedRandom.between(DecisionKind.TORN_WRITE, key, disk.writeCount, 0, inFlight.size());
             for (int i = 0; i < kept; i++) {
                 inFlight.get(i).entries.forEach(this::put);
             }
         }
-        waiting.clear();
+        pendingAppends.clear();
         inFlight = List.of();
     }
 
     private void put(JournalEntry entry) {
         long number = disk.entriesWritten++;
         if (entry.kind() == JournalEntry.Kind.RESERVED) {
-            disk.reserved = Reservation.decode(entry.content());
+            disk.reservation = Reservation.decode(entry.content());
         }
         double share = disk.misdirects ? MISDIRECTED_SHARE : 0;
-        if (keyed.fires(Fault.MISDIRECT, share, key, number, events.now())) {
-            disk.putElsewhere(entry, keyed.bits(Fault.MISDIRECT, key, ~number));
+        if (keyedRandom.shouldFire(DecisionKind.MISDIRECT, share, key, number, events.now())) {
+            disk.putMisdirected(entry, keyedRandom.randomBits(DecisionKind.MISDIRECT, key, ~number));
         } else {
             disk.put(entry);
         }
@@ -288,7 +288,7 @@ public final class SimJournal implements Journal {
 
     @Override
     public void truncate(long seq) {
-        if (waiting.isEmpty()) {
+        if (pendingAppends.isEmpty()) {
             truncateInFlight = Math.max(truncateInFlight, seq);
         } else {
             truncateNext = Math.max(truncateNext, seq);

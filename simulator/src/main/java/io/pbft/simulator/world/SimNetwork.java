@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * The simulated network. An endpoint is a replica, a client, or the second of a pair of twins, which has the same
  * {@link NodeId} as the first.
  *
- * <p>Links deliver in order, like TCP connections, unless the {@code reorder} option applies. Before the global
+ * <p>Links deliver in order, like TCP connections, unless the {@code reorderRate} option applies. Before the global
  * stabilization time (Dwork, Lynch and Stockmeyer, JACM 1988), messages may be lost, delayed or blocked as the options
  * specify. Afterwards every message arrives within the configured latency. Not thread-safe.
  */
@@ -42,67 +42,69 @@ public final class SimNetwork {
         /**
          * Returns whether messages from {@code from} currently reach this endpoint, which may share its {@link NodeId}.
          */
-        boolean reachableFrom(int from, long now);
+        boolean isReachableFrom(int from, long now);
 
-        void deliver(Parcel parcel);
+        void deliver(InFlightMessage parcel);
 
         /** Verifies and then discards a message that was corrupted in transit. */
-        void deliverSpoilt(Parcel parcel);
+        void deliverCorrupted(InFlightMessage parcel);
 
         boolean faulty();
 
         /**
          * Returns the key that the endpoint presents when connecting, or empty if keys never change and need no check.
          */
-        default Optional<PublicKey> connectsWith() {
+        default Optional<PublicKey> connectionKey() {
             return Optional.empty();
         }
 
         /** Returns whether the endpoint accepts a connection from {@code node} with this key. */
-        default boolean takes(NodeId node, PublicKey key) {
+        default boolean acceptsConnection(NodeId node, PublicKey key) {
             return true;
         }
     }
 
     private final EventQueue events;
-    private final Keyed keyed;
+    private final Keyed keyedRandom;
     private final Trace trace;
     private final SimOptions.Net options;
     private final boolean codec;
-    private final double flip;
+    private final double bitFlipRate;
     private final List<Endpoint> endpoints = new ArrayList<>();
 
     /** The endpoints of each node, in the order in which they were added. Twins have two. */
-    private final Map<NodeId, List<Integer>> places = new HashMap<>();
+    private final Map<NodeId, List<Integer>> endpointsByNode = new HashMap<>();
 
     /** The message and byte counts by type. */
     private final Map<MessageType, long[]> counts = new EnumMap<>(MessageType.class);
 
-    private final Occurrences occurrences = new Occurrences();
+    private final OccurrenceCounter occurrences = new OccurrenceCounter();
     private long[] lastArrival = new long[0];
-    private long sent;
-    private @Nullable Parcel lastParcel;
+    private long sentCount;
+    private @Nullable InFlightMessage lastMessage;
 
-    public SimNetwork(EventQueue events, Keyed keyed, Trace trace, SimOptions options) {
+    public SimNetwork(EventQueue events, Keyed keyedRandom, Trace trace, SimOptions options) {
         this.events = events;
-        this.keyed = keyed;
+        this.keyedRandom = keyedRandom;
         this.trace = trace;
         this.options = options.net();
         this.codec = options.codec();
-        this.flip = options.flip();
+        this.bitFlipRate = options.bitFlipRate();
     }
 
     /** Adds an endpoint and returns the number that identifies it as a sender. */
     public int add(Endpoint endpoint) {
         endpoints.add(endpoint);
-        places.computeIfAbsent(endpoint.node(), node -> new ArrayList<>()).add(endpoints.size() - 1);
+        endpointsByNode
+                .computeIfAbsent(endpoint.node(), node -> new ArrayList<>())
+                .add(endpoints.size() - 1);
         lastArrival = new long[endpoints.size() * endpoints.size()];
         return endpoints.size() - 1;
     }
 
     /** Returns the number of messages sent, counted once per receiver. */
-    public long sent() {
-        return sent;
+    public long sentCount() {
+        return sentCount;
     }
 
     /** Returns the traffic by message type. Bytes are counted only with the {@code codec} option. */
@@ -118,34 +120,34 @@ public final class SimNetwork {
 
     /** Sends a message to every endpoint of {@code to}, with an additional delay of {@code extraMicros}. */
     public void send(int from, NodeId to, Message message, long extraMicros) {
-        Parcel parcel = parcel(from, message);
-        for (int place : places.getOrDefault(to, List.of())) {
-            if (place != from && endpoints.get(place).reachableFrom(from, events.now())) {
+        InFlightMessage parcel = wrap(from, message);
+        for (int place : endpointsByNode.getOrDefault(to, List.of())) {
+            if (place != from && endpoints.get(place).isReachableFrom(from, events.now())) {
                 send(from, place, parcel, extraMicros);
             }
         }
     }
 
     /** Reuses one parcel for all receivers of a broadcast, so that the message is hashed and verified only once. */
-    private Parcel parcel(int from, Message message) {
+    private InFlightMessage wrap(int from, Message message) {
         NodeId sender = endpoints.get(from).node();
-        Parcel last = lastParcel;
+        InFlightMessage last = lastMessage;
         if (last == null || last.message() != message || !last.from().equals(sender)) {
-            last = new Parcel(sender, message, MessageKey.of(message));
-            lastParcel = last;
+            last = new InFlightMessage(sender, message, MessageKey.of(message));
+            lastMessage = last;
         }
         return last;
     }
 
-    private void send(int from, int to, Parcel parcel, long extraMicros) {
+    private void send(int from, int to, InFlightMessage parcel, long extraMicros) {
         Message message = parcel.message();
         long contentKey = parcel.key();
-        long id = ++sent;
+        long id = ++sentCount;
         count(message.type())[0]++;
         String fromName = endpoints.get(from).name();
         String toName = endpoints.get(to).name();
         long key = Mix.mix(contentKey, (long) from << 32 | to);
-        long occurrence = occurrences.next(key);
+        long occurrence = occurrences.getAndIncrement(key);
         long now = events.now();
         trace.message("send", fromName, toName, contentKey, id, message);
         if (isCut(endpoints.get(from).node(), endpoints.get(to).node(), now)) {
@@ -153,52 +155,53 @@ public final class SimNetwork {
             return;
         }
         boolean stable = now >= options.gstMicros();
-        if (!stable && keyed.fires(Fault.DROP, lossOf(message.type()), key, occurrence, now)) {
+        if (!stable && keyedRandom.shouldFire(DecisionKind.DROP, dropRateOf(message.type()), key, occurrence, now)) {
             trace.message("drop", fromName, toName, contentKey, id, message);
             return;
         }
         long latency = latency(from, to, key, occurrence);
-        if (!stable && keyed.fires(Fault.TAIL, options.tail(), key, occurrence, now)) {
-            latency *= keyed.between(Fault.TAIL, key, ~occurrence, 2, TAIL_FACTOR_MAX);
+        if (!stable && keyedRandom.shouldFire(DecisionKind.TAIL, options.tailRate(), key, occurrence, now)) {
+            latency *= keyedRandom.between(DecisionKind.TAIL, key, ~occurrence, 2, TAIL_FACTOR_MAX);
         }
         long arrival = now + extraMicros + latency;
         int link = from * endpoints.size() + to;
-        if (!stable && keyed.fires(Fault.REORDER, options.reorder(), key, occurrence, now)) {
-            arrival += latency * keyed.between(Fault.REORDER, key, ~occurrence, 0, REORDER_FACTOR_MAX);
+        if (!stable && keyedRandom.shouldFire(DecisionKind.REORDER, options.reorderRate(), key, occurrence, now)) {
+            arrival += latency * keyedRandom.between(DecisionKind.REORDER, key, ~occurrence, 0, REORDER_FACTOR_MAX);
         } else if (extraMicros == 0) {
             arrival = Math.max(arrival, lastArrival[link]);
             lastArrival[link] = arrival;
         }
         schedule(from, to, parcel, id, key, occurrence, arrival);
-        if (!stable && keyed.fires(Fault.DUPLICATE, options.duplicate(), key, occurrence, now)) {
-            long again = arrival + latency * keyed.between(Fault.DUPLICATE, key, ~occurrence, 0, REORDER_FACTOR_MAX);
+        if (!stable && keyedRandom.shouldFire(DecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence, now)) {
+            long again = arrival
+                    + latency * keyedRandom.between(DecisionKind.DUPLICATE, key, ~occurrence, 0, REORDER_FACTOR_MAX);
             schedule(from, to, parcel, id, key, ~occurrence, again);
         }
     }
 
-    private double lossOf(MessageType type) {
+    private double dropRateOf(MessageType type) {
         return options.dropTypes().isEmpty()
-                ? options.drop()
-                : Math.max(options.drop(), options.dropTypes().getOrDefault(type, 0.0));
+                ? options.dropRate()
+                : Math.max(options.dropRate(), options.dropTypes().getOrDefault(type, 0.0));
     }
 
-    private void schedule(int from, int to, Parcel parcel, long id, long key, long occurrence, long arrival) {
+    private void schedule(int from, int to, InFlightMessage parcel, long id, long key, long occurrence, long arrival) {
         if (!codec) {
             events.at(arrival, () -> arrive(from, to, id, parcel));
             return;
         }
         byte[] frame = Codec.encode(parcel.message());
         count(parcel.message().type())[1] += frame.length;
-        if (keyed.fires(Fault.FLIP, flip, key, occurrence, events.now())) {
-            long bits = keyed.bits(Fault.FLIP, key, occurrence ^ Long.MIN_VALUE);
+        if (keyedRandom.shouldFire(DecisionKind.FLIP, bitFlipRate, key, occurrence, events.now())) {
+            long bits = keyedRandom.randomBits(DecisionKind.FLIP, key, occurrence ^ Long.MIN_VALUE);
             frame[(int) Long.remainderUnsigned(bits, frame.length)] ^= (byte) (1 << (bits >>> 61));
-            events.at(arrival, () -> arriveSpoilt(from, to, id, frame, parcel));
+            events.at(arrival, () -> arriveCorrupted(from, to, id, frame, parcel));
         } else {
             events.at(arrival, () -> arriveEncoded(from, to, id, frame, parcel));
         }
     }
 
-    private void arriveEncoded(int from, int to, long id, byte[] frame, Parcel original) {
+    private void arriveEncoded(int from, int to, long id, byte[] frame, InFlightMessage original) {
         Message message;
         try {
             message = Codec.decode(frame);
@@ -215,10 +218,10 @@ public final class SimNetwork {
                     original.message());
             return;
         }
-        arrive(from, to, id, new Parcel(original.from(), message, original.key()));
+        arrive(from, to, id, new InFlightMessage(original.from(), message, original.key()));
     }
 
-    private void arrive(int from, int to, long id, Parcel parcel) {
+    private void arrive(int from, int to, long id, InFlightMessage parcel) {
         Endpoint sender = endpoints.get(from);
         Endpoint receiver = endpoints.get(to);
         boolean cut = isCut(sender.node(), receiver.node(), events.now()) || !areConnected(sender, receiver);
@@ -233,7 +236,7 @@ public final class SimNetwork {
      * only if the sender is faulty, because TLS closes the connection instead of delivering bytes that changed in
      * transit.
      */
-    private void arriveSpoilt(int from, int to, long id, byte[] frame, Parcel original) {
+    private void arriveCorrupted(int from, int to, long id, byte[] frame, InFlightMessage original) {
         Endpoint sender = endpoints.get(from);
         Endpoint receiver = endpoints.get(to);
         trace.message("spoilt", sender.name(), receiver.name(), original.key(), id, original.message());
@@ -243,18 +246,22 @@ public final class SimNetwork {
         } catch (MalformedMessage e) {
             return;
         }
-        Parcel spoilt = new Parcel(original.from(), message, MessageKey.of(message));
+        InFlightMessage spoilt = new InFlightMessage(original.from(), message, MessageKey.of(message));
         if (sender.faulty()) {
             receiver.deliver(spoilt);
         } else {
-            receiver.deliverSpoilt(spoilt);
+            receiver.deliverCorrupted(spoilt);
         }
     }
 
     /** Returns whether both endpoints accept each other's current key. */
     private static boolean areConnected(Endpoint one, Endpoint other) {
-        return one.connectsWith().map(key -> other.takes(one.node(), key)).orElse(true)
-                && other.connectsWith().map(key -> one.takes(other.node(), key)).orElse(true);
+        return one.connectionKey()
+                        .map(key -> other.acceptsConnection(one.node(), key))
+                        .orElse(true)
+                && other.connectionKey()
+                        .map(key -> one.acceptsConnection(other.node(), key))
+                        .orElse(true);
     }
 
     private boolean isCut(NodeId from, NodeId to, long now) {
@@ -266,7 +273,7 @@ public final class SimNetwork {
                 return true;
             }
         }
-        for (Cut cut : options.cuts()) {
+        for (LinkCut cut : options.cuts()) {
             if (cut.separates(from.index(), to.index(), now)) {
                 return true;
             }
@@ -275,8 +282,8 @@ public final class SimNetwork {
     }
 
     private long latency(int from, int to, long key, long occurrence) {
-        long jitter =
-                keyed.between(Fault.LATENCY, key, occurrence, options.latencyMinMicros(), options.latencyMaxMicros());
+        long jitter = keyedRandom.between(
+                DecisionKind.LATENCY, key, occurrence, options.latencyMinMicros(), options.latencyMaxMicros());
         if (options.topology() == Topology.LAN) {
             return jitter;
         }

@@ -10,12 +10,12 @@ import java.util.Optional;
  * table order. Not thread-safe.
  */
 public final class Trace {
-    private final EventQueue time;
+    private final EventQueue clock;
     private final Optional<StringBuilder> text;
     private long hash;
 
-    public Trace(EventQueue time, boolean keepText) {
-        this.time = time;
+    public Trace(EventQueue clock, boolean keepText) {
+        this.clock = clock;
         this.text = keepText ? Optional.of(new StringBuilder(1 << 16)) : Optional.empty();
     }
 
@@ -35,15 +35,15 @@ public final class Trace {
 
     /** Records a message event such as send, deliver or drop. {@code id} links the event to its send. */
     public void message(String what, String from, String to, long key, long id, Message message) {
-        count(what, key, Mix.mix(fold(from), fold(to)));
+        addToHash(what, key, Mix.mix(hashOf(from), hashOf(to)));
         if (text.isPresent()) {
-            StringBuilder out = begin(what);
+            StringBuilder out = startLine(what);
             out.append(",\"from\":\"")
                     .append(from)
                     .append("\",\"to\":\"")
                     .append(to)
                     .append("\",");
-            Describe.fields(message, out);
+            MessageFormatter.fields(message, out);
             out.append(",\"key\":\"")
                     .append(Long.toHexString(key))
                     .append("\",\"id\":")
@@ -53,17 +53,17 @@ public final class Trace {
     }
 
     /** Records a message that a Byzantine node is about to send, and the correct message that it replaces. */
-    public void lie(String node, NodeId to, long key, String behaviour, Optional<Message> instead) {
-        count("lie", Mix.mix(key, to.index(), fold(behaviour)), fold(node));
+    public void forgery(String node, NodeId to, long key, String behaviour, Optional<Message> instead) {
+        addToHash("lie", Mix.mix(key, to.index(), hashOf(behaviour)), hashOf(node));
         if (text.isPresent()) {
-            StringBuilder out = begin("lie");
+            StringBuilder out = startLine("lie");
             out.append(",\"at\":\"").append(node).append("\",\"a\":").append(key);
             out.append(",\"b\":").append(to.index()).append(",\"detail\":\"").append(behaviour);
             out.append("\",\"to\":\"").append(to.isReplica() ? 'r' : 'c').append(to.index());
             out.append("\",\"key\":\"").append(Long.toHexString(key)).append('"');
             instead.ifPresent(honest -> {
                 out.append(",\"instead\":{");
-                Describe.fields(honest, out);
+                MessageFormatter.fields(honest, out);
                 out.append('}');
             });
             out.append("}\n");
@@ -72,7 +72,7 @@ public final class Trace {
 
     /** Records an event at a node. */
     public void event(String what, String node, long first, long second, String detail) {
-        count(what, Mix.mix(first, second, fold(detail)), fold(node));
+        addToHash(what, Mix.mix(first, second, hashOf(detail)), hashOf(node));
         if (text.isPresent()) {
             write(what, node, first, second, detail);
         }
@@ -82,14 +82,14 @@ public final class Trace {
      * Records derived information about a node's state for readers. Remarks appear only in the text, so they cost
      * campaigns nothing and do not affect the hash.
      */
-    public void remark(String what, String node, long first, long second, String detail) {
+    public void annotate(String what, String node, long first, long second, String detail) {
         if (text.isPresent()) {
             write(what, node, first, second, detail);
         }
     }
 
     private void write(String what, String node, long first, long second, String detail) {
-        StringBuilder out = begin(what);
+        StringBuilder out = startLine(what);
         out.append(",\"at\":\"")
                 .append(node)
                 .append("\",\"a\":")
@@ -101,20 +101,20 @@ public final class Trace {
         out.append("\"}\n");
     }
 
-    private void count(String what, long first, long second) {
-        hash = Mix.mix(hash ^ time.now(), fold(what), first, second);
+    private void addToHash(String what, long first, long second) {
+        hash = Mix.mix(hash ^ clock.now(), hashOf(what), first, second);
     }
 
-    private StringBuilder begin(String what) {
+    private StringBuilder startLine(String what) {
         return text.orElseThrow()
                 .append("{\"t\":")
-                .append(time.now())
+                .append(clock.now())
                 .append(",\"e\":\"")
                 .append(what)
                 .append('"');
     }
 
-    private static long fold(String string) {
+    private static long hashOf(String string) {
         // The specification of String defines this hash, so it is the same on every JVM.
         return string.hashCode();
     }

@@ -36,7 +36,7 @@ class BehavioursTest {
     @Test
     void everyBehaviourNameIsImplemented() {
         Map<String, String> arguments = Map.of("delay", "=5", "deny-state", "=5", "censor", "=0", "selective", "=1");
-        String all = BehaviourSpec.REPLICA.stream()
+        String all = BehaviourSpec.REPLICA_BEHAVIOURS.stream()
                 .filter(name -> !name.equals("twin"))
                 .map(name -> name + arguments.getOrDefault(name, ""))
                 .collect(Collectors.joining(","));
@@ -107,7 +107,7 @@ class BehavioursTest {
         assertThat(count(result, "\"e\":\"lie\"", "\"at\":\"r0\"", "PROPOSAL", "\"detail\":\"replay\""))
                 .isPositive();
         assertThat(result.probes()).containsKey("rejected DUPLICATE_REQUEST");
-        assertThat(result.answered()).isEqualTo(48);
+        assertThat(result.replyCount()).isEqualTo(48);
         safe(result);
     }
 
@@ -126,7 +126,7 @@ class BehavioursTest {
                             && line.contains("\"m\":\"" + type + "\"")
                             && again.contains(field(line, "key")));
         }
-        assertThat(result.answered()).isEqualTo(48);
+        assertThat(result.replyCount()).isEqualTo(48);
         safe(result);
     }
 
@@ -143,7 +143,7 @@ class BehavioursTest {
         SimResult result = run("--seed 3 --ops 24 --byzantine 2=forge-signature");
         assertThat(count(result, "\"e\":\"send\"", "\"from\":\"r2\"", "DECISION"))
                 .isPositive();
-        assertThat(result.answered()).isEqualTo(24);
+        assertThat(result.replyCount()).isEqualTo(24);
         safe(result);
     }
 
@@ -165,8 +165,8 @@ class BehavioursTest {
     @Test
     void aSilentPrimaryIsReplaced() {
         SimResult result = run("--seed 5 --ops 12 --byzantine 0=silent");
-        assertThat(result.views()).isPositive();
-        assertThat(result.answered()).isEqualTo(12);
+        assertThat(result.highestView()).isPositive();
+        assertThat(result.replyCount()).isEqualTo(12);
     }
 
     @Test
@@ -180,7 +180,7 @@ class BehavioursTest {
     void crashBehaviourStopsTheReplica() {
         SimResult result = run("--seed 6 --ops 12 --byzantine 3=crash@40..3600s");
         assertThat(count(result, "\"e\":\"crash\"", "\"at\":\"r3\"")).isEqualTo(1);
-        assertThat(result.answered()).isEqualTo(12);
+        assertThat(result.replyCount()).isEqualTo(12);
     }
 
     @Test

@@ -36,12 +36,12 @@ class CheckersTest {
 
     private long now;
     private final Findings findings = new Findings(() -> now);
-    private final Order order = new Order(findings, client -> client < 2);
+    private final OrderCheck order = new OrderCheck(findings, client -> client < 2);
     private final CheckpointCheck checkpoints = new CheckpointCheck(findings);
     private final History history = new History(findings);
     private final List<String> named = new ArrayList<>();
     private boolean durable = true;
-    private final Promises promises = new Promises(findings, (replica, kind, seq, view) -> durable);
+    private final PromiseCheck promises = new PromiseCheck(findings, (replica, kind, seq, view) -> durable);
 
     private static Effect.Execute batch(long seq, int client, Call... calls) {
         return new Effect.Execute(
@@ -49,7 +49,7 @@ class CheckersTest {
                 1_000,
                 A,
                 List.of(calls).stream()
-                        .map(call -> new Effect.Call(client, call.encode()))
+                        .map(call -> new Effect.OperationCall(client, call.encode()))
                         .toList(),
                 ResultBudget.UNBOUNDED);
     }
@@ -72,7 +72,7 @@ class CheckersTest {
 
     private void issue(int client, Call... calls) {
         for (Call call : calls) {
-            order.issued(client, call.encode());
+            order.onIssued(client, call.encode());
         }
     }
 
@@ -81,32 +81,32 @@ class CheckersTest {
         Call x = put(0, "k", "x");
         Call y = put(1, "k", "y");
         issue(0, x, y);
-        order.executed(0, batch(1, 0, x));
-        order.executed(1, batch(1, 0, x));
+        order.onExecuted(0, batch(1, 0, x));
+        order.onExecuted(1, batch(1, 0, x));
         assertThat(findings.isEmpty()).isTrue();
-        order.executed(2, batch(1, 0, y));
+        order.onExecuted(2, batch(1, 0, y));
         found(Check.AGREEMENT);
     }
 
     @Test
     void agreementFindsDifferentTimestamps() {
-        order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
-        order.executed(1, new Effect.Execute(1, 1_001, A, List.of(), ResultBudget.UNBOUNDED));
+        order.onExecuted(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
+        order.onExecuted(1, new Effect.Execute(1, 1_001, A, List.of(), ResultBudget.UNBOUNDED));
         found(Check.AGREEMENT);
     }
 
     @Test
     void agreementFindsAGap() {
-        order.executed(0, batch(2, 0));
+        order.onExecuted(0, batch(2, 0));
         found(Check.AGREEMENT);
     }
 
     @Test
     void validityFindsATimeThatGoesBack() {
-        order.executed(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
-        order.executed(0, new Effect.Execute(2, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
+        order.onExecuted(0, new Effect.Execute(1, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
+        order.onExecuted(0, new Effect.Execute(2, 1_000, A, List.of(), ResultBudget.UNBOUNDED));
         assertThat(findings.isEmpty()).isTrue();
-        order.executed(0, new Effect.Execute(3, 999, A, List.of(), ResultBudget.UNBOUNDED));
+        order.onExecuted(0, new Effect.Execute(3, 999, A, List.of(), ResultBudget.UNBOUNDED));
         found(Check.VALIDITY);
     }
 
@@ -114,15 +114,15 @@ class CheckersTest {
     void logReplayFindsStateThatDiffersFromTheLog() {
         for (boolean lost : new boolean[] {false, true}) {
             Call x = put(0, "k", "x");
-            LogReplay log = new LogReplay(findings);
-            log.taken(new Effect.TakeSnapshot(1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7")))));
+            LogReplayCheck log = new LogReplayCheck(findings);
+            log.onSnapshot(new Effect.TakeSnapshot(1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7")))));
             MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
             if (!lost) {
                 store.state().put(Bytes.utf8("k"), Bytes.utf8("x"));
             }
             CheckpointCheck claimed = new CheckpointCheck(findings);
             store.checkpoint(
-                    1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7"))), root -> claimed.seen(2, 1, root));
+                    1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7"))), root -> claimed.onCheckpoint(2, 1, root));
             assertThat(findings.isEmpty()).isTrue();
             log.finish(List.of(batch(1, 0, x)), claimed, seq -> true);
         }
@@ -131,9 +131,9 @@ class CheckersTest {
 
     @Test
     void validityFindsUnsignedOperation() {
-        order.executed(0, batch(1, 2, put(0, "k", "of a Byzantine client")));
+        order.onExecuted(0, batch(1, 2, put(0, "k", "of a Byzantine client")));
         assertThat(findings.isEmpty()).isTrue();
-        order.executed(0, batch(2, 0, put(1, "k", "forged")));
+        order.onExecuted(0, batch(2, 0, put(1, "k", "forged")));
         found(Check.VALIDITY);
     }
 
@@ -141,7 +141,7 @@ class CheckersTest {
     void validityFindsAnotherClientsOperation() {
         Call x = put(0, "k", "x");
         issue(0, x);
-        order.executed(0, batch(1, 1, x));
+        order.onExecuted(0, batch(1, 1, x));
         found(Check.VALIDITY);
     }
 
@@ -149,42 +149,42 @@ class CheckersTest {
     void exactlyOnceFindsASecondExecutionButNotAReplayAfterARestart() {
         Call x = put(0, "k", "x");
         issue(0, x);
-        order.executed(0, batch(1, 0, x));
-        order.executed(0, batch(1, 0, x));
+        order.onExecuted(0, batch(1, 0, x));
+        order.onExecuted(0, batch(1, 0, x));
         assertThat(findings.isEmpty()).isTrue();
-        order.executed(0, batch(2, 0, x));
+        order.onExecuted(0, batch(2, 0, x));
         found(Check.EXACTLY_ONCE);
     }
 
     @Test
     void promisesFindConflictingVotes() {
-        promises.sent(1, signed(new Prepare(0, 3, A, 1)));
-        promises.sent(1, signed(new Prepare(0, 3, A, 1)));
-        promises.sent(1, signed(new Prepare(1, 3, B, 1)));
-        promises.sent(2, signed(new Prepare(0, 3, B, 2)));
-        promises.sent(1, signed(new Prepare(0, 3, B, 2)));
+        promises.onSent(1, signed(new Prepare(0, 3, A, 1)));
+        promises.onSent(1, signed(new Prepare(0, 3, A, 1)));
+        promises.onSent(1, signed(new Prepare(1, 3, B, 1)));
+        promises.onSent(2, signed(new Prepare(0, 3, B, 2)));
+        promises.onSent(1, signed(new Prepare(0, 3, B, 2)));
         assertThat(findings.isEmpty()).isTrue();
-        promises.sent(1, signed(new Prepare(0, 3, B, 1)));
+        promises.onSent(1, signed(new Prepare(0, 3, B, 1)));
         found(Check.PROMISES);
     }
 
     @Test
     void promisesFindTwoCheckpointsAndTwoViewChanges() {
-        promises.sent(1, signed(new Checkpoint(8, A, 1)));
-        promises.sent(1, signed(new Checkpoint(8, B, 1)));
-        promises.sent(1, signed(new ViewChange(1, CheckpointCertificate.GENESIS, List.of(), 1)));
-        promises.sent(1, signed(new ViewChange(1, new CheckpointCertificate(8, A, List.of()), List.of(), 1)));
+        promises.onSent(1, signed(new Checkpoint(8, A, 1)));
+        promises.onSent(1, signed(new Checkpoint(8, B, 1)));
+        promises.onSent(1, signed(new ViewChange(1, CheckpointCertificate.GENESIS, List.of(), 1)));
+        promises.onSent(1, signed(new ViewChange(1, new CheckpointCertificate(8, A, List.of()), List.of(), 1)));
         assertThat(findings.count(Check.PROMISES)).isEqualTo(2);
     }
 
     @Test
     void promisesFindAVoteInAViewThatWasLeft() {
-        promises.durable(1, entry(JournalEntry.Kind.COMMIT, 2, 0, signed(new Commit(0, 2, A, 1))));
+        promises.onDurable(1, entry(JournalEntry.Kind.COMMIT, 2, 0, signed(new Commit(0, 2, A, 1))));
         Message leave = signed(new ViewChange(1, CheckpointCertificate.GENESIS, List.of(), 1));
-        promises.durable(1, entry(JournalEntry.Kind.VIEW_CHANGE, 0, 0, leave));
-        promises.durable(1, entry(JournalEntry.Kind.PREPARE, 3, 1, signed(new Prepare(1, 3, A, 1))));
+        promises.onDurable(1, entry(JournalEntry.Kind.VIEW_CHANGE, 0, 0, leave));
+        promises.onDurable(1, entry(JournalEntry.Kind.PREPARE, 3, 1, signed(new Prepare(1, 3, A, 1))));
         assertThat(findings.isEmpty()).isTrue();
-        promises.durable(1, entry(JournalEntry.Kind.COMMIT, 3, 0, signed(new Commit(0, 3, A, 1))));
+        promises.onDurable(1, entry(JournalEntry.Kind.COMMIT, 3, 0, signed(new Commit(0, 3, A, 1))));
         found(Check.PROMISES);
     }
 
@@ -194,74 +194,77 @@ class CheckersTest {
 
     @Test
     void persistenceFindsAVoteSentBeforeItIsDurable() {
-        promises.sent(1, signed(new Commit(0, 3, A, 1)));
+        promises.onSent(1, signed(new Commit(0, 3, A, 1)));
         assertThat(findings.isEmpty()).isTrue();
         durable = false;
-        promises.sent(1, signed(new Commit(0, 4, A, 1)));
+        promises.onSent(1, signed(new Commit(0, 4, A, 1)));
         found(Check.PERSISTENCE);
     }
 
     @Test
     void checkpointsFindsTwoStatesAtOneSequenceNumber() {
-        checkpoints.seen(0, 8, A);
-        checkpoints.seen(1, 8, A);
-        checkpoints.seen(1, 16, B);
+        checkpoints.onCheckpoint(0, 8, A);
+        checkpoints.onCheckpoint(1, 8, A);
+        checkpoints.onCheckpoint(1, 16, B);
         assertThat(findings.isEmpty()).isTrue();
-        checkpoints.seen(2, 8, B);
+        checkpoints.onCheckpoint(2, 8, B);
         found(Check.CHECKPOINTS);
     }
 
     @Test
     void evidenceFindsStatementsThatDoNotConflict() {
-        Evidence evidence = new Evidence(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
-        evidence.accused(0, signed(new PrePrepare(3, 1, A, 3)), signed(new PrePrepare(3, 1, B, 3)));
+        EvidenceCheck evidence =
+                new EvidenceCheck(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
+        evidence.onAccusation(0, signed(new PrePrepare(3, 1, A, 3)), signed(new PrePrepare(3, 1, B, 3)));
         assertThat(findings.isEmpty()).isTrue();
-        assertThat(named).containsExactly(Probes.NAMED);
-        evidence.accused(0, signed(new PrePrepare(3, 1, A, 3)), signed(new PrePrepare(7, 1, B, 3)));
+        assertThat(named).containsExactly(CoverageProbes.EVIDENCE_STORED);
+        evidence.onAccusation(0, signed(new PrePrepare(3, 1, A, 3)), signed(new PrePrepare(7, 1, B, 3)));
         found(Check.EVIDENCE);
     }
 
     @Test
     void evidenceFindsAccusationOfCorrectClient() {
-        Evidence evidence = new Evidence(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
-        evidence.contradicts(0, 1);
+        EvidenceCheck evidence =
+                new EvidenceCheck(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
+        evidence.checkClientAccusation(0, 1);
         assertThat(findings.isEmpty()).isTrue();
-        assertThat(named).containsExactly(Probes.CAUGHT);
-        evidence.contradicts(0, 2);
+        assertThat(named).containsExactly(CoverageProbes.CLIENT_EQUIVOCATED);
+        evidence.checkClientAccusation(0, 2);
         found(Check.EVIDENCE);
     }
 
     @Test
     void evidenceFindsInvalidSignature() {
         Signed<?> forged = signed(new PrePrepare(3, 1, B, 3));
-        Evidence evidence =
-                new Evidence(findings, Set.of(3), client -> client == 1, signed -> !signed.equals(forged), named::add);
-        evidence.accused(0, signed(new PrePrepare(3, 1, A, 3)), forged);
+        EvidenceCheck evidence = new EvidenceCheck(
+                findings, Set.of(3), client -> client == 1, signed -> !signed.equals(forged), named::add);
+        evidence.onAccusation(0, signed(new PrePrepare(3, 1, A, 3)), forged);
         found(Check.EVIDENCE);
     }
 
     @Test
     void evidenceFindsAccusationOfCorrectReplica() {
-        Evidence evidence = new Evidence(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
-        evidence.accused(3, signed(new Prepare(3, 1, A, 2)), signed(new Prepare(3, 1, B, 2)));
+        EvidenceCheck evidence =
+                new EvidenceCheck(findings, Set.of(3), client -> client == 1, signed -> true, named::add);
+        evidence.onAccusation(3, signed(new Prepare(3, 1, A, 2)), signed(new Prepare(3, 1, B, 2)));
         found(Check.EVIDENCE);
     }
 
     private void answer(Call call, String text, long seq, long last) {
-        history.returned(call.number(), new KeyModel.Answer(false, text), now, seq, last);
+        history.onReturned(call.number(), new KeyModel.Response(false, text), now, seq, last);
     }
 
     @Test
     void theSearchFindsAStaleRead() {
         Call write = put(0, "k", "x");
         Call read = get(1, "k");
-        history.invoked(0, write, false, 0);
+        history.onInvoked(0, write, false, 0);
         now = 5;
         answer(write, "-", 1, 1);
-        history.invoked(1, read, true, 6);
+        history.onInvoked(1, read, true, 6);
         now = 7;
         answer(read, "-", 0, 1);
-        assertThat(history.search()).isTrue();
+        assertThat(history.checkLinearizable()).isTrue();
         found(Check.LINEARIZABILITY);
     }
 
@@ -269,10 +272,10 @@ class CheckersTest {
     void theReplayFindsAStaleReadOnItsOwn() {
         Call write = put(0, "k", "x");
         Call read = get(1, "k");
-        history.invoked(0, write, false, 0);
+        history.onInvoked(0, write, false, 0);
         now = 5;
         answer(write, "-", 1, 1);
-        history.invoked(1, read, true, 6);
+        history.onInvoked(1, read, true, 6);
         now = 7;
         answer(read, "-", 0, 1);
         history.replay(List.of(batch(1, 0, write)));
@@ -282,23 +285,23 @@ class CheckersTest {
     @Test
     void replayAcceptsEitherValueDuringAConcurrentWrite() {
         Call write = put(0, "k", "x");
-        history.invoked(0, write, false, 0);
+        history.onInvoked(0, write, false, 0);
         now = 1;
         for (long number = 1; number <= 2; number++) {
-            history.invoked(1, get(number, "k"), true, 1);
+            history.onInvoked(1, get(number, "k"), true, 1);
             answer(get(number, "k"), number == 1 ? "-" : "x", 0, 1);
         }
         now = 5;
         answer(write, "-", 1, 1);
         history.replay(List.of(batch(1, 0, write)));
-        assertThat(history.search()).isTrue();
+        assertThat(history.checkLinearizable()).isTrue();
         assertThat(findings.violations()).isEmpty();
     }
 
     @Test
     void replayFindsIncorrectResult() {
         Call write = put(0, "k", "x");
-        history.invoked(0, write, false, 0);
+        history.onInvoked(0, write, false, 0);
         answer(write, "incorrect", 1, 1);
         history.replay(List.of(batch(1, 0, write)));
         found(Check.REPLAY);
@@ -308,10 +311,10 @@ class CheckersTest {
     void replayFindsViolationOfRealTimeOrder() {
         Call first = put(0, "k", "x");
         Call second = put(1, "j", "y");
-        history.invoked(0, first, false, 0);
+        history.onInvoked(0, first, false, 0);
         answer(first, "-", 2, 2);
         now = 5;
-        history.invoked(1, second, false, 5);
+        history.onInvoked(1, second, false, 5);
         answer(second, "-", 1, 2);
         history.replay(List.of(batch(1, 1, second), batch(2, 0, first)));
         found(Check.REPLAY);
@@ -320,7 +323,7 @@ class CheckersTest {
     @Test
     void durabilityFindsAcknowledgedOperationMissingFromTheLog() {
         Call write = put(0, "k", "x");
-        history.invoked(0, write, false, 0);
+        history.onInvoked(0, write, false, 0);
         answer(write, "-", 1, 1);
         history.replay(List.of(batch(1, 0)));
         found(Check.DURABILITY);
@@ -329,7 +332,7 @@ class CheckersTest {
     @Test
     void durabilityFindsASecondAnswer() {
         Call write = put(0, "k", "x");
-        history.invoked(0, write, false, 0);
+        history.onInvoked(0, write, false, 0);
         answer(write, "-", 1, 1);
         answer(write, "-", 1, 1);
         found(Check.DURABILITY);

@@ -17,10 +17,10 @@ import io.pbft.simulator.Simulation;
 import io.pbft.simulator.Workload;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
+import io.pbft.simulator.workload.BuiltInApplication;
 import io.pbft.simulator.workload.Call;
-import io.pbft.simulator.workload.Generator;
-import io.pbft.simulator.workload.Machine;
 import io.pbft.simulator.workload.Specification;
+import io.pbft.simulator.workload.WorkloadMachine;
 import io.pbft.simulator.world.Keyed;
 import java.util.List;
 import java.util.Map;
@@ -68,37 +68,37 @@ class RunChecksTest {
     @Test
     void memoryFindsALogBeyondItsWindow() {
         Checks checks = checks("--seed 1");
-        checks.reported(1, report(0, 2 * SimOptions.PARAMETERS.window(), 0), 0);
+        checks.onReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window(), 0), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.reported(1, report(0, 2 * SimOptions.PARAMETERS.window() + 1, 0), 0);
+        checks.onReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window() + 1, 0), 0);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void memoryFindsAQueueThatIsTooLong() {
         Checks checks = checks("--seed 1 --clients 1");
-        int max = SimOptions.PARAMETERS.sessionWindow() * SimOptions.PARAMETERS.sessionsPerClient();
-        checks.reported(1, report(0, 0, max), 0);
+        int max = SimOptions.DEFAULT_PARAMETERS.sessionWindow() * SimOptions.DEFAULT_PARAMETERS.sessionsPerClient();
+        checks.onReport(1, report(0, 0, max), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.reported(1, report(0, 0, max + 1), 0);
+        checks.onReport(1, report(0, 0, max + 1), 0);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void memoryFindsAJournalThatIsNeverTruncated() {
         Checks checks = checks("--seed 1");
-        checks.reported(1, report(0, 0, 0), 1_000_000);
+        checks.onReport(1, report(0, 0, 0), 1_000_000);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void calmFindsAViewChangeWithoutACause() {
         Checks quiet = checks("--seed 1");
-        quiet.reported(1, report(1, 0, 0), 0);
+        quiet.onReport(1, report(1, 0, 0), 0);
         quiet.finish(List.of(), 0);
         found(quiet, Check.CALM);
         Checks crashed = checks("--seed 1 --crash 0@100");
-        crashed.reported(1, report(1, 0, 0), 0);
+        crashed.onReport(1, report(1, 0, 0), 0);
         crashed.finish(List.of(), 0);
         assertThat(crashed.findings().isEmpty()).isTrue();
     }
@@ -106,33 +106,33 @@ class RunChecksTest {
     @Test
     void validityFindsATimeThatNoCorrectClockShows() {
         Checks checks = checks("--seed 1 --clock-skew 2=100");
-        long latest = World.WALL_MILLIS + 100 + 1 + SimOptions.PARAMETERS.clockSkewMillis();
-        checks.executed(1, new Effect.Execute(1, latest, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        long latest = World.START_WALL_MILLIS + 100 + 1 + SimOptions.DEFAULT_PARAMETERS.clockSkewMillis();
+        checks.onExecuted(1, new Effect.Execute(1, latest, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.executed(1, new Effect.Execute(2, latest + 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onExecuted(1, new Effect.Execute(2, latest + 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         found(checks, Check.VALIDITY);
     }
 
     @Test
     void checkpointsFindsASkippedCheckpoint() {
         Checks checks = checks("--seed 1");
-        long interval = SimOptions.PARAMETERS.checkpointInterval();
-        checks.wanted(1, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
-        checks.wanted(1, new Effect.TakeSnapshot(interval, Map.of()));
-        checks.wanted(1, new Effect.Execute(interval + 1, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        long interval = SimOptions.DEFAULT_PARAMETERS.checkpointInterval();
+        checks.onEffect(1, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onEffect(1, new Effect.TakeSnapshot(interval, Map.of()));
+        checks.onEffect(1, new Effect.Execute(interval + 1, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         // A replica that restarts before taking the checkpoint executes the earlier batches again.
-        checks.wanted(2, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
-        checks.wanted(2, new Effect.Execute(3, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onEffect(2, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onEffect(2, new Effect.Execute(3, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.wanted(3, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
-        checks.wanted(3, new Effect.Execute(interval + 1, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onEffect(3, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
+        checks.onEffect(3, new Effect.Execute(interval + 1, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         found(checks, Check.CHECKPOINTS);
     }
 
     @Test
     void receiptsAreReported() {
         Checks checks = checks("--seed 1");
-        checks.badReceipt(0, "unsigned");
+        checks.onBadReceipt(0, "unsigned");
         found(checks, Check.RECEIPTS);
     }
 
@@ -174,21 +174,21 @@ class RunChecksTest {
     /** Runs a simulation that applies {@code planted} to every result of the state machine. */
     private static SimResult run(String line, UnaryOperator<Bytes> planted) {
         SimOptions options = options(line);
-        return Simulation.run(options, false, keyed -> new Spoilt(keyed, options.readShare(), planted));
+        return Simulation.run(options, false, keyed -> new FaultyApplication(keyed, options.readShare(), planted));
     }
 
-    private static final class Spoilt implements Application {
-        private final Generator generator;
+    private static final class FaultyApplication implements Application {
+        private final BuiltInApplication generator;
         private final UnaryOperator<Bytes> planted;
 
-        Spoilt(Keyed keyed, double readShare, UnaryOperator<Bytes> planted) {
-            this.generator = new Generator(Workload.KV, readShare, keyed);
+        FaultyApplication(Keyed keyed, double readShare, UnaryOperator<Bytes> planted) {
+            this.generator = new BuiltInApplication(Workload.KV, readShare, keyed);
             this.planted = planted;
         }
 
         @Override
         public StateMachine machine(String node, boolean correct) {
-            StateMachine machine = new Machine();
+            StateMachine machine = new WorkloadMachine();
             return new StateMachine() {
                 @Override
                 public Bytes apply(Operation operation, State state) {
@@ -208,8 +208,8 @@ class RunChecksTest {
         }
 
         @Override
-        public boolean fast(long number) {
-            return generator.fast(number);
+        public boolean isFastRead(long number) {
+            return generator.isFastRead(number);
         }
 
         @Override

@@ -34,7 +34,7 @@ class DeterminismTest {
         JPY
     }
 
-    private record Answering(Function<State, Object> answer) implements StateMachine {
+    private record FunctionMachine(Function<State, Object> answer) implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
             return Bytes.utf8(String.valueOf(answer.apply(state)));
@@ -58,12 +58,13 @@ class DeterminismTest {
     }
 
     private static StateMachine versioned(Consumer<State> migration, Set<Integer> versionsRun) {
-        return Bundles.over(Releases.of("bank", 1, new Answering(state -> ran(1, versionsRun)))
-                .with(2, new Answering(state -> 2), state -> {})
-                .with(3, new Answering(state -> 3), state -> {})
+        return Bundles.over(Releases.of("bank", 1, new FunctionMachine(state -> ran(1, versionsRun)))
+                .with(2, new FunctionMachine(state -> 2), state -> {})
+                .with(3, new FunctionMachine(state -> 3), state -> {})
                 .with(
                         4,
-                        new Answering(state -> state.get(KEY).orElseThrow().toUtf8() + ran(4, versionsRun)),
+                        new FunctionMachine(
+                                state -> state.get(KEY).orElseThrow().toUtf8() + ran(4, versionsRun)),
                         migration));
     }
 
@@ -74,7 +75,7 @@ class DeterminismTest {
 
     @Test
     void randomEventIsDetected() {
-        SimulatedCluster cluster = cluster(() -> new Answering(state -> {
+        SimulatedCluster cluster = cluster(() -> new FunctionMachine(state -> {
             state.emit(KEY, Bytes.utf8(UUID.randomUUID().toString()));
             return "ok";
         }));
@@ -85,7 +86,7 @@ class DeterminismTest {
 
     @Test
     void hashMapWithEnumKeysIsDetected() {
-        SimulatedCluster cluster = cluster(() -> new Answering(state -> filled(new HashMap<>())));
+        SimulatedCluster cluster = cluster(() -> new FunctionMachine(state -> filled(new HashMap<>())));
         assertThatThrownBy(() -> cluster.replay("--seed 1 --ops 4"))
                 .hasMessageContaining("has two outcomes")
                 .hasMessageContaining("enum constants");
@@ -96,7 +97,7 @@ class DeterminismTest {
     void enumMapAndStaticConfigurationPass() {
         setting = "configured";
         SimulatedCluster cluster =
-                cluster(() -> new Answering(state -> setting + filled(new EnumMap<>(Currency.class))));
+                cluster(() -> new FunctionMachine(state -> setting + filled(new EnumMap<>(Currency.class))));
         assertThat(cluster.check(1, 3).operations()).isPositive();
         assertThat(cluster.reloadedMachines()).isNotEmpty();
     }

@@ -48,11 +48,11 @@ class SimulatedClusterTest {
     }
 
     /** An account that appends an extra, possibly nondeterministic value to each result. */
-    private static final class Strange extends Account {
-        private final BiFunction<Strange, Operation, Object> addition;
+    private static final class NondeterministicMachine extends Account {
+        private final BiFunction<NondeterministicMachine, Operation, Object> addition;
         private long field;
 
-        Strange(BiFunction<Strange, Operation, Object> addition) {
+        NondeterministicMachine(BiFunction<NondeterministicMachine, Operation, Object> addition) {
             this.addition = addition;
         }
 
@@ -69,8 +69,9 @@ class SimulatedClusterTest {
                 .reads(0.2, (number, random) -> Bytes.EMPTY);
     }
 
-    private static void caught(BiFunction<Strange, Operation, Object> addition) {
-        assertThatThrownBy(() -> cluster(() -> new Strange(addition)).check(1, 3))
+    private static void caught(BiFunction<NondeterministicMachine, Operation, Object> addition) {
+        assertThatThrownBy(() ->
+                        cluster(() -> new NondeterministicMachine(addition)).check(1, 3))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageStartingWith("seed 1: safety")
                 .hasMessageContaining("has two outcomes")
@@ -102,7 +103,8 @@ class SimulatedClusterTest {
 
     @Test
     void agreedTimeAndSeedAreDeterministic() {
-        assertThat(cluster(() -> new Strange((self, operation) -> operation.timeMillis() + " " + operation.seed()))
+        assertThat(cluster(() -> new NondeterministicMachine(
+                                (self, operation) -> operation.timeMillis() + " " + operation.seed()))
                         .check(1, 5)
                         .seeds())
                 .isEqualTo(5);
@@ -165,7 +167,7 @@ class SimulatedClusterTest {
 
     @Test
     void replayReproducesTheFailure() {
-        SimulatedCluster strange = cluster(() -> new Strange((self, operation) -> self.field++));
+        SimulatedCluster strange = cluster(() -> new NondeterministicMachine((self, operation) -> self.field++));
         assertThatThrownBy(() -> strange.replay("--seed 9 --ops 6"))
                 .isInstanceOf(AssertionError.class)
                 .hasMessageContaining("has two outcomes");

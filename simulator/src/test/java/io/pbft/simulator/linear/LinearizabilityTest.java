@@ -28,13 +28,13 @@ class LinearizabilityTest {
         }
     };
 
-    private static Entry<Optional<Integer>, Integer> write(int client, int value, long from, long to) {
-        Optional<Integer> answer = to == Entry.NEVER ? Optional.empty() : Optional.of(value);
-        return new Entry<>(client, Optional.of(value), from, answer, to);
+    private static HistoryEntry<Optional<Integer>, Integer> write(int client, int value, long from, long to) {
+        Optional<Integer> answer = to == HistoryEntry.NEVER ? Optional.empty() : Optional.of(value);
+        return new HistoryEntry<>(client, Optional.of(value), from, answer, to);
     }
 
-    private static Entry<Optional<Integer>, Integer> read(int client, int value, long from, long to) {
-        return new Entry<>(client, Optional.empty(), from, Optional.of(value), to);
+    private static HistoryEntry<Optional<Integer>, Integer> read(int client, int value, long from, long to) {
+        return new HistoryEntry<>(client, Optional.empty(), from, Optional.of(value), to);
     }
 
     @Test
@@ -68,10 +68,10 @@ class LinearizabilityTest {
 
     @Test
     void aWriteWithoutAnAnswerMayTakeEffectLateOrNever() {
-        assertThat(check(write(0, 1, 0, Entry.NEVER), read(1, 0, 2, 3), read(1, 1, 4, 5)))
+        assertThat(check(write(0, 1, 0, HistoryEntry.NEVER), read(1, 0, 2, 3), read(1, 1, 4, 5)))
                 .isEqualTo(Verdict.LINEARIZABLE);
-        assertThat(check(write(0, 1, 0, Entry.NEVER), read(1, 0, 2, 3))).isEqualTo(Verdict.LINEARIZABLE);
-        assertThat(check(write(0, 1, 5, Entry.NEVER), read(1, 1, 2, 3))).isEqualTo(Verdict.NOT_LINEARIZABLE);
+        assertThat(check(write(0, 1, 0, HistoryEntry.NEVER), read(1, 0, 2, 3))).isEqualTo(Verdict.LINEARIZABLE);
+        assertThat(check(write(0, 1, 5, HistoryEntry.NEVER), read(1, 1, 2, 3))).isEqualTo(Verdict.NOT_LINEARIZABLE);
     }
 
     @Test
@@ -88,7 +88,7 @@ class LinearizabilityTest {
 
     @Test
     void exhaustedSearchReturnsUnknown() {
-        List<Entry<Optional<Integer>, Integer>> history = new ArrayList<>();
+        List<HistoryEntry<Optional<Integer>, Integer>> history = new ArrayList<>();
         for (int i = 1; i <= 12; i++) {
             history.add(write(i, i, 0, 100));
         }
@@ -103,7 +103,7 @@ class LinearizabilityTest {
         int refused = 0;
         for (int seed = 0; seed < 2_000; seed++) {
             SplittableRandom random = new SplittableRandom(seed);
-            List<Entry<Optional<Integer>, Integer>> history = new ArrayList<>();
+            List<HistoryEntry<Optional<Integer>, Integer>> history = new ArrayList<>();
             int value = 0;
             for (int i = 0; i < 6; i++) {
                 long point = i * 10L;
@@ -121,7 +121,7 @@ class LinearizabilityTest {
                     .isEqualTo(Verdict.LINEARIZABLE);
 
             int victim = random.nextInt(history.size());
-            Entry<Optional<Integer>, Integer> old = history.get(victim);
+            HistoryEntry<Optional<Integer>, Integer> old = history.get(victim);
             history.set(victim, read(old.client(), random.nextInt(7), old.invokedAt(), old.returnedAt()));
             boolean expected = bruteForce(history, 0, 0, 0);
             refused += expected ? 0 : 1;
@@ -132,7 +132,8 @@ class LinearizabilityTest {
         assertThat(refused).isGreaterThan(500);
     }
 
-    private static boolean bruteForce(List<Entry<Optional<Integer>, Integer>> history, int done, int count, int state) {
+    private static boolean bruteForce(
+            List<HistoryEntry<Optional<Integer>, Integer>> history, int done, int count, int state) {
         if (count == history.size()) {
             return true;
         }
@@ -140,7 +141,7 @@ class LinearizabilityTest {
             if ((done & 1 << i) != 0 || !isMinimal(history, done, i)) {
                 continue;
             }
-            Entry<Optional<Integer>, Integer> entry = history.get(i);
+            HistoryEntry<Optional<Integer>, Integer> entry = history.get(i);
             Optional<Integer> after = REGISTER.apply(state, entry.input(), entry.output());
             if (after.isPresent() && bruteForce(history, done | 1 << i, count + 1, after.get())) {
                 return true;
@@ -149,7 +150,7 @@ class LinearizabilityTest {
         return false;
     }
 
-    private static boolean isMinimal(List<Entry<Optional<Integer>, Integer>> history, int done, int candidate) {
+    private static boolean isMinimal(List<HistoryEntry<Optional<Integer>, Integer>> history, int done, int candidate) {
         for (int j = 0; j < history.size(); j++) {
             if ((done & 1 << j) == 0
                     && history.get(j).returnedAt() < history.get(candidate).invokedAt()) {
@@ -161,7 +162,7 @@ class LinearizabilityTest {
 
     @SafeVarargs
     @SuppressWarnings("varargs")
-    private static Verdict check(Entry<Optional<Integer>, Integer>... history) {
+    private static Verdict check(HistoryEntry<Optional<Integer>, Integer>... history) {
         return Linearizability.check(REGISTER, List.of(history), STEPS);
     }
 }

@@ -37,16 +37,17 @@ class MinimizerTest {
         assertThat(steps.get(steps.size() - 1).options()).isEqualTo(small);
         assertThat(small.ops()).isLessThan(failing.options().ops());
         assertThat(small.codec()).isFalse();
-        assertThat(small.parameters()).isEqualTo(SimOptions.PARAMETERS);
+        assertThat(small.parameters()).isEqualTo(SimOptions.DEFAULT_PARAMETERS);
         assertThat(small.clocks().skewMillis()).isEmpty();
         assertThat(small.byzantine()).isNotEmpty();
-        assertThat(found.result().plan().size()).isLessThan(failing.plan().size() / 2);
+        assertThat(found.result().firedFaults().size())
+                .isLessThan(failing.firedFaults().size() / 2);
 
         // The printed command line reproduces the failure.
         SimResult again = run(small.toCommandLine().replace("'", ""));
         assertThat(again.traceHash()).isEqualTo(found.result().traceHash());
         assertThat(again.violations()).isEqualTo(found.result().violations());
-        assertThat(Minimizer.kind(again)).contains(found.check());
+        assertThat(Minimizer.failedCheck(again)).contains(found.check());
     }
 
     @Test
@@ -102,8 +103,8 @@ class MinimizerTest {
                 SimResult.Verdict.LIVENESS,
                 List.of(new io.pbft.simulator.check.Findings.Violation(Check.LIVENESS, 1, "planted")),
                 r.committed(),
-                r.answered(),
-                r.views(),
+                r.replyCount(),
+                r.highestView(),
                 r.virtualMillis(),
                 r.wallMillis(),
                 r.messages(),
@@ -111,10 +112,10 @@ class MinimizerTest {
                 r.latenciesMicros(),
                 r.events(),
                 r.traceHash(),
-                r.decided(),
+                r.searchCompleted(),
                 r.tooManyFaulty(),
                 r.probes(),
-                r.plan(),
+                r.firedFaults(),
                 r.trace());
     }
 
@@ -130,7 +131,7 @@ class MinimizerTest {
     void optionsRoundTripThroughScenario() {
         for (long seed = 0; seed < 200; seed++) {
             SimOptions drawn =
-                    io.pbft.simulator.CampaignOptions.parse(List.of()).run(seed);
+                    io.pbft.simulator.CampaignOptions.parse(List.of()).optionsForSeed(seed);
             assertThat(Scenario.of(drawn).options()).isEqualTo(drawn);
         }
     }

@@ -17,8 +17,8 @@ class EraModelsTest {
     }
 
     private void allowed(Step step) {
-        assertThat(eras.take(step)).as(step.toString()).isNull();
-        assertThat(eras.broken(step)).as(step.toString()).isNull();
+        assertThat(eras.apply(step)).as(step.toString()).isNull();
+        assertThat(eras.violatedInvariant(step)).as(step.toString()).isNull();
     }
 
     /** Commits four batches, which the replicas in {@code vouching} execute and checkpoint. */
@@ -43,7 +43,7 @@ class EraModelsTest {
     @Test
     void newEraRequiresCheckpointQuorum() {
         comeToTheBorder(0, 1);
-        assertThat(eras.take(cross(0, 4))).contains("no quorum vouches for the state at 4");
+        assertThat(eras.apply(cross(0, 4))).contains("no quorum vouches for the state at 4");
     }
 
     @Test
@@ -53,9 +53,9 @@ class EraModelsTest {
         allowed(cross(1, 4));
         allowed(new Step.Propose(0, VIEW, 5, "b"));
         allowed(new Step.Prepare(1, VIEW, 5, "b"));
-        assertThat(eras.take(new Step.Prepare(1, 0, 5, "b"))).contains("not in that view");
+        assertThat(eras.apply(new Step.Prepare(1, 0, 5, "b"))).contains("not in that view");
         // A lagging replica is still in the old era, which has no sequence numbers left.
-        assertThat(eras.take(new Step.Prepare(2, 0, 5, "b"))).contains("the era ends at 4");
+        assertThat(eras.apply(new Step.Prepare(2, 0, 5, "b"))).contains("the era ends at 4");
     }
 
     @Test
@@ -63,7 +63,7 @@ class EraModelsTest {
         comeToTheBorder(0, 1, 2);
         allowed(new Step.Stabilize(0, 4));
         allowed(new Step.Propose(0, 0, 5, "b"));
-        assertThat(eras.take(cross(1, 4))).contains("has voted for 5");
+        assertThat(eras.apply(cross(1, 4))).contains("has voted for 5");
     }
 
     @Test
@@ -71,8 +71,8 @@ class EraModelsTest {
         comeToTheBorder(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(0, 4));
-        assertThat(eras.take(cross(1, 8))).contains("others have begun that era otherwise");
-        assertThat(eras.take(cross(3, 4))).contains("no member");
+        assertThat(eras.apply(cross(1, 8))).contains("others have begun that era otherwise");
+        assertThat(eras.apply(cross(3, 4))).contains("no member");
     }
 
     @Test
@@ -87,7 +87,7 @@ class EraModelsTest {
             }
             allowed(new Step.Execute(1, seq, batch));
         }
-        assertThat(eras.take(new Step.Vouch(1, 1))).contains("no checkpoint stands there");
+        assertThat(eras.apply(new Step.Vouch(1, 1))).contains("no checkpoint stands there");
         allowed(new Step.Vouch(1, 2));
     }
 
@@ -98,7 +98,7 @@ class EraModelsTest {
         allowed(cross(4, 4));
         allowed(new Step.Restart(4, 0, 4, 0, 0, 4, 8, List.of()));
         allowed(new Step.Propose(0, VIEW, 5, "b"));
-        assertThat(eras.take(new Step.Prepare(4, VIEW, 5, "b"))).contains("lacks the state");
+        assertThat(eras.apply(new Step.Prepare(4, VIEW, 5, "b"))).contains("lacks the state");
         allowed(new Step.Install(4, 4));
         allowed(new Step.Prepare(4, VIEW, 5, "b"));
     }

@@ -23,7 +23,7 @@ final class ModelGraph {
      * @param levels the search depth, counted in states, which is one more than the number of steps
      */
     record Scope(
-            int liar,
+            int byzantine,
             int views,
             List<String> batches,
             int lastSeq,
@@ -36,7 +36,7 @@ final class ModelGraph {
 
     private record Node(ProtocolModel model, int restarts) {
         List<Object> content() {
-            return List.of(model.content(), restarts);
+            return List.of(model.stateKey(), restarts);
         }
     }
 
@@ -52,7 +52,7 @@ final class ModelGraph {
     }
 
     private Size search() {
-        ProtocolModel first = new ProtocolModel(quorum, scope.interval, scope.window, NULL, Set.of(scope.liar));
+        ProtocolModel first = new ProtocolModel(quorum, scope.interval, scope.window, NULL, Set.of(scope.byzantine));
         Set<List<Object>> known = new HashSet<>();
         List<Node> level = List.of(new Node(first, 0));
         known.add(level.get(0).content());
@@ -63,9 +63,9 @@ final class ModelGraph {
             for (Node node : level) {
                 steps(node, step -> {
                     ProtocolModel model = node.model.copy();
-                    if (model.take(step) == null) {
-                        if (model.broken(step) != null) {
-                            throw new AssertionError(step + ": " + model.broken(step));
+                    if (model.apply(step) == null) {
+                        if (model.violatedInvariant(step) != null) {
+                            throw new AssertionError(step + ": " + model.violatedInvariant(step));
                         }
                         Node after = new Node(model, node.restarts + (step instanceof Step.Restart ? 1 : 0));
                         if (known.add(after.content())) {
@@ -81,7 +81,7 @@ final class ModelGraph {
 
     private void steps(Node node, Consumer<Step> out) {
         for (int r = 0; r < quorum.replicas(); r++) {
-            if (r != scope.liar) {
+            if (r != scope.byzantine) {
                 agree(node.model, r, out);
                 keep(node.model, r, out);
                 change(node.model, r, out);
@@ -93,13 +93,13 @@ final class ModelGraph {
     }
 
     private void agree(ProtocolModel model, int r, Consumer<Step> out) {
-        long view = model.standing(r).view();
+        long view = model.replicaState(r).view();
         for (long seq = 1; seq <= scope.lastSeq; seq++) {
             Set<String> batches = new HashSet<>(scope.batches);
             for (String batch : batches) {
                 out.accept(new Step.Propose(r, view, seq, batch));
             }
-            String carried = model.standing(r).carried(seq);
+            String carried = model.replicaState(r).carried(seq);
             if (carried != null) {
                 batches.add(carried);
             }
@@ -125,7 +125,7 @@ final class ModelGraph {
     }
 
     private void keep(ProtocolModel model, int r, Consumer<Step> out) {
-        long next = model.standing(r).executed() + 1;
+        long next = model.replicaState(r).executed() + 1;
         if (next <= scope.lastSeq) {
             digests().forEach(batch -> out.accept(new Step.Execute(r, next, batch)));
         }
@@ -139,10 +139,10 @@ final class ModelGraph {
     }
 
     private void change(ProtocolModel model, int r, Consumer<Step> out) {
-        ProtocolModel.Standing standing = model.standing(r);
+        ProtocolModel.ReplicaState standing = model.replicaState(r);
         for (long view = 0; view < scope.views; view++) {
-            out.accept(
-                    new Step.LeaveView(new Step.Change(r, view, standing.stable(), model.shown(r, standing.stable()))));
+            out.accept(new Step.LeaveView(
+                    new Step.ViewChangeSummary(r, view, standing.stable(), model.shown(r, standing.stable()))));
             long begins = view;
             plans(model, view).forEach((plan, viewChanges) -> {
                 out.accept(new Step.EnterView(r, begins, viewChanges, plan));
@@ -152,12 +152,12 @@ final class ModelGraph {
     }
 
     private void fail(ProtocolModel model, int r, Consumer<Step> out) {
-        ProtocolModel.Standing standing = model.standing(r);
+        ProtocolModel.ReplicaState standing = model.replicaState(r);
         List<Long> own = new ArrayList<>();
         for (long seq = 1; seq <= scope.lastSeq; seq++) {
-            Said.Place place = new Said.Place(standing.view(), seq);
-            boolean proposed = quorum.primary(standing.view()) == r && model.said.proposals.containsKey(place);
-            if (proposed || model.said.prepares.of(r, place) != null) {
+            SentMessages.SlotId place = new SentMessages.SlotId(standing.view(), seq);
+            boolean proposed = quorum.primary(standing.view()) == r && model.sentMessages.proposals.containsKey(place);
+            if (proposed || model.sentMessages.prepares.of(r, place) != null) {
                 own.add(seq);
             }
         }
@@ -176,10 +176,10 @@ final class ModelGraph {
     }
 
     /** Returns every plan that a quorum of VIEW-CHANGEs for {@code view} can produce, each with one such quorum. */
-    private Map<Step.Plan, List<Step.Change>> plans(ProtocolModel model, long view) {
-        Map<Step.Plan, List<Step.Change>> plans = new HashMap<>();
+    private Map<Step.ViewPlan, List<Step.ViewChangeSummary>> plans(ProtocolModel model, long view) {
+        Map<Step.ViewPlan, List<Step.ViewChangeSummary>> plans = new HashMap<>();
         for (int without = 0; without < quorum.replicas(); without++) {
-            List<List<Step.Change>> all = List.of(List.of());
+            List<List<Step.ViewChangeSummary>> all = List.of(List.of());
             for (int r = 0; r < quorum.replicas(); r++) {
                 if (r != without) {
                     all = product(all, changesOf(model, r, view));
@@ -202,14 +202,14 @@ final class ModelGraph {
         return longer;
     }
 
-    private List<Step.Change> changesOf(ProtocolModel model, int r, long view) {
-        if (r != scope.liar) {
-            Step.Change change = model.said.change(r, view);
+    private List<Step.ViewChangeSummary> changesOf(ProtocolModel model, int r, long view) {
+        if (r != scope.byzantine) {
+            Step.ViewChangeSummary change = model.sentMessages.viewChange(r, view);
             return change == null ? List.of() : List.of(change);
         }
-        List<Step.Change> lies = new ArrayList<>();
+        List<Step.ViewChangeSummary> lies = new ArrayList<>();
         for (long stable : checkpoints()) {
-            if (!model.said.certified(stable, quorum.quorum())) {
+            if (!model.sentMessages.isCertified(stable, quorum.quorum())) {
                 continue;
             }
             List<List<Step.Certificate>> shown = new ArrayList<>(List.of(List.of()));
@@ -217,7 +217,7 @@ final class ModelGraph {
                 List<List<Step.Certificate>> without = List.copyOf(shown);
                 shown.addAll(product(without, proven(model, seq, view)));
             }
-            shown.forEach(prepared -> lies.add(new Step.Change(r, view, stable, prepared)));
+            shown.forEach(prepared -> lies.add(new Step.ViewChangeSummary(r, view, stable, prepared)));
         }
         return lies;
     }
@@ -226,7 +226,7 @@ final class ModelGraph {
         List<Step.Certificate> proven = new ArrayList<>();
         for (long view = 0; view < below; view++) {
             for (String batch : digests()) {
-                if (model.said.prepared(new Said.Place(view, seq), batch)) {
+                if (model.sentMessages.prepared(new SentMessages.SlotId(view, seq), batch)) {
                     proven.add(new Step.Certificate(seq, view, batch));
                 }
             }

@@ -41,9 +41,9 @@ class ProtocolModelTest {
 
     @Test
     void tracesNeedNoCommonClock() {
-        Merge.Result result = Merge.check(eras(), oneBatch());
-        assertThat(result.refused()).isEmpty();
-        assertThat(result.holds()).isTrue();
+        TraceMerge.Result result = TraceMerge.check(eras(), oneBatch());
+        assertThat(result.rejected()).isEmpty();
+        assertThat(result.isValid()).isTrue();
         assertThat(result.steps()).isEqualTo(12);
     }
 
@@ -51,9 +51,9 @@ class ProtocolModelTest {
     void reportsFirstInvalidStep() {
         Map<Integer, List<Step>> traces = oneBatch();
         traces.get(2).set(1, new Step.Commit(2, 0, 1, "b"));
-        Merge.Result result = Merge.check(eras(), traces);
-        assertThat(result.holds()).isFalse();
-        assertThat(result.refused()).singleElement().satisfies(refused -> {
+        TraceMerge.Result result = TraceMerge.check(eras(), traces);
+        assertThat(result.isValid()).isFalse();
+        assertThat(result.rejected()).singleElement().satisfies(refused -> {
             assertThat(refused.index()).isEqualTo(1);
             assertThat(refused.toString()).contains("replica 2, step 2").contains("has not sent a PREPARE for that");
         });
@@ -64,20 +64,21 @@ class ProtocolModelTest {
         Map<Integer, List<Step>> traces = oneBatch();
         traces.get(1).clear();
         traces.get(3).clear();
-        assertThat(Merge.check(eras(), traces).refused())
-                .extracting(Merge.Refused::why)
+        assertThat(TraceMerge.check(eras(), traces).rejected())
+                .extracting(TraceMerge.RejectedStep::reason)
                 .containsExactly("that has not prepared", "that has not prepared");
     }
 
     @Test
     void voteLostInACrashCannotBeContradicted() {
         ProtocolModel model = model(0);
-        assertThat(model.take(new Step.Prepare(1, 0, 1, "a"))).isNull();
-        assertThat(model.take(new Step.Restart(1, 0, 0, 0, 0, 4, 8, List.of())))
+        assertThat(model.apply(new Step.Prepare(1, 0, 1, "a"))).isNull();
+        assertThat(model.apply(new Step.Restart(1, 0, 0, 0, 0, 4, 8, List.of())))
                 .contains("has forgotten its vote at 1 in view 0, and nothing is reserved");
-        assertThat(model.take(new Step.Restart(1, 0, 0, 0, 5, 4, 8, List.of()))).isNull();
-        assertThat(model.take(new Step.Prepare(1, 0, 1, "b"))).contains("may have voted");
-        assertThat(model.take(new Step.Prepare(1, 0, 6, "b"))).isNull();
+        assertThat(model.apply(new Step.Restart(1, 0, 0, 0, 5, 4, 8, List.of())))
+                .isNull();
+        assertThat(model.apply(new Step.Prepare(1, 0, 1, "b"))).contains("may have voted");
+        assertThat(model.apply(new Step.Prepare(1, 0, 6, "b"))).isNull();
     }
 
     @Test
@@ -95,9 +96,9 @@ class ProtocolModelTest {
             }
         }
         assertThat(TraceFile.check(files).steps()).isEqualTo(12);
-        assertThat(TraceFile.check(files).holds()).isTrue();
+        assertThat(TraceFile.check(files).isValid()).isTrue();
         // A replica without a trace may have sent the messages that its peers depend on.
-        assertThat(TraceFile.check(files.subList(1, 4)).holds()).isTrue();
+        assertThat(TraceFile.check(files.subList(1, 4)).isValid()).isTrue();
 
         Files.writeString(files.get(2), "nonsense\n", java.nio.file.StandardOpenOption.APPEND);
         assertThatThrownBy(() -> TraceFile.check(files))

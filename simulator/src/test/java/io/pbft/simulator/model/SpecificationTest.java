@@ -11,10 +11,10 @@ import org.junit.jupiter.api.Test;
 
 /** Model-checks {@code spec/Pbft.tla} with TLC and compares {@link ProtocolModel} with it. */
 class SpecificationTest {
-    private record Checked(int exitCode, String output) {}
+    private record TlcResult(int exitCode, String output) {}
 
     /** Runs the {@code spec/check} script with the TLC jar from the class path. */
-    private static Checked check(String scope) throws IOException, InterruptedException {
+    private static TlcResult check(String scope) throws IOException, InterruptedException {
         ProcessBuilder builder = new ProcessBuilder("bash", "check", scope);
         builder.directory(Path.of("..", "spec").toFile()).redirectErrorStream(true);
         builder.environment()
@@ -31,19 +31,19 @@ class SpecificationTest {
         Process process = builder.start();
         process.getOutputStream().close();
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return new Checked(process.waitFor(), output);
+        return new TlcResult(process.waitFor(), output);
     }
 
     @Test
     void agreementHoldsAcrossOneViewChange() throws IOException, InterruptedException {
-        Checked checked = check("views");
+        TlcResult checked = check("views");
         assertThat(checked.output()).contains("views: holds in all ");
         assertThat(checked.exitCode()).isZero();
     }
 
     @Test
     void injectedBugIsReported() throws IOException, InterruptedException {
-        Checked checked = check("views=quorum-one-less");
+        TlcResult checked = check("views=quorum-one-less");
         assertThat(checked.output()).contains("Agreement does not hold").contains("PREPARE 0 1 a");
         assertThat(checked.exitCode()).isEqualTo(1);
     }

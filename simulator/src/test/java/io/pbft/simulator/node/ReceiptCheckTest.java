@@ -29,7 +29,8 @@ class ReceiptCheckTest {
     private final Sealer second = world.takeSealer(NodeId.replica(1));
 
     private static ReplyLeaf leaf(Bytes operation, Bytes result) {
-        return new ReplyLeaf(0, 7, 1, 3, World.WALL_MILLIS, Digest.of(operation), Outcome.EXECUTED, Digest.of(result));
+        return new ReplyLeaf(
+                0, 7, 1, 3, World.START_WALL_MILLIS, Digest.of(operation), Outcome.EXECUTED, Digest.of(result));
     }
 
     /** Returns a replica's attestation of a tree with a single leaf. */
@@ -40,7 +41,7 @@ class ReceiptCheckTest {
     }
 
     private List<String> faults(AgreedReply answer) {
-        return ReceiptCheck.faults(CALL, answer, verifier, world.options().quorum());
+        return ReceiptCheck.problems(CALL, answer, verifier, world.options().quorum());
     }
 
     @Test

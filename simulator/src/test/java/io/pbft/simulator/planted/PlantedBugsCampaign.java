@@ -126,7 +126,7 @@ class PlantedBugsCampaign {
             return;
         }
         LongFunction<String> planted =
-                aimed ? PlantedProduct.aimedAt(bug, replicas) : PlantedProduct.with(bug, replicas);
+                aimed ? MutatedClassLoader.aimedAt(bug, replicas) : MutatedClassLoader.with(bug, replicas);
         String violation = recordedSeed > 0 ? planted.apply(recordedSeed) : "";
         boolean confirmed = !violation.isEmpty();
         if (confirmed) {
@@ -138,7 +138,8 @@ class PlantedBugsCampaign {
             violation = planted.apply(++seed);
         }
         if (!violation.isEmpty()) {
-            assertThat(product.computeIfAbsent(bug.options(), options -> PlantedProduct.unchanged(replicas, options))
+            assertThat(product.computeIfAbsent(
+                                    bug.options(), options -> MutatedClassLoader.unchanged(replicas, options))
                             .apply(seed))
                     .as("unpatched code, seed %d", seed)
                     .isEmpty();

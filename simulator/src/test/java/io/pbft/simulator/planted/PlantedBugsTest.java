@@ -52,7 +52,7 @@ class PlantedBugsTest {
      * Returns the first violation of {@code check}. Other checks may detect the bug's consequences in earlier seeds.
      */
     private static String firstViolation(String name, int seeds, String check) {
-        LongFunction<String> planted = PlantedProduct.with(PlantedBug.named(name), 4);
+        LongFunction<String> planted = MutatedClassLoader.with(PlantedBug.named(name), 4);
         Set<String> others = new TreeSet<>();
         for (long seed = 1; seed <= seeds; seed++) {
             String violation = planted.apply(seed);
@@ -81,7 +81,7 @@ class PlantedBugsTest {
     @Tag("slow")
     void everyBugCompiles() {
         assertThat(PlantedBug.all())
-                .allSatisfy(bug -> assertThatCode(() -> PlantedProduct.compile(bug.sources()))
+                .allSatisfy(bug -> assertThatCode(() -> MutatedClassLoader.compile(bug.sources()))
                         .as(bug.name())
                         .doesNotThrowAnyException());
     }
@@ -116,7 +116,7 @@ class PlantedBugsTest {
                 Map.of(
                         "io.pbft.protocol.Quorum",
                         List.of(new PlantedBug.Change("return quorum() - 1;", "return nonsense;"))));
-        assertThatThrownBy(() -> PlantedProduct.with(nonsense, 4))
+        assertThatThrownBy(() -> MutatedClassLoader.with(nonsense, 4))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("nonsense");
     }

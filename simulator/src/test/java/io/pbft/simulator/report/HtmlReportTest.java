@@ -74,10 +74,10 @@ class HtmlReportTest {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
         String evil = "</script><script>alert(1)</script><!-- & \u2028 \" \\";
         json.put("x", evil);
-        String script = HtmlReport.script(json);
+        String script = HtmlReport.scriptSafeJson(json);
         assertThat(script).doesNotContain("<", ">", "&");
         assertThat(new ObjectMapper().readTree(script).path("x").asText()).isEqualTo(evil);
-        assertThat(HtmlReport.text("<b a=\"1\">&")).isEqualTo("&lt;b a=&quot;1&quot;&gt;&amp;");
+        assertThat(HtmlReport.escapeHtml("<b a=\"1\">&")).isEqualTo("&lt;b a=&quot;1&quot;&gt;&amp;");
     }
 
     @Test
@@ -90,8 +90,8 @@ class HtmlReportTest {
                 plain.verdict(),
                 plain.violations(),
                 plain.committed(),
-                plain.answered(),
-                plain.views(),
+                plain.replyCount(),
+                plain.highestView(),
                 plain.virtualMillis(),
                 plain.wallMillis(),
                 plain.messages(),
@@ -99,10 +99,10 @@ class HtmlReportTest {
                 plain.latenciesMicros(),
                 plain.events(),
                 plain.traceHash(),
-                plain.decided(),
+                plain.searchCompleted(),
                 plain.tooManyFaulty(),
                 plain.probes(),
-                plain.plan(),
+                plain.firedFaults(),
                 plain.trace() + evil);
         String page = HtmlReport.render(spiked);
         assertThat(page).doesNotContain("<img").contains("&lt;img onerror=x&gt;");
@@ -113,18 +113,18 @@ class HtmlReportTest {
     @Test
     void tamperedMessageIncludesTheOriginal() {
         ReportModel model = ReportModel.of(run("--seed 3 --ops 24 --byzantine 0=equivocate"));
-        List<ReportModel.Sent> lies = model.messages().stream()
+        List<ReportModel.SentMessage> lies = model.messages().stream()
                 .filter(sent -> sent.behaviour.equals("equivocate"))
                 .toList();
-        assertThat(lies).isNotEmpty().allSatisfy(lie -> assertThat(lie.instead).isPresent());
-        assertThat(model.firstWrong()).hasValue(lies.get(0).sendEvent);
-        assertThat(model.lines().get(model.firstWrong().getAsInt())).contains("PROPOSAL", "LIE: equivocate");
+        assertThat(lies).isNotEmpty().allSatisfy(lie -> assertThat(lie.original).isPresent());
+        assertThat(model.firstByzantineEvent()).hasValue(lies.get(0).sendEvent);
+        assertThat(model.lines().get(model.firstByzantineEvent().getAsInt())).contains("PROPOSAL", "LIE: equivocate");
     }
 
     @Test
     void viewsCrashesAndPausesAreBands() {
         ReportModel model = ReportModel.of(run("--seed 5 --ops 24 --crash 0@100 --restart 0@900 --pause 2@60..90"));
-        List<Band> bands = model.bands();
+        List<StatusBand> bands = model.bands();
         int r0 = 3;
         assertThat(bands).anyMatch(band -> band.lane() == r0 && band.status().equals("DOWN"));
         assertThat(bands)
@@ -141,7 +141,7 @@ class HtmlReportTest {
     void expiredTimerBarEndsAtTheTimeout() {
         ReportModel model = ReportModel.of(run("--seed 5 --ops 24 --crash 0@100 --restart 0@900"));
         List<TimerBars.Bar> expired = model.timers().stream()
-                .filter(bar -> bar.end() == TimerBars.End.EXPIRED)
+                .filter(bar -> bar.end() == TimerBars.EndReason.EXPIRED)
                 .toList();
         assertThat(expired).isNotEmpty().allSatisfy(bar -> {
             long at = model.events().get(bar.to()).atMicros();
@@ -151,12 +151,12 @@ class HtmlReportTest {
                             && event.detail().contains("TIMED_OUT"));
         });
         assertThat(model.timers())
-                .anyMatch(bar -> bar.end() == TimerBars.End.RESTARTED)
-                .anyMatch(bar -> bar.end() == TimerBars.End.STOPPED);
+                .anyMatch(bar -> bar.end() == TimerBars.EndReason.RESTARTED)
+                .anyMatch(bar -> bar.end() == TimerBars.EndReason.STOPPED);
         assertThat(model.timers()).allSatisfy(bar -> assertThat(bar.from()).isLessThanOrEqualTo(bar.to()));
         assertThat(ReportModel.of(run("--seed 5 --ops 24")).timers())
                 .isNotEmpty()
-                .noneMatch(bar -> bar.end() == TimerBars.End.EXPIRED);
+                .noneMatch(bar -> bar.end() == TimerBars.EndReason.EXPIRED);
     }
 
     @Test
@@ -185,9 +185,9 @@ class HtmlReportTest {
         SimResult result = run(UNSAFE);
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.SAFETY);
         ReportModel model = ReportModel.of(result);
-        int anchor = model.anchor().orElseThrow();
-        List<ReportModel.Sent> cone =
-                model.messages().stream().filter(sent -> sent.inCone).toList();
+        int anchor = model.violationEvent().orElseThrow();
+        List<ReportModel.SentMessage> cone =
+                model.messages().stream().filter(sent -> sent.inCausalPast).toList();
         assertThat(cone).isNotEmpty().hasSizeLessThan(model.messages().size() / 2);
         assertThat(cone).allSatisfy(sent -> assertThat(sent.endEvent).isBetween(sent.sendEvent + 1, anchor));
         assertThat(HtmlReport.render(result)).contains("Safety is violated", "More than f = 1");
@@ -196,7 +196,7 @@ class HtmlReportTest {
     @Test
     void everyCheckHasAnExplanation() {
         for (Check check : Check.values()) {
-            assertThat(HtmlReport.meaning(check)).endsWith(".");
+            assertThat(HtmlReport.explain(check)).endsWith(".");
         }
     }
 

@@ -56,7 +56,7 @@ final class MessageText {
             }
             return text.toString();
         } else if (message instanceof Status m) {
-            return " view " + m.view() + " executed " + m.lastExecuted() + " stable " + m.stable();
+            return " view " + m.view() + " executed " + m.lastExecuted() + " stable " + m.stableSeq();
         } else if (message instanceof Decision m) {
             return " view " + m.certificate().view() + " seq " + m.certificate().seq() + " "
                     + name(m.certificate().digest());
@@ -109,7 +109,7 @@ final class MessageText {
     }
 
     private static String request(Request r) {
-        return "c" + r.client() + "#" + r.first() + " "
+        return "c" + r.client() + "#" + r.firstNumber() + " "
                 + String.join(" ", r.operations().stream().map(Bytes::toUtf8).toList());
     }
 }

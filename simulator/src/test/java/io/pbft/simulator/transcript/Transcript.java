@@ -26,7 +26,7 @@ import java.util.function.Predicate;
  * </pre>
  */
 final class Transcript {
-    private static final List<String> OF_THE_CLUSTER = List.of("n", "clients", "byzantine");
+    private static final List<String> CLUSTER_SETTINGS = List.of("n", "clients", "byzantine");
 
     private final Map<Integer, Long> numbers = new TreeMap<>();
     private Optional<TranscriptCluster> cluster = Optional.empty();
@@ -63,7 +63,7 @@ final class Transcript {
             if (words[0].equals("cluster")) {
                 cluster = Optional.of(cluster(named));
             } else {
-                obey(
+                execute(
                         cluster.orElseThrow(() -> new IllegalStateException("the first command is cluster")),
                         words,
                         named);
@@ -74,7 +74,7 @@ final class Transcript {
         return cluster.orElseThrow().drain();
     }
 
-    private void obey(TranscriptCluster world, String[] words, Map<String, String> named) {
+    private void execute(TranscriptCluster world, String[] words, Map<String, String> named) {
         switch (words[0]) {
             case "request" -> {
                 int client = Integer.parseInt(named.getOrDefault("c", "0"));
@@ -89,8 +89,8 @@ final class Transcript {
                         Long.parseLong(named.getOrDefault("seq", "1")),
                         List.of(named.getOrDefault("requests", "").split(",")),
                         nodes(named.getOrDefault("to", "")));
-            case "deliver" -> world.deliver(letters(words));
-            case "drop" -> world.drop(letters(words));
+            case "deliver" -> world.deliver(matchingMessages(words));
+            case "drop" -> world.drop(matchingMessages(words));
             case "stabilize" -> world.stabilize();
             case "tick" -> world.tick(Long.parseLong(words[1]));
             case "crash" -> world.crash(Integer.parseInt(words[1]));
@@ -107,7 +107,7 @@ final class Transcript {
         words.addAll(List.of("--replicas", named.getOrDefault("n", "4")));
         List<String> parameters = new ArrayList<>();
         named.forEach((field, value) -> {
-            if (!OF_THE_CLUSTER.contains(field)) {
+            if (!CLUSTER_SETTINGS.contains(field)) {
                 parameters.add(field + "=" + value);
             }
         });
@@ -121,8 +121,8 @@ final class Transcript {
         return List.of(text.split(",")).stream().map(Integer::valueOf).toList();
     }
 
-    private static Predicate<TranscriptCluster.Letter> letters(String[] words) {
-        Predicate<TranscriptCluster.Letter> which = letter -> true;
+    private static Predicate<TranscriptCluster.QueuedMessage> matchingMessages(String[] words) {
+        Predicate<TranscriptCluster.QueuedMessage> which = letter -> true;
         for (int i = 1; i < words.length; i++) {
             String word = words[i];
             int arrow = word.indexOf("->");

@@ -14,9 +14,9 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.DriverListener;
+import io.pbft.replica.JournalRecovery;
 import io.pbft.replica.Operation;
 import io.pbft.replica.Outbox;
-import io.pbft.replica.Recovery;
 import io.pbft.replica.ReplicaDriver;
 import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
@@ -47,7 +47,7 @@ final class TranscriptCluster {
     private static final int DELIVERIES_MAX = 10_000;
 
     /** An in-flight message to replica {@code to}. */
-    record Letter(NodeId from, int to, Message message) {}
+    record QueuedMessage(NodeId from, int to, Message message) {}
 
     private final World world;
     private final SimOptions options;
@@ -55,7 +55,7 @@ final class TranscriptCluster {
     private final List<Node> nodes = new ArrayList<>();
     private final List<Sealer> clients = new ArrayList<>();
     private final Map<String, Signed<Request>> requests = new TreeMap<>();
-    private final List<Letter> underWay = new ArrayList<>();
+    private final List<QueuedMessage> inFlight = new ArrayList<>();
     private final List<String> lines = new ArrayList<>();
     private long nowMillis;
     private int hiddenStatuses;
@@ -84,7 +84,7 @@ final class TranscriptCluster {
         return drained;
     }
 
-    private void say(String line) {
+    private void appendLine(String line) {
         lines.add(line);
     }
 
@@ -95,65 +95,65 @@ final class TranscriptCluster {
     }
 
     void request(int client, long number, String operation, List<Integer> to) {
-        long epoch = World.WALL_MILLIS << 20;
+        long epoch = World.START_WALL_MILLIS << 20;
         Request request = new Request(client, epoch, 1, number, -1, List.of(Bytes.utf8(operation)));
         Signed<Request> signed = clients.get(client).seal(request).message();
         requests.put("c" + client + "#" + number, signed);
-        say("c" + client + " -> " + to + " " + text.of(signed));
+        appendLine("c" + client + " -> " + to + " " + text.of(signed));
         for (int replica : to) {
-            underWay.add(new Letter(NodeId.client(client), replica, signed));
+            inFlight.add(new QueuedMessage(NodeId.client(client), replica, signed));
         }
     }
 
     /** Sends a Byzantine primary's proposal to selected replicas. */
     void propose(int by, long view, long seq, List<String> names, List<Integer> to) {
         List<Signed<Request>> chosen = names.stream().map(requests::get).toList();
-        Batch batch = new Batch(World.WALL_MILLIS + nowMillis, chosen);
+        Batch batch = new Batch(World.START_WALL_MILLIS + nowMillis, chosen);
         Signed<PrePrepare> prePrepare = nodes.get(by)
                 .sealer
                 .seal(new PrePrepare(view, seq, batch.digest(), by))
                 .message();
         Proposal proposal = new Proposal(prePrepare, batch);
-        say("r" + by + " -> " + to + " " + text.of(proposal));
+        appendLine("r" + by + " -> " + to + " " + text.of(proposal));
         for (int replica : to) {
-            underWay.add(new Letter(NodeId.replica(by), replica, proposal));
+            inFlight.add(new QueuedMessage(NodeId.replica(by), replica, proposal));
         }
     }
 
     /** Delivers messages in the order sent until none is left. */
     void stabilize() {
         int delivered = 0;
-        while (!underWay.isEmpty()) {
+        while (!inFlight.isEmpty()) {
             if (++delivered > DELIVERIES_MAX) {
                 throw new IllegalStateException("the replicas keep sending messages");
             }
-            deliver(underWay.remove(0));
+            deliver(inFlight.remove(0));
         }
     }
 
     /** Delivers the matching in-flight messages. Messages sent in response stay in flight. */
-    void deliver(Predicate<Letter> which) {
-        for (Letter letter : take(which)) {
+    void deliver(Predicate<QueuedMessage> which) {
+        for (QueuedMessage letter : take(which)) {
             deliver(letter);
         }
     }
 
-    void drop(Predicate<Letter> which) {
-        for (Letter letter : take(which)) {
-            say("lost: " + name(letter.from) + " -> r" + letter.to + " " + text.of(letter.message));
+    void drop(Predicate<QueuedMessage> which) {
+        for (QueuedMessage letter : take(which)) {
+            appendLine("lost: " + name(letter.from) + " -> r" + letter.to + " " + text.of(letter.message));
         }
     }
 
-    private List<Letter> take(Predicate<Letter> which) {
-        List<Letter> taken = underWay.stream().filter(which).toList();
+    private List<QueuedMessage> take(Predicate<QueuedMessage> which) {
+        List<QueuedMessage> taken = inFlight.stream().filter(which).toList();
         if (taken.isEmpty()) {
             throw new IllegalStateException("no matching message is in flight");
         }
-        underWay.removeIf(which);
+        inFlight.removeIf(which);
         return taken;
     }
 
-    private void deliver(Letter letter) {
+    private void deliver(QueuedMessage letter) {
         int before = lines.size();
         nodes.get(letter.to).receive(letter);
         settleDisks();
@@ -168,7 +168,7 @@ final class TranscriptCluster {
         for (long i = 0; i < millis; i += options.parameters().tickMillis()) {
             nowMillis += options.parameters().tickMillis();
             for (Node node : nodes) {
-                node.handle(new Input.Tick(World.WALL_MILLIS + nowMillis));
+                node.handle(new Input.Tick(World.START_WALL_MILLIS + nowMillis));
                 settleDisks();
             }
         }
@@ -192,7 +192,7 @@ final class TranscriptCluster {
 
     void state() {
         for (Node node : nodes) {
-            say("r" + node.index + " " + node.standing());
+            appendLine("r" + node.index + " " + node.standing());
         }
     }
 
@@ -201,7 +201,7 @@ final class TranscriptCluster {
     }
 
     /** Stores each operation under its payload as the key. */
-    private static final class Remember implements StateMachine {
+    private static final class RecordingMachine implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
             state.put(operation.payload(), Bytes.utf8("at " + operation.seq()));
@@ -233,25 +233,28 @@ final class TranscriptCluster {
             this.sealer = world.takeSealer(NodeId.replica(index));
             this.config = new Config(index, options.quorum(), options.clients(), options.parameters());
             this.stores = new MemoryStores(world, index);
-            disk.watch(entry ->
-                    say("  r" + index + " disk " + entry.kind() + " view " + entry.view() + " seq " + entry.seq()));
+            disk.observe(entry -> appendLine(
+                    "  r" + index + " disk " + entry.kind() + " view " + entry.view() + " seq " + entry.seq()));
         }
 
         void start(boolean rejoining) {
             if (byzantine) {
                 return;
             }
-            SimJournal opened = new SimJournal(disk, health, this::halted, world.events(), world.keyed(), index, 0, 0);
-            var store = stores.open(health, this::halted);
-            Recovered recovered = Recovery.recover(config, opened, store, world.verifier(), "r" + index, rejoining);
+            SimJournal opened =
+                    new SimJournal(disk, health, this::onHalted, world.events(), world.keyedRandom(), index, 0, 0);
+            var store = stores.open(health, this::onHalted);
+            Recovered recovered =
+                    JournalRecovery.recover(config, opened, store, world.verifier(), "r" + index, rejoining);
             core = Replica.withInvariantChecks(config, recovered);
             journal = opened;
             driver = new ReplicaDriver(
                     config,
                     this,
                     recovered.reserved(),
-                    new ReplicaDriver.Seams(sealer, opened, store, new Remember(), this, this, Runnable::run));
-            handle(new Input.Tick(World.WALL_MILLIS + nowMillis));
+                    new ReplicaDriver.Dependencies(
+                            sealer, opened, store, new RecordingMachine(), this, this, Runnable::run));
+            handle(new Input.Tick(World.START_WALL_MILLIS + nowMillis));
         }
 
         void crash() {
@@ -266,7 +269,7 @@ final class TranscriptCluster {
         void loseDisk() {
             crash();
             disk.lose();
-            stores.lose();
+            stores.loseDisk();
         }
 
         void handle(Input input) {
@@ -275,7 +278,7 @@ final class TranscriptCluster {
             }
         }
 
-        void receive(Letter letter) {
+        void receive(QueuedMessage letter) {
             if (driver == null) {
                 return;
             }
@@ -283,7 +286,7 @@ final class TranscriptCluster {
             if (verdict instanceof Verdict.Accepted accepted) {
                 handle(new Input.Received(accepted.message()));
             } else if (verdict instanceof Verdict.Rejected rejected) {
-                say("  r" + index + " rejects: " + rejected.reason());
+                appendLine("  r" + index + " rejects: " + rejected.reason());
             }
         }
 
@@ -308,7 +311,7 @@ final class TranscriptCluster {
             running.step(input, effects);
             for (Effect effect : effects.drain()) {
                 if (effect instanceof Effect.Execute execute) {
-                    say("  r" + index + " executes seq " + execute.seq() + " "
+                    appendLine("  r" + index + " executes seq " + execute.seq() + " "
                             + execute.calls().stream()
                                     .map(call -> call.operation().toUtf8())
                                     .toList());
@@ -331,10 +334,10 @@ final class TranscriptCluster {
             if (message.type() == MessageType.STATUS) {
                 hiddenStatuses++;
             } else {
-                say("  r" + index + " -> " + name(to) + " " + text.of(message));
+                appendLine("  r" + index + " -> " + name(to) + " " + text.of(message));
             }
             if (to.isReplica()) {
-                underWay.add(new Letter(NodeId.replica(index), to.index(), message));
+                inFlight.add(new QueuedMessage(NodeId.replica(index), to.index(), message));
             }
         }
 
@@ -343,28 +346,28 @@ final class TranscriptCluster {
             if (message.type() == MessageType.STATUS) {
                 hiddenStatuses++;
             } else {
-                say("  r" + index + " -> all " + text.of(message));
+                appendLine("  r" + index + " -> all " + text.of(message));
             }
             for (int i = 0; i < options.replicas(); i++) {
                 if (i != index) {
-                    underWay.add(new Letter(NodeId.replica(index), i, message));
+                    inFlight.add(new QueuedMessage(NodeId.replica(index), i, message));
                 }
             }
         }
 
         @Override
-        public void note(Effect.Note note) {
-            say("  r" + index + " notes " + note.event() + " view " + note.view() + " seq " + note.seq());
+        public void onCoreEvent(Effect.ReportEvent note) {
+            appendLine("  r" + index + " notes " + note.event() + " view " + note.view() + " seq " + note.seq());
         }
 
         @Override
-        public void accuse(Signed<?> first, Signed<?> second) {
-            say("  r" + index + " accuses " + name(first.statement().signer()) + ": " + text.of(first) + " and "
+        public void onEquivocation(Signed<?> first, Signed<?> second) {
+            appendLine("  r" + index + " accuses " + name(first.statement().signer()) + ": " + text.of(first) + " and "
                     + text.of(second));
         }
 
         @Override
-        public void halted(Throwable cause) {
+        public void onHalted(Throwable cause) {
             throw new IllegalStateException("r" + index + " halted", cause);
         }
     }

@@ -28,7 +28,7 @@ class EventQueueTest {
         while (queue.step()) {}
         expected.sort(Comparator.comparingLong(Event::time));
         assertThat(seen).isEqualTo(expected);
-        assertThat(queue.executed()).isEqualTo(5_000);
+        assertThat(queue.executedCount()).isEqualTo(5_000);
     }
 
     @Test

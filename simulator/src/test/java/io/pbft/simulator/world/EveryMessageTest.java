@@ -24,7 +24,7 @@ class EveryMessageTest {
         Message message = Codec.decode(Bytes.fromHex(hex).toByteArray());
         assertThat(MessageKey.of(message)).isNotZero();
         StringBuilder line = new StringBuilder();
-        Describe.fields(message, line);
+        MessageFormatter.fields(message, line);
         assertThat(line).startsWith("\"m\":\"" + type + "\"");
     }
 }

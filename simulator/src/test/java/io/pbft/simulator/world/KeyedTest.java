@@ -12,7 +12,7 @@ class KeyedTest {
         Keyed keyed = new Keyed(42, plan);
         List<Long> keys = new ArrayList<>();
         for (long key = 0; key < 1_000; key++) {
-            if (keyed.fires(Fault.DROP, 0.1, key, 0, key)) {
+            if (keyed.shouldFire(DecisionKind.DROP, 0.1, key, 0, key)) {
                 keys.add(key);
             }
         }
@@ -38,10 +38,11 @@ class KeyedTest {
     void decisionsAreIndependentOfCallOrder() {
         Keyed one = new Keyed(7, new FaultPlan());
         Keyed two = new Keyed(7, new FaultPlan());
-        long first = one.bits(Fault.LATENCY, 5, 0);
-        one.bits(Fault.LATENCY, 6, 0);
-        assertThat(two.bits(Fault.LATENCY, 6, 0)).isEqualTo(one.bits(Fault.LATENCY, 6, 0));
-        assertThat(two.bits(Fault.LATENCY, 5, 0)).isEqualTo(first);
-        assertThat(new Keyed(8, new FaultPlan()).bits(Fault.LATENCY, 5, 0)).isNotEqualTo(first);
+        long first = one.randomBits(DecisionKind.LATENCY, 5, 0);
+        one.randomBits(DecisionKind.LATENCY, 6, 0);
+        assertThat(two.randomBits(DecisionKind.LATENCY, 6, 0)).isEqualTo(one.randomBits(DecisionKind.LATENCY, 6, 0));
+        assertThat(two.randomBits(DecisionKind.LATENCY, 5, 0)).isEqualTo(first);
+        assertThat(new Keyed(8, new FaultPlan()).randomBits(DecisionKind.LATENCY, 5, 0))
+                .isNotEqualTo(first);
     }
 }

@@ -51,27 +51,27 @@ class SimJournalTest {
     @Test
     void diskErrorClosesJournalWithoutAcknowledgingAppends() {
         SimJournal journal = open();
-        health.failing(true);
+        health.setFailing(true);
         append(journal, 1);
         append(journal, 2);
         run();
-        health.failing(false);
+        health.setFailing(false);
         append(journal, 3);
         run();
         assertThat(failures).singleElement().isInstanceOf(StorageFailure.class);
         assertThat(durable).isEmpty();
         // The write in progress may or may not survive the error, but later appends never do.
-        assertThat(disk.holds(JournalEntry.Kind.PREPARE, 2, 0)).isFalse();
-        assertThat(disk.holds(JournalEntry.Kind.PREPARE, 3, 0)).isFalse();
+        assertThat(disk.contains(JournalEntry.Kind.PREPARE, 2, 0)).isFalse();
+        assertThat(disk.contains(JournalEntry.Kind.PREPARE, 3, 0)).isFalse();
     }
 
     @Test
     void reopenedJournalWritesAfterDiskError() {
         SimJournal journal = open();
-        health.failing(true);
+        health.setFailing(true);
         append(journal, 1);
         run();
-        health.failing(false);
+        health.setFailing(false);
         SimJournal next = open();
         append(next, 2);
         run();
@@ -94,11 +94,11 @@ class SimJournalTest {
     @Test
     void aSlowDiskTakesTenTimesAsLongAtLeast() {
         SimJournal journal = open();
-        health.slow(true);
+        health.setSlow(true);
         append(journal, 1);
         run();
         assertThat(events.now()).isBetween(1_000L, 10_000L);
-        health.slow(false);
+        health.setSlow(false);
         long before = events.now();
         append(journal, 2);
         run();
@@ -119,6 +119,6 @@ class SimJournalTest {
         assertThat(misplaced).isNotEmpty();
         assertThat(disk.entries()).hasSizeLessThan(30);
         assertThat(durable).hasSize(30);
-        assertThat(plan.fired()).allMatch(decision -> decision.kind() == Fault.MISDIRECT);
+        assertThat(plan.fired()).allMatch(decision -> decision.kind() == DecisionKind.MISDIRECT);
     }
 }

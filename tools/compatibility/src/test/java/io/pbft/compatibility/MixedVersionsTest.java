@@ -112,7 +112,7 @@ class MixedVersionsTest {
     /** Creates a configuration in the format of version 0.1.0. */
     private ClusterConfig cluster() throws IOException {
         List<ClusterConfig.ReplicaInfo> replicas = new ArrayList<>();
-        List<Integer> ports = FreePorts.on("127.0.0.1", REPLICAS);
+        List<Integer> ports = FreePorts.reserveOn("127.0.0.1", REPLICAS);
         for (int id = 0; id < REPLICAS; id++) {
             replicas.add(new ClusterConfig.ReplicaInfo(id, "127.0.0.1", ports.get(id), newKey("replica-" + id)));
             ReplicaFolder.of(directory, id).markNew();

@@ -32,13 +32,13 @@ import org.slf4j.LoggerFactory;
 final class ProofSource implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProofSource.class);
     private static final long POLL_MILLIS = 20;
-    private static final long ASK_AGAIN_MILLIS = 100;
+    private static final long RETRY_MILLIS = 100;
 
     /** A replica discards the requests that are waiting when its era ends. */
     private static final long RESEND_MILLIS = 2_000;
 
     private final ProofSearch search;
-    private final ClusterConfig known;
+    private final ClusterConfig initialConfig;
     private final ReplicaInfo replica;
     private final NodeId peer;
     private final ProvenChain chain;
@@ -49,9 +49,13 @@ final class ProofSource implements AutoCloseable {
     private boolean exhausted;
 
     ProofSource(
-            ProofSearch search, ClusterConfig known, ReplicaInfo replica, ProvenChain chain, TransportThreads threads) {
+            ProofSearch search,
+            ClusterConfig initialConfig,
+            ReplicaInfo replica,
+            ProvenChain chain,
+            TransportThreads threads) {
         this.search = search;
-        this.known = known;
+        this.initialConfig = initialConfig;
         this.replica = replica;
         this.peer = NodeId.replica(replica.id());
         this.chain = chain;
@@ -73,7 +77,7 @@ final class ProofSource implements AutoCloseable {
         } catch (InterruptedException | MalformedMessage | ConfigException | IllegalArgumentException e) {
             LOG.debug("No further transition proofs from {}: {}", replica.address(), e.toString());
         } finally {
-            chain.finish(exhausted);
+            chain.onSourceFinished(exhausted);
         }
     }
 
@@ -92,7 +96,7 @@ final class ProofSource implements AutoCloseable {
                     return transport.lastUnknownKey();
                 }
             }
-            exhausted = follow(transport, inbox);
+            exhausted = fetchProofs(transport, inbox);
             return Optional.empty();
         }
     }
@@ -103,23 +107,24 @@ final class ProofSource implements AutoCloseable {
     }
 
     /** Returns whether the era that the peer announced is proven. */
-    private boolean follow(Transport transport, Inbox inbox) throws InterruptedException {
-        ClusterConfig from = chain.skipProven(known);
-        while (from.era().number() < Math.max(inbox.era, search.awaitedEra())) {
+    private boolean fetchProofs(Transport transport, Inbox inbox) throws InterruptedException {
+        ClusterConfig from = chain.skipProven(initialConfig);
+        while (from.era().number() < Math.max(inbox.announcedEra, search.awaitedEra())) {
             long era = from.era().number();
-            transport.send(peer, Lane.BULK, EraProofChain.question(from));
+            transport.send(peer, Lane.BULK, EraProofChain.encodeRequest(from));
             // Until a replica has a later era, it sends no response, or one with only administrator key changes.
-            Bytes frame = inbox.answers.poll(era < inbox.era ? RESEND_MILLIS : ASK_AGAIN_MILLIS, TimeUnit.MILLISECONDS);
+            Bytes frame = inbox.responses.poll(
+                    era < inbox.announcedEra ? RESEND_MILLIS : RETRY_MILLIS, TimeUnit.MILLISECONDS);
             if (frame != null) {
-                EraProofChain.Answer answer = EraProofChain.readAnswer(frame);
-                boolean isOutdated = answer.links().isEmpty()
-                        ? era >= inbox.era
-                        : answer.links().stream()
+                EraProofChain.ProofResponse answer = EraProofChain.decodeResponse(frame);
+                boolean isOutdated = answer.proofs().isEmpty()
+                        ? era >= inbox.announcedEra
+                        : answer.proofs().stream()
                                 .allMatch(link -> link.plan().plan().era() <= era);
                 if (isOutdated) {
-                    Thread.sleep(ASK_AGAIN_MILLIS);
+                    Thread.sleep(RETRY_MILLIS);
                 } else {
-                    Optional<ClusterConfig> next = chain.follow(from, answer);
+                    Optional<ClusterConfig> next = chain.verifyResponse(from, answer);
                     if (next.isEmpty()) {
                         return false;
                     }
@@ -148,12 +153,12 @@ final class ProofSource implements AutoCloseable {
     /** Holds one event of each kind. Unsolicited responses are dropped. */
     private static final class Inbox implements FrameHandler {
         final BlockingQueue<NodeId> connected = new ArrayBlockingQueue<>(1);
-        final BlockingQueue<Bytes> answers = new ArrayBlockingQueue<>(1);
-        volatile long era;
+        final BlockingQueue<Bytes> responses = new ArrayBlockingQueue<>(1);
+        volatile long announcedEra;
 
         @Override
         public void onGreeting(NodeId peer, Bytes greeting) {
-            era = AnnouncedEra.of(greeting);
+            announcedEra = AnnouncedEra.of(greeting);
         }
 
         @Override
@@ -165,8 +170,8 @@ final class ProofSource implements AutoCloseable {
 
         @Override
         public void onFrame(Inbound from, Bytes frame) {
-            if (EraProofChain.isAnswer(frame)) {
-                answers.offer(frame);
+            if (EraProofChain.isResponse(frame)) {
+                responses.offer(frame);
             }
         }
     }

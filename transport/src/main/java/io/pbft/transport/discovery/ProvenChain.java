@@ -26,17 +26,17 @@ final class ProvenChain {
     private final LongSupplier nanoClock;
 
     @GuardedBy("this")
-    private ClusterConfig newest;
+    private ClusterConfig newestConfig;
 
     @GuardedBy("this")
-    private long progressNanos;
+    private long lastProgressNanos;
 
     @GuardedBy("this")
-    private int finished;
+    private int finishedSources;
 
     /** The finished sources that know no later era. The other ones were unreachable or sent invalid proofs. */
     @GuardedBy("this")
-    private int exhausted;
+    private int exhaustedSources;
 
     @GuardedBy("this")
     private boolean stopped;
@@ -45,45 +45,47 @@ final class ProvenChain {
         this.quorum = known.quorum();
         this.listener = listener;
         this.nanoClock = nanoClock;
-        this.newest = known;
-        this.progressNanos = nanoClock.getAsLong();
+        this.newestConfig = known;
+        this.lastProgressNanos = nanoClock.getAsLong();
     }
 
     /** Moves a source's position past the eras that other sources have proven. */
     synchronized ClusterConfig skipProven(ClusterConfig position) {
-        return position.era().number() < newest.era().number() ? newest.with(position.administrators()) : position;
+        return position.era().number() < newestConfig.era().number()
+                ? newestConfig.with(position.administrators())
+                : position;
     }
 
     /** Verifies a response, and returns the source's next position, or empty if a further request is useless. */
-    synchronized Optional<ClusterConfig> follow(ClusterConfig position, EraProofChain.Answer answer) {
+    synchronized Optional<ClusterConfig> verifyResponse(ClusterConfig position, EraProofChain.ProofResponse answer) {
         if (stopped) {
             return Optional.empty();
         }
-        EraProofChain.Reached reached = EraProofChain.follow(skipProven(position), answer, new Ed25519());
-        long era = newest.era().number();
+        EraProofChain.ChainProgress reached = EraProofChain.verifyChain(skipProven(position), answer, new Ed25519());
+        long era = newestConfig.era().number();
         List<Link> links = new ArrayList<>();
         // Verification used the first proof for each era.
-        for (Link link : answer.links()) {
+        for (Link link : answer.proofs()) {
             if (era < reached.proven().era().number() && link.plan().plan().era() == era + 1) {
                 links.add(link);
                 era++;
             }
         }
         if (!links.isEmpty()) {
-            newest = reached.proven();
+            newestConfig = reached.proven();
             stopped = !listener.onProven(links);
-            progressNanos = nanoClock.getAsLong();
+            lastProgressNanos = nanoClock.getAsLong();
             notifyAll();
         }
-        return reached.isBehind(position) ? Optional.of(reached.next()) : Optional.empty();
+        return reached.isAheadOf(position) ? Optional.of(reached.cursor()) : Optional.empty();
     }
 
-    synchronized void finish(boolean isExhausted) {
+    synchronized void onSourceFinished(boolean isExhausted) {
         boolean hadQuorum = hasQuorum();
-        finished++;
-        exhausted += isExhausted ? 1 : 0;
+        finishedSources++;
+        exhaustedSources += isExhausted ? 1 : 0;
         if (hasQuorum() != hadQuorum) {
-            progressNanos = nanoClock.getAsLong();
+            lastProgressNanos = nanoClock.getAsLong();
         }
         notifyAll();
     }
@@ -91,24 +93,24 @@ final class ProvenChain {
     /** Unreachable addresses alone do not shorten the wait, because all replicas but one may have moved. */
     @GuardedBy("this")
     private boolean hasQuorum() {
-        return finished >= quorum.quorum() && exhausted >= quorum.weak();
+        return finishedSources >= quorum.quorum() && exhaustedSources >= quorum.weak();
     }
 
     /** Returns how much longer the search waits for the next valid proof. */
     synchronized long nanosLeft(Duration timeout) {
-        return progressNanos + (hasQuorum() ? STRAGGLER_TIMEOUT : timeout).toNanos() - nanoClock.getAsLong();
+        return lastProgressNanos + (hasQuorum() ? STRAGGLER_TIMEOUT : timeout).toNanos() - nanoClock.getAsLong();
     }
 
     /** Waits for the end of the search, and returns the newest proven configuration. */
     synchronized ClusterConfig await(int sources, Duration timeout) {
         try {
-            while (!stopped && finished < sources && nanosLeft(timeout) > 0) {
+            while (!stopped && finishedSources < sources && nanosLeft(timeout) > 0) {
                 TimeUnit.NANOSECONDS.timedWait(this, nanosLeft(timeout));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
         stopped = true;
-        return newest;
+        return newestConfig;
     }
 }

@@ -41,7 +41,7 @@ class ReplicaLifecycleTest {
     static class Application {}
 
     /** Halts its replica at the first operation. */
-    private static final class Broken implements StateMachine {
+    private static final class HaltingStateMachine implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
             throw new AssertionError("injected failure");
@@ -56,7 +56,7 @@ class ReplicaLifecycleTest {
     private ConfigurableApplicationContext startReplica(Path directory) {
         application.setBannerMode(Banner.Mode.OFF);
         application.addInitializers((GenericApplicationContext context) -> {
-            context.registerBean(StateMachine.class, Broken::new);
+            context.registerBean(StateMachine.class, HaltingStateMachine::new);
             context.registerBean(ServerOptions.class, () -> ServerOptions.DEFAULT.withOnHalt(halted::complete));
         });
         return application.run("--pbft.directory=" + directory, "--pbft.replica=3");

@@ -50,7 +50,7 @@ public class AdminConnection implements AutoCloseable {
     private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
     /** Signed changes expire, so that a delayed copy cannot take effect much later. */
-    private static final long VALID_MILLIS = 3_600_000;
+    private static final long CHANGE_VALIDITY_MILLIS = 3_600_000;
 
     private final ClusterConfig cluster;
     private final List<Signer> signers = new ArrayList<>();
@@ -114,7 +114,7 @@ public class AdminConnection implements AutoCloseable {
                     "the cluster rejected the request: " + e.getMessage() + ". Nothing was changed",
                     e);
         } catch (PbftException e) {
-            throw noAnswer(e);
+            throw noReplyException(e);
         }
         if (!type.isInstance(result)) {
             throw new AdminException(
@@ -124,48 +124,48 @@ public class AdminConnection implements AutoCloseable {
         return type.cast(result);
     }
 
-    private AdminException noAnswer(PbftException cause) {
+    private AdminException noReplyException(PbftException cause) {
         return new AdminException(
                 Reason.OUTCOME_UNKNOWN,
-                "too few replicas sent matching replies: " + cause.getMessage() + advice(Advice.NO_ANSWER),
+                "too few replicas sent matching replies: " + cause.getMessage() + advice(Advice.NO_REPLY),
                 cause);
     }
 
     /** Reads the current registry. */
-    public Configuration configuration() {
-        return readPages(AdminOperation.Registered::new);
+    public RegistrySnapshot configuration() {
+        return readPages(AdminOperation.ListRegistrations::new);
     }
 
     /** Returns a registry with only the administrators of the local configuration, which may be outdated. */
-    Configuration localAdministrators() {
+    RegistrySnapshot localAdministrators() {
         List<Registration> registered = new ArrayList<>();
         for (PublicKey key : cluster.administrators().keys()) {
             registered.add(new Registration(Administrators.FIRST_ID + registered.size(), key, "", Rights.ALL, true, 1));
         }
-        return new Configuration(1, cluster.administrators().needed(), registered);
+        return new RegistrySnapshot(1, cluster.administrators().needed(), registered);
     }
 
     /** Reads an earlier registry. The result has no entries if that number never existed. */
-    public Configuration configuration(long number) {
-        return readPages(from -> new AdminOperation.RegisteredAt(number, from));
+    public RegistrySnapshot configuration(long number) {
+        return readPages(from -> new AdminOperation.ListRegistrationsAt(number, from));
     }
 
-    private Configuration readPages(IntFunction<AdminOperation> query) {
+    private RegistrySnapshot readPages(IntFunction<AdminOperation> query) {
         List<Registration> registered = new ArrayList<>();
-        AdminResult.Page page;
+        AdminResult.RegistrationPage page;
         do {
             int from = registered.isEmpty()
                     ? 0
                     : registered.get(registered.size() - 1).id() + 1;
-            page = call(query.apply(from), AdminResult.Page.class);
-            registered.addAll(page.registered());
-        } while (page.more());
-        return new Configuration(page.number(), page.needed(), registered);
+            page = call(query.apply(from), AdminResult.RegistrationPage.class);
+            registered.addAll(page.registrations());
+        } while (page.hasMore());
+        return new RegistrySnapshot(page.configuration(), page.requiredApprovals(), registered);
     }
 
-    /** Returns the signed change that created a configuration, as a {@code Proof} or a {@code PlanProof}. */
+    /** Returns the signed change that created a configuration, as a {@code ReadProof} or a {@code PlanProof}. */
     public AdminResult proof(long number) {
-        return call(new AdminOperation.Proof(number), AdminResult.class);
+        return call(new AdminOperation.ReadProof(number), AdminResult.class);
     }
 
     /** Returns the plans that were signed for the given era, oldest first. That era must be the next one. */
@@ -183,26 +183,26 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Reads the active era and any reconfiguration that is pending or committed. */
-    public AdminResult.Standing standing() {
+    public AdminResult.EraStatus eraStatus() {
         try {
-            return call(new AdminOperation.Standing(), AdminResult.Standing.class);
+            return call(new AdminOperation.ReadEraStatus(), AdminResult.EraStatus.class);
         } catch (RejectedException e) {
             if (!isResultTooLarge(e)) {
                 throw e;
             }
         }
         try {
-            return readStanding(client, ReadMode.FAST, identity.deadline());
+            return readEraStatus(client, ReadMode.FAST, identity.deadline());
         } catch (RejectedException | ClosedException e) {
             throw e;
         } catch (PbftException e) {
-            throw noAnswer(e);
+            throw noReplyException(e);
         }
     }
 
     /** Reads the active era without ordering the request. Replicas do not store the answer, so it may be of any size. */
-    protected static AdminResult.Standing readStanding(PbftClient reader, ReadMode mode, Duration timeout) {
-        Bytes query = new AdminOperation.Standing().encode();
+    protected static AdminResult.EraStatus readEraStatus(PbftClient reader, ReadMode mode, Duration timeout) {
+        Bytes query = new AdminOperation.ReadEraStatus().encode();
         Bytes answer;
         try {
             answer = PbftClient.await(reader.read(query, mode, timeout)).result();
@@ -213,7 +213,7 @@ public class AdminConnection implements AutoCloseable {
             // A client orders a read while it is still connecting or learning of a new era. It has now done both.
             answer = PbftClient.await(reader.read(query, mode, timeout)).result();
         }
-        return (AdminResult.Standing) AdminResult.decode(answer);
+        return (AdminResult.EraStatus) AdminResult.decode(answer);
     }
 
     /** Returns whether the replicas rejected a request because its result exceeds the budget set by {@code resultBytesMax}. */
@@ -226,9 +226,9 @@ public class AdminConnection implements AutoCloseable {
      * Reads a recently active era, or returns empty if too few replicas agree. The read is not ordered, because a new era may
      * be unable to order requests until one of its new replicas has started.
      */
-    protected Optional<AdminResult.Standing> recentStanding() {
+    protected Optional<AdminResult.EraStatus> recentEraStatus() {
         try {
-            return Optional.of(readStanding(client, ReadMode.STALE, POLL_TIMEOUT));
+            return Optional.of(readEraStatus(client, ReadMode.STALE, POLL_TIMEOUT));
         } catch (ClosedException e) {
             throw e;
         } catch (PbftException e) {
@@ -240,7 +240,7 @@ public class AdminConnection implements AutoCloseable {
      * Returns the members and parameters of an era. The local configuration takes precedence if it describes that era, because
      * operators can edit its addresses and timeouts without a reconfiguration.
      */
-    public ClusterConfig inForce(AdminResult.Standing standing) {
+    public ClusterConfig activeConfig(AdminResult.EraStatus standing) {
         if (cluster.era().number() == standing.number()) {
             return cluster;
         }
@@ -255,21 +255,21 @@ public class AdminConnection implements AutoCloseable {
                         new Era(
                                 standing.number(),
                                 standing.id(),
-                                new CheckpointCertificate(standing.base(), standing.root(), List.of()),
+                                new CheckpointCertificate(standing.baseSeq(), standing.baseRoot(), List.of()),
                                 plan.members(),
-                                standing.leader(),
+                                standing.firstPrimary(),
                                 plan.recovery())))
                 .orElse(cluster);
     }
 
     /** Returns what {@code cluster.json} would contain if it were updated now. */
     public ClusterConfig updatedConfig() {
-        return config(configuration(), standing());
+        return config(configuration(), eraStatus());
     }
 
     /** Combines a registry and an era into the content of {@code cluster.json}. */
-    public ClusterConfig config(Configuration registry, AdminResult.Standing standing) {
-        ClusterConfig active = inForce(standing);
+    public ClusterConfig config(RegistrySnapshot registry, AdminResult.EraStatus standing) {
+        ClusterConfig active = activeConfig(standing);
         return new ClusterConfig(
                 active.clusterId(),
                 active.replicas(),
@@ -277,42 +277,49 @@ public class AdminConnection implements AutoCloseable {
                         .map(entry -> new ClientInfo(entry.id(), entry.key()))
                         .toList(),
                 active.parameters(),
-                new Administrators(registry.needed(), registry.administratorKeys(), Math.toIntExact(registry.number())),
+                new Administrators(
+                        registry.requiredSignatures(),
+                        registry.administratorKeys(),
+                        Math.toIntExact(registry.number())),
                 active.era());
     }
 
     /** Queries every member directly, and returns the replies by replica ID. Unreachable replicas have no entry. */
-    Map<Integer, ReplicaSummary> summaries(ClusterConfig active) {
+    Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
         return StatusProbe.queryAll(active, identity);
     }
 
     /** Returns the IDs of the members that currently serve requests. */
     protected Set<Integer> servingReplicas(ClusterConfig active) {
-        return summaries(active).entrySet().stream()
+        return replicaSummaries(active).entrySet().stream()
                 .filter(replica -> replica.getValue().serving())
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toSet());
     }
 
     /** Signs and submits a change to one registration. */
-    public AdminResult.Made make(Registration next) {
+    public AdminResult.ChangeResult submitRegistration(Registration next) {
         Change change = new Change(next, validUntilMillis());
-        return call(new AdminOperation.Make(change.approve(cluster.clusterId(), signers)), AdminResult.Made.class);
+        return call(
+                new AdminOperation.ChangeRegistration(change.approve(cluster.clusterId(), signers)),
+                AdminResult.ChangeResult.class);
     }
 
     /** Submits a plan that takes effect at a coming checkpoint, and returns the new configuration number. */
-    long adopt(Plan plan, Configuration registry) {
-        return submit(new AdminOperation.Adopt(plan.approve(cluster.clusterId(), signers)), () -> registry);
+    long submitPlan(Plan plan, RegistrySnapshot registry) {
+        return submit(new AdminOperation.AdoptPlan(plan.approve(cluster.clusterId(), signers)), () -> registry);
     }
 
     /** Submits a plan that waits until its new replicas have the state, and returns the new configuration number. */
-    long stage(Plan plan, Configuration registry) {
-        return submit(new AdminOperation.Await(plan.approveWaiting(cluster.clusterId(), signers)), () -> registry);
+    long submitPendingPlan(Plan plan, RegistrySnapshot registry) {
+        return submit(
+                new AdminOperation.AwaitLearners(plan.approveWaiting(cluster.clusterId(), signers)), () -> registry);
     }
 
     /** Submits a service change, and returns the version that is active afterwards. */
-    protected int serve(ServiceChange change) {
-        return Math.toIntExact(submit(new AdminOperation.Serve(change.approve(cluster.clusterId(), signers))));
+    protected int submitServiceChange(ServiceChange change) {
+        return Math.toIntExact(
+                submit(new AdminOperation.ActivateService(change.approve(cluster.clusterId(), signers))));
     }
 
     /** Cancels as many matching timers as one operation may, and returns their number. */
@@ -329,47 +336,47 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** @param registry is only needed to explain a rejection */
-    private long submit(AdminOperation operation, Supplier<Configuration> registry) {
-        AdminResult.Made made = call(operation, AdminResult.Made.class);
+    private long submit(AdminOperation operation, Supplier<RegistrySnapshot> registry) {
+        AdminResult.ChangeResult made = call(operation, AdminResult.ChangeResult.class);
         if (made.verdict() != Verdict.DONE) {
-            throw refused(made.verdict(), registry.get());
+            throw rejectionException(made.verdict(), registry.get());
         }
         return made.number();
     }
 
     /** Returns the expiry time for a change that is signed now. */
     protected static long validUntilMillis() {
-        return System.currentTimeMillis() + VALID_MILLIS;
+        return System.currentTimeMillis() + CHANGE_VALIDITY_MILLIS;
     }
 
     /** Rejects a change locally if it has too few signatures, so that a dry run fails as the real change would. */
-    public void requireSignatures(Configuration registry) {
-        if (signers.size() < registry.needed()) {
-            throw refused(Verdict.NOT_APPROVED, registry);
+    public void requireSignatures(RegistrySnapshot registry) {
+        if (signers.size() < registry.requiredSignatures()) {
+            throw rejectionException(Verdict.NOT_APPROVED, registry);
         }
     }
 
     /** Rejects a key that is invalid, or that belongs to a client, an administrator, a member or a joining replica. */
-    public void requireUnused(PublicKey key, Configuration registry) {
+    public void requireUnusedKey(PublicKey key, RegistrySnapshot registry) {
         try {
             // Replicas drop a request that contains an invalid key, so the caller would only see a timeout.
             new Ed25519().publicKey(key.encoded());
         } catch (IllegalArgumentException e) {
             throw new AdminException(Reason.INVALID_REQUEST, "not a valid Ed25519 public key: " + e.getMessage(), e);
         }
-        AdminResult.Standing standing = standing();
+        AdminResult.EraStatus standing = eraStatus();
         Stream<PublicKey> replicaKeys = Stream.concat(
-                        inForce(standing).replicas().stream(),
-                        standing.awaited().stream().flatMap(pending -> pending.plan().replicas().stream()))
+                        activeConfig(standing).replicas().stream(),
+                        standing.waitingPlan().stream().flatMap(pending -> pending.plan().replicas().stream()))
                 .map(ReplicaInfo::publicKey);
-        if (Stream.concat(replicaKeys, registry.registered().stream().map(Registration::key))
+        if (Stream.concat(replicaKeys, registry.registrations().stream().map(Registration::key))
                 .anyMatch(key::equals)) {
-            throw refused(Verdict.KEY_IN_USE, registry);
+            throw rejectionException(Verdict.KEY_IN_USE, registry);
         }
     }
 
     /** Explains why the replicas did not apply a change. */
-    public AdminException refused(Verdict verdict, Configuration registry) {
+    public AdminException rejectionException(Verdict verdict, RegistrySnapshot registry) {
         return switch (verdict) {
             case DONE -> throw new IllegalArgumentException("the change succeeded");
             case OUTDATED ->
@@ -384,8 +391,8 @@ public class AdminConnection implements AutoCloseable {
             case NOT_APPROVED ->
                 new AdminException(
                         Reason.NOT_ENOUGH_SIGNATURES,
-                        "the change needs the signatures of " + registry.needed() + " administrators, but has "
-                                + signers.size() + advice(Advice.MISSING_SIGNATURES));
+                        "the change needs the signatures of " + registry.requiredSignatures()
+                                + " administrators, but has " + signers.size() + advice(Advice.MISSING_SIGNATURES));
             case KEY_IN_USE ->
                 new AdminException(Reason.KEY_IN_USE, "the key is already in use by another client or a replica");
             case NOT_POSSIBLE ->

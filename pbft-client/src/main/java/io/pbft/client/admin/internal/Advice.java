@@ -5,7 +5,7 @@ package io.pbft.client.admin.internal;
  * line overrides {@link AdminConnection#advice} to name its own commands and options.
  */
 public enum Advice {
-    NO_ANSWER(". Check whether the change was applied"),
+    NO_REPLY(". Check whether the change was applied"),
     UPGRADE_UNFINISHED(". Finish the upgrade with: pbft upgrade activate"),
     CONCURRENT_CHANGE(". Review the configuration and retry"),
     MISSING_SIGNATURES(". Connect with the key of each administrator who signs"),

@@ -15,7 +15,7 @@ import java.util.function.IntFunction;
 /** Adds, modifies and revokes clients in the replicated registry. */
 public final class ClientChanges {
     /** Client IDs are consecutive, so concurrent additions compete for the same ID. */
-    private static final int ATTEMPTS = 10;
+    private static final int ADD_ATTEMPTS_MAX = 10;
 
     private final AdminConnection connection;
 
@@ -27,17 +27,17 @@ public final class ClientChanges {
     }
 
     /** Checks that a client can be added to this registry, and returns the ID that it would get. */
-    public int nextId(Configuration registry) {
+    public int nextId(RegistrySnapshot registry) {
         connection.requireSignatures(registry);
         int id = registry.clients().size();
         if (id >= Limits.CLIENTS_MAX) {
-            throw connection.refused(Verdict.NOT_POSSIBLE, registry);
+            throw connection.rejectionException(Verdict.NOT_POSSIBLE, registry);
         }
         return id;
     }
 
     public Result add(PublicKey key, String name, Rights rights) {
-        connection.requireUnused(key, connection.configuration());
+        connection.requireUnusedKey(key, connection.configuration());
         return add(id -> key, id -> {}, name, rights);
     }
 
@@ -52,23 +52,24 @@ public final class ClientChanges {
             throw new AdminException(
                     Reason.INVALID_REQUEST, "a client's name has at most " + Registration.NAME_BYTES_MAX + " bytes");
         }
-        for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-            Configuration registry = connection.configuration();
+        for (int attempt = 0; attempt < ADD_ATTEMPTS_MAX; attempt++) {
+            RegistrySnapshot registry = connection.configuration();
             int id = nextId(registry);
-            AdminResult.Made made = connection.make(new Registration(id, createKey.apply(id), name, rights, true, 0));
+            AdminResult.ChangeResult made =
+                    connection.submitRegistration(new Registration(id, createKey.apply(id), name, rights, true, 0));
             if (made.verdict() == Verdict.DONE) {
                 return new Result(id, made.number(), true);
             }
             discardKey.accept(id);
             if (made.verdict() != Verdict.OUTDATED) {
-                throw connection.refused(made.verdict(), registry);
+                throw connection.rejectionException(made.verdict(), registry);
             }
         }
         throw new AdminException(Reason.CONFLICT, "other clients are being added at the same time; try again");
     }
 
     public Result revoke(int id, boolean dryRun) {
-        Configuration registry = connection.configuration();
+        RegistrySnapshot registry = connection.configuration();
         Registration client = find(registry, id);
         if (client.active()) {
             connection.requireSignatures(registry);
@@ -76,8 +77,9 @@ public final class ClientChanges {
         Result result = client.active() && !dryRun
                 ? submit(
                         registry,
-                        new Registration(id, client.key(), client.name(), client.rights(), false, client.number()))
-                : new Result(id, client.number(), false);
+                        new Registration(
+                                id, client.key(), client.name(), client.rights(), false, client.configuration()))
+                : new Result(id, client.configuration(), false);
         if (!dryRun) {
             // Also for a client that is already revoked, so that repeating an interrupted call completes it.
             new TimerChanges(connection).cancelAfterRevocation(id);
@@ -86,37 +88,37 @@ public final class ClientChanges {
     }
 
     public void setRights(int id, Rights rights) {
-        Configuration registry = connection.configuration();
+        RegistrySnapshot registry = connection.configuration();
         Registration client = findActive(registry, id);
-        submit(registry, new Registration(id, client.key(), client.name(), rights, true, client.number()));
+        submit(registry, new Registration(id, client.key(), client.name(), rights, true, client.configuration()));
     }
 
     /** Does nothing if the client already has the key, so that a call with an unknown outcome can be repeated. */
     public void rotateKey(int id, PublicKey key) {
-        Configuration registry = connection.configuration();
+        RegistrySnapshot registry = connection.configuration();
         Registration client = findActive(registry, id);
         if (!client.key().equals(key)) {
-            connection.requireUnused(key, registry);
-            submit(registry, new Registration(id, key, client.name(), client.rights(), true, client.number()));
+            connection.requireUnusedKey(key, registry);
+            submit(registry, new Registration(id, key, client.name(), client.rights(), true, client.configuration()));
         }
     }
 
-    private Result submit(Configuration registry, Registration next) {
-        AdminResult.Made made = connection.make(next);
+    private Result submit(RegistrySnapshot registry, Registration next) {
+        AdminResult.ChangeResult made = connection.submitRegistration(next);
         if (made.verdict() != Verdict.DONE) {
-            throw connection.refused(made.verdict(), registry);
+            throw connection.rejectionException(made.verdict(), registry);
         }
         return new Result(next.id(), made.number(), true);
     }
 
-    private Registration find(Configuration registry, int id) {
+    private Registration find(RegistrySnapshot registry, int id) {
         return registry.find(id)
                 .filter(entry -> !entry.isAdministrator())
                 .orElseThrow(() -> new AdminException(
                         Reason.INVALID_REQUEST, "there is no client " + id + connection.advice(Advice.UNKNOWN_CLIENT)));
     }
 
-    private Registration findActive(Configuration registry, int id) {
+    private Registration findActive(RegistrySnapshot registry, int id) {
         Registration client = find(registry, id);
         if (!client.active()) {
             throw new AdminException(

@@ -41,7 +41,7 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
     /** Returns whether at least {@code needed} of the given administrator keys signed the change. */
     public boolean isApprovedBy(Collection<PublicKey> administrators, int needed) {
         return approved.approvals().stream()
-                        .map(Change.Approval::by)
+                        .map(Change.Approval::signerKey)
                         .filter(administrators::contains)
                         .distinct()
                         .count()

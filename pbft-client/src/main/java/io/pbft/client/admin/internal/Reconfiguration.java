@@ -47,68 +47,69 @@ public final class Reconfiguration {
 
     private final AdminConnection connection;
     private final Listener listener;
-    private final AdminResult.Standing standing;
-    private final ClusterConfig before;
+    private final AdminResult.EraStatus eraStatus;
+    private final ClusterConfig currentConfig;
 
     /** The settings of proactive recovery that the next plan carries. */
     private RecoveryPolicy recovery;
 
     /** The member whose address changes, or -1. It counts as unavailable, because the new address may be unreachable. */
-    private int moving = -1;
+    private int movingReplicaId = -1;
 
     public Reconfiguration(AdminConnection connection, Listener listener) {
         this.connection = connection;
         this.listener = listener;
-        this.standing = connection.standing();
-        this.before = connection.inForce(standing);
+        this.eraStatus = connection.eraStatus();
+        this.currentConfig = connection.activeConfig(eraStatus);
         this.recovery =
-                standing.plan().map(approved -> approved.plan().recovery()).orElse(RecoveryPolicy.NONE);
+                eraStatus.plan().map(approved -> approved.plan().recovery()).orElse(RecoveryPolicy.NONE);
     }
 
     /** Returns the configuration that is active before the change. */
-    public ClusterConfig before() {
-        return before;
+    public ClusterConfig currentConfig() {
+        return currentConfig;
     }
 
     /** Returns the members after the pending change, or the current members if no change is pending. */
-    public List<ReplicaInfo> planned() {
-        return pending().map(pending -> pending.plan().replicas()).orElse(before.replicas());
+    public List<ReplicaInfo> plannedReplicas() {
+        return pending().map(pending -> pending.plan().replicas()).orElse(currentConfig.replicas());
     }
 
     public Optional<PendingPlan> pending() {
-        return standing.awaited().map(approved -> new PendingPlan(approved, before));
+        return eraStatus.waitingPlan().map(approved -> new PendingPlan(approved, currentConfig));
     }
 
     /** Returns whether a plan is committed but its era has not begun. Such a plan can no longer be cancelled. */
-    public boolean isUnderWay() {
-        return standing.border() > 0;
+    public boolean isPlanCommitted() {
+        return eraStatus.boundary() > 0;
     }
 
     /** Returns whether a member or a joining replica has this ID. */
     public boolean hasReplica(int id) {
-        return known().anyMatch(replica -> replica.id() == id);
+        return currentAndPlannedReplicas().anyMatch(replica -> replica.id() == id);
     }
 
     /** Returns the member or joining replica with this ID. */
     public ReplicaInfo find(int id) {
-        return known().filter(replica -> replica.id() == id)
+        return currentAndPlannedReplicas()
+                .filter(replica -> replica.id() == id)
                 .findFirst()
                 .orElseThrow(() -> new AdminException(
                         Reason.INVALID_REQUEST,
-                        "there is no replica " + id + "; the members are " + ids(before.replicas())));
+                        "there is no replica " + id + "; the members are " + ids(currentConfig.replicas())));
     }
 
-    private Stream<ReplicaInfo> known() {
-        return Stream.concat(before.replicas().stream(), planned().stream());
+    private Stream<ReplicaInfo> currentAndPlannedReplicas() {
+        return Stream.concat(currentConfig.replicas().stream(), plannedReplicas().stream());
     }
 
     /** Returns the planned members with a new replica, which optionally replaces another. */
-    public List<ReplicaInfo> with(ReplicaInfo joining, OptionalInt leavingId) {
+    public List<ReplicaInfo> replicasWith(ReplicaInfo joining, OptionalInt leavingId) {
         if (hasReplica(joining.id())) {
             throw new AdminException(
                     Reason.INVALID_REQUEST, "replica " + joining.id() + " already exists. Choose an unused ID");
         }
-        List<ReplicaInfo> replicas = new ArrayList<>(planned());
+        List<ReplicaInfo> replicas = new ArrayList<>(plannedReplicas());
         if (leavingId.isPresent()) {
             int id = find(leavingId.getAsInt()).id();
             if (!replicas.removeIf(replica -> replica.id() == id)) {
@@ -119,16 +120,16 @@ public final class Reconfiguration {
                                 + ids(pending().orElseThrow().joining()));
             }
         }
-        connection.requireUnused(joining.publicKey(), connection.configuration());
+        connection.requireUnusedKey(joining.publicKey(), connection.configuration());
         replicas.add(joining);
         replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
         return replicas;
     }
 
     /** Returns the current members without a member, or the planned members without a joining replica. */
-    public List<ReplicaInfo> without(int id) {
-        if (before.replica(find(id).id()).isPresent()) {
-            return before.replicas().stream()
+    public List<ReplicaInfo> replicasWithout(int id) {
+        if (currentConfig.replica(find(id).id()).isPresent()) {
+            return currentConfig.replicas().stream()
                     .filter(replica -> replica.id() != id)
                     .toList();
         }
@@ -146,14 +147,15 @@ public final class Reconfiguration {
      *
      * @throws AdminException if the replica has not joined yet
      */
-    public List<ReplicaInfo> moved(int id, String host, int port) {
-        ReplicaInfo member = before.replica(find(id).id())
+    public List<ReplicaInfo> replicasWithAddress(int id, String host, int port) {
+        ReplicaInfo member = currentConfig
+                .replica(find(id).id())
                 .orElseThrow(() -> new AdminException(
                         Reason.PENDING_CHANGE,
                         "cannot move replica " + id + ", because it is not a member yet. Withdraw it, and add it"
                                 + " again with the new address"));
-        moving = id;
-        return before.replicas().stream()
+        movingReplicaId = id;
+        return currentConfig.replicas().stream()
                 .map(replica -> replica.id() == id ? new ReplicaInfo(id, host, port, member.publicKey()) : replica)
                 .toList();
     }
@@ -170,9 +172,9 @@ public final class Reconfiguration {
 
     /** Removes a member or withdraws a joining replica. */
     public long remove(int id) {
-        List<ReplicaInfo> remaining = without(id);
-        if (before.replica(id).isPresent()) {
-            return apply(remaining, before.parameters());
+        List<ReplicaInfo> remaining = replicasWithout(id);
+        if (currentConfig.replica(id).isPresent()) {
+            return apply(remaining, currentConfig.parameters());
         }
         long number = stage(remaining);
         listener.withdrawn(id);
@@ -187,20 +189,20 @@ public final class Reconfiguration {
     /** Submits a change that adds no replica, and waits until its era begins. A pending change is carried over to that era. */
     public long apply(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Plan plan = checkedPlan(replicas, parameters);
-        Configuration known = registryBefore(parameters);
-        long number = connection.adopt(plan, known);
-        AdminResult.Standing next = awaitEra(plan.era());
-        Configuration registry = raisesResultLimit(parameters) ? connection.configuration() : known;
-        report(registry, number, next);
-        if (standing.awaited().isEmpty()) {
+        RegistrySnapshot known = registryBefore(parameters);
+        long number = connection.submitPlan(plan, known);
+        AdminResult.EraStatus next = awaitEra(plan.era());
+        RegistrySnapshot registry = raisesResultLimit(parameters) ? connection.configuration() : known;
+        reportConfig(registry, number, next);
+        if (eraStatus.waitingPlan().isEmpty()) {
             return number;
         }
         try {
             // The earlier check may have relied on the outdated keys of the local configuration.
             requirePendingApproved(registry);
-            Plan later = plan(plan.era() + 1, replicas, carriedOver(replicas), parameters);
-            number = connection.stage(later, registry);
-            reportPending(later, connection.inForce(next));
+            Plan later = plan(plan.era() + 1, replicas, carryOverPending(replicas), parameters);
+            number = connection.submitPendingPlan(later, registry);
+            reportPending(later, connection.activeConfig(next));
         } catch (AdminException e) {
             if (e.reason() == Reason.OUTCOME_UNKNOWN) {
                 throw e;
@@ -211,25 +213,25 @@ public final class Reconfiguration {
                             + connection.advice(Advice.PENDING_DROPPED),
                     e);
         }
-        report(registry, number, next);
+        reportConfig(registry, number, next);
         return number;
     }
 
     /** Submits a change that takes effect once its new replicas have the state, and returns without waiting. */
     public long stage(List<ReplicaInfo> replicas) {
-        Plan plan = checkedPlan(replicas, before.parameters());
+        Plan plan = checkedPlan(replicas, currentConfig.parameters());
         long number = submitPending(plan);
-        reportPending(plan, before);
+        reportPending(plan, currentConfig);
         return number;
     }
 
     /** Cancels the pending change by replacing it with a plan that has no new replicas. */
     public long cancelPending() {
         long number = submitPending(new Plan(
-                standing.number() + 1,
-                before.replicas(),
-                before.parameters(),
-                before.era().leader(),
+                eraStatus.number() + 1,
+                currentConfig.replicas(),
+                currentConfig.parameters(),
+                currentConfig.era().leader(),
                 AdminConnection.validUntilMillis(),
                 recovery));
         pending().orElseThrow().joining().forEach(replica -> listener.withdrawn(replica.id()));
@@ -246,31 +248,31 @@ public final class Reconfiguration {
                 pending.era(),
                 pending.replicas(),
                 pending.parameters(),
-                pending.leader(),
+                pending.firstPrimary(),
                 Math.max(pending.validUntilMillis() + 1, AdminConnection.validUntilMillis()),
                 pending.recovery()));
     }
 
     /** Waits until the era of the committed plan begins. */
     public ClusterConfig awaitCommitted() {
-        Configuration registry = connection.configuration();
-        AdminResult.Standing next = awaitEra(standing.number() + 1);
-        report(registry, registry.number(), next);
-        return connection.inForce(next);
+        RegistrySnapshot registry = connection.configuration();
+        AdminResult.EraStatus next = awaitEra(eraStatus.number() + 1);
+        reportConfig(registry, registry.number(), next);
+        return connection.activeConfig(next);
     }
 
     /** Waits until no change is pending or committed, and returns the active configuration. */
     public ClusterConfig awaitPending(Duration timeout) {
-        Poll poll = newPoll();
-        AdminResult.Standing now = standing;
-        while (now.awaited().isPresent() || now.border() > 0) {
+        PollingBackoff poll = newBackoff();
+        AdminResult.EraStatus now = eraStatus;
+        while (now.waitingPlan().isPresent() || now.boundary() > 0) {
             if (!poll.pause(timeout)) {
                 throw new AdminException(
                         Reason.OUTCOME_UNKNOWN,
                         "the membership change is still pending after " + timeout.toSeconds() + " s"
                                 + connection.advice(Advice.STILL_PENDING));
             }
-            now = connection.standing();
+            now = connection.eraStatus();
         }
         ClusterConfig active = connection.config(connection.configuration(), now);
         listener.configChanged(active);
@@ -286,15 +288,15 @@ public final class Reconfiguration {
     }
 
     private long submitPending(Plan plan) {
-        Configuration registry = connection.configuration();
-        long number = connection.stage(plan, registry);
-        report(registry, number, standing);
+        RegistrySnapshot registry = connection.configuration();
+        long number = connection.submitPendingPlan(plan, registry);
+        reportConfig(registry, number, eraStatus);
         return number;
     }
 
-    private void report(Configuration registry, long number, AdminResult.Standing era) {
-        listener.configChanged(
-                connection.config(new Configuration(number, registry.needed(), registry.registered()), era));
+    private void reportConfig(RegistrySnapshot registry, long number, AdminResult.EraStatus era) {
+        listener.configChanged(connection.config(
+                new RegistrySnapshot(number, registry.requiredSignatures(), registry.registrations()), era));
     }
 
     private void reportPending(Plan plan, ClusterConfig active) {
@@ -306,28 +308,28 @@ public final class Reconfiguration {
 
     /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
     private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Configuration registry = registryBefore(parameters);
+        RegistrySnapshot registry = registryBefore(parameters);
         connection.requireSignatures(registry);
-        if (isUnderWay()) {
-            throw connection.refused(Verdict.BORDER_AHEAD, registry);
+        if (isPlanCommitted()) {
+            throw connection.rejectionException(Verdict.BORDER_AHEAD, registry);
         }
         requirePendingApproved(registry);
-        Plan plan = plan(standing.number() + 1, before.replicas(), replicas, parameters);
-        if (!replicas.equals(before.replicas())) {
+        Plan plan = plan(eraStatus.number() + 1, currentConfig.replicas(), replicas, parameters);
+        if (!replicas.equals(currentConfig.replicas())) {
             listener.membersWillChange();
         }
         return plan;
     }
 
     private boolean raisesResultLimit(ProtocolParameters next) {
-        return next.resultBytesMax() > before.parameters().resultBytesMax();
+        return next.resultBytesMax() > currentConfig.parameters().resultBytesMax();
     }
 
     /**
      * Reads the registry. If {@code resultBytesMax} is too small for the answer, a change that raises the limit must still be
      * possible, so it is checked against the local configuration instead. The replicas verify its signatures anyway.
      */
-    private Configuration registryBefore(ProtocolParameters next) {
+    private RegistrySnapshot registryBefore(ProtocolParameters next) {
         try {
             return connection.configuration();
         } catch (RejectedException e) {
@@ -339,9 +341,9 @@ public final class Reconfiguration {
     }
 
     /** Prevents a valid key from signing a pending change again that only a retired key has approved. */
-    private void requirePendingApproved(Configuration registry) {
-        Optional<PendingPlan> orphaned =
-                pending().filter(pending -> !pending.isApprovedBy(registry.administratorKeys(), registry.needed()));
+    private void requirePendingApproved(RegistrySnapshot registry) {
+        Optional<PendingPlan> orphaned = pending()
+                .filter(pending -> !pending.isApprovedBy(registry.administratorKeys(), registry.requiredSignatures()));
         if (orphaned.isPresent()) {
             throw new AdminException(
                     Reason.PENDING_CHANGE,
@@ -352,8 +354,8 @@ public final class Reconfiguration {
 
     /** New replicas have no state yet, so the retained replicas that are available now must form the next quorum. */
     private Plan plan(long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        Set<Integer> serving = new TreeSet<>(connection.servingReplicas(before));
-        serving.remove(moving);
+        Set<Integer> serving = new TreeSet<>(connection.servingReplicas(currentConfig));
+        serving.remove(movingReplicaId);
         Map<Boolean, List<Integer>> retained = replicas.stream()
                 .filter(replica -> members.stream()
                         .anyMatch(member -> member.id() == replica.id()
@@ -362,7 +364,7 @@ public final class Reconfiguration {
                 .collect(Collectors.partitioningBy(serving::contains));
         List<Integer> available = retained.getOrDefault(true, List.of());
         List<Integer> unavailable = retained.getOrDefault(false, List.of()).stream()
-                .filter(id -> id != moving)
+                .filter(id -> id != movingReplicaId)
                 .toList();
         try {
             int quorum = new Quorum(replicas.size()).quorum();
@@ -386,22 +388,22 @@ public final class Reconfiguration {
     }
 
     /** Applies the pending additions and replacements to the members of the next era. */
-    private List<ReplicaInfo> carriedOver(List<ReplicaInfo> members) {
+    private List<ReplicaInfo> carryOverPending(List<ReplicaInfo> members) {
         List<ReplicaInfo> all = new ArrayList<>();
-        for (ReplicaInfo replica : planned()) {
+        for (ReplicaInfo replica : plannedReplicas()) {
             members.stream()
                     .filter(member -> member.id() == replica.id())
                     .findFirst()
-                    .or(() -> before.replica(replica.id()).isPresent() ? Optional.empty() : Optional.of(replica))
+                    .or(() -> currentConfig.replica(replica.id()).isPresent() ? Optional.empty() : Optional.of(replica))
                     .ifPresent(all::add);
         }
         return all;
     }
 
-    private AdminResult.Standing awaitEra(long era) {
-        Poll poll = newPoll();
+    private AdminResult.EraStatus awaitEra(long era) {
+        PollingBackoff poll = newBackoff();
         do {
-            Optional<AdminResult.Standing> now = connection.recentStanding();
+            Optional<AdminResult.EraStatus> now = connection.recentEraStatus();
             if (now.isPresent() && now.get().number() >= era) {
                 return now.get();
             }
@@ -411,8 +413,8 @@ public final class Reconfiguration {
                 "the change was committed but has not taken effect yet" + connection.advice(Advice.ERA_DELAYED));
     }
 
-    private Poll newPoll() {
-        return new Poll("interrupted" + connection.advice(Advice.INTERRUPTED));
+    private PollingBackoff newBackoff() {
+        return new PollingBackoff("interrupted" + connection.advice(Advice.INTERRUPTED));
     }
 
     private static String restoreAdvice(List<Integer> unavailable) {

@@ -16,14 +16,14 @@ import java.util.stream.IntStream;
 public final class ServiceActivation {
     private final AdminConnection connection;
     private final String service;
-    private final ClusterConfig active;
+    private final ClusterConfig activeConfig;
     private final Map<Integer, ReplicaSummary> summaries;
 
     public ServiceActivation(AdminConnection connection, String service) {
         this.connection = connection;
         this.service = service;
-        this.active = connection.inForce(connection.standing());
-        this.summaries = connection.summaries(active);
+        this.activeConfig = connection.activeConfig(connection.eraStatus());
+        this.summaries = connection.replicaSummaries(activeConfig);
     }
 
     public int activeVersion() {
@@ -33,7 +33,7 @@ public final class ServiceActivation {
     private int activeVersion(String failure) {
         // Replicas that do not know the service would answer differently, and the answer is replicated state.
         requireInstalled(0, 0, failure);
-        return connection.serve(ServiceChange.query(service, AdminConnection.validUntilMillis()));
+        return connection.submitServiceChange(ServiceChange.query(service, AdminConnection.validUntilMillis()));
     }
 
     /** Activates the version, or only checks it in a dry run, and returns the version that was active before. */
@@ -47,7 +47,8 @@ public final class ServiceActivation {
         }
         requireInstalled(before, version, failure);
         if (!dryRun) {
-            connection.serve(new ServiceChange(service, before, version, AdminConnection.validUntilMillis()));
+            connection.submitServiceChange(
+                    new ServiceChange(service, before, version, AdminConnection.validUntilMillis()));
         }
         return before;
     }
@@ -55,7 +56,7 @@ public final class ServiceActivation {
     /** Fails unless every replica reports the service with all versions above {@code after}, up to {@code last}. */
     private void requireInstalled(int after, int last, String failure) {
         List<String> problems = new ArrayList<>();
-        for (ReplicaInfo replica : active.replicas()) {
+        for (ReplicaInfo replica : activeConfig.replicas()) {
             ReplicaSummary summary = summaries.get(replica.id());
             String name = "replica " + replica.id();
             if (summary == null) {

@@ -24,27 +24,28 @@ import java.util.Set;
  */
 public final class SettingsChanges {
     /** The first generation of clusters that have never run a release without settings. */
-    private static final int GENERATION = 2;
+    private static final int FIRST_SETTINGS_GENERATION = 2;
 
     private final AdminConnection connection;
 
     /** The replicas that may run an earlier release. */
-    private final List<Integer> unconfirmed;
+    private final List<Integer> possiblyOutdatedReplicas;
 
     public SettingsChanges(AdminConnection connection) {
         this.connection = connection;
-        if (ClusterIds.generation(connection.cluster().clusterId()) >= GENERATION) {
-            this.unconfirmed = List.of();
+        if (ClusterIds.generation(connection.cluster().clusterId()) >= FIRST_SETTINGS_GENERATION) {
+            this.possiblyOutdatedReplicas = List.of();
         } else {
-            ClusterConfig active = connection.inForce(connection.standing());
-            this.unconfirmed = unconfirmed(
+            ClusterConfig active = connection.activeConfig(connection.eraStatus());
+            this.possiblyOutdatedReplicas = possiblyOutdatedReplicas(
                     active.era().members().ids(),
-                    connection.summaries(active),
+                    connection.replicaSummaries(active),
                     active.quorum().faulty());
         }
     }
 
-    static List<Integer> unconfirmed(List<Integer> members, Map<Integer, ReplicaSummary> summaries, int faulty) {
+    static List<Integer> possiblyOutdatedReplicas(
+            List<Integer> members, Map<Integer, ReplicaSummary> summaries, int faulty) {
         long inUse = summaries.values().stream()
                 .filter(summary -> summary.settingsRevision() > 0)
                 .count();
@@ -57,7 +58,7 @@ public final class SettingsChanges {
     }
 
     public ClusterSettings read() {
-        return unconfirmed.isEmpty()
+        return possiblyOutdatedReplicas.isEmpty()
                 ? connection
                         .call(new AdminOperation.ReadSettings(), AdminResult.Settings.class)
                         .settings()
@@ -96,10 +97,11 @@ public final class SettingsChanges {
 
     private ClusterSettings change(
             ClusterSettings before, long limitBytes, Set<BuiltInService> disabled, boolean dryRun) {
-        if (!unconfirmed.isEmpty()) {
+        if (!possiblyOutdatedReplicas.isEmpty()) {
             throw new AdminException(
                     Reason.UNSAFE,
-                    "cannot change the settings: replicas " + unconfirmed + " are offline or run a release before"
+                    "cannot change the settings: replicas " + possiblyOutdatedReplicas
+                            + " are offline or run a release before"
                             + " 0.4.0. Upgrade and start them, then retry. Nothing was changed");
         }
         if (dryRun || (limitBytes == before.limitBytes() && disabled.equals(before.disabled()))) {

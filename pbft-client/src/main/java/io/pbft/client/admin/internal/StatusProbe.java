@@ -56,7 +56,7 @@ final class StatusProbe implements FrameHandler {
             try {
                 cluster.replicas().forEach(replica -> probes.add(new StatusProbe(replica, identity, threads, replies)));
                 probes.forEach(probe -> probe.transport.start());
-                Poll poll = new Poll("interrupted while waiting for the replicas");
+                PollingBackoff poll = new PollingBackoff("interrupted while waiting for the replicas");
                 boolean waiting = true;
                 while (waiting && !probes.stream().allMatch(StatusProbe::isFinished)) {
                     boolean quorum = replies.size() >= cluster.quorum().quorum();

@@ -51,7 +51,7 @@ public final class TimerChanges {
 
     /** Cancels all timers of a revoked client, or logs a warning if the replicas cannot do that yet. */
     void cancelAfterRevocation(int client) {
-        Optional<String> obstacle = obstacle();
+        Optional<String> obstacle = unsupportedReason();
         if (obstacle.isPresent()) {
             LOG.warn(
                     "Client {} is revoked, but any timers that it has set will still fire: {}, then revoke it again.",
@@ -75,21 +75,22 @@ public final class TimerChanges {
     }
 
     private void requireSupport() {
-        obstacle().ifPresent(obstacle -> {
+        unsupportedReason().ifPresent(obstacle -> {
             throw new AdminException(Reason.UNSAFE, "cannot manage timers: " + obstacle + ", then retry");
         });
     }
 
-    private Optional<String> obstacle() {
-        ClusterConfig active = connection.inForce(connection.standing());
-        return obstacle(connection.summaries(active), active.quorum().quorum());
+    private Optional<String> unsupportedReason() {
+        ClusterConfig active = connection.activeConfig(connection.eraStatus());
+        return unsupportedReason(
+                connection.replicaSummaries(active), active.quorum().quorum());
     }
 
     /**
      * Replicas up to 0.2.0 reject every batch with a timer operation. They cannot diverge, but they would stall until the next
      * checkpoint, and too many of them would stall the cluster.
      */
-    static Optional<String> obstacle(Map<Integer, ReplicaSummary> replicas, int quorum) {
+    static Optional<String> unsupportedReason(Map<Integer, ReplicaSummary> replicas, int quorum) {
         List<Integer> old = replicas.entrySet().stream()
                 .filter(replica -> !replica.getValue().managesTimers())
                 .map(Map.Entry::getKey)

@@ -3,12 +3,12 @@ package io.pbft.client.core.events;
 import io.pbft.client.core.Config;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
-import io.pbft.client.core.Replicas;
+import io.pbft.client.core.ReplicaTracker;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -30,39 +30,42 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 final class Horizon {
-    private static final long UNANSWERED = -1;
+    private static final long NO_REPLY = -1;
 
     /** The number of concurrent queries. Each needs its own ID, because a replica answers only the latest per ID. */
-    static final int IDS = 2;
+    static final int QUERY_ID_COUNT = 2;
 
     /** One query to all replicas, with their replies. Not thread-safe. */
-    static final class Question {
+    static final class Query {
         final long number;
         private final long id;
         private final Quorum quorum;
-        private long askedTick;
+        private long sentTick;
 
-        /** Each replica's last executed sequence number, or {@link #UNANSWERED}. */
-        private final long[] executed;
+        /** Each replica's last executed sequence number, or {@link #NO_REPLY}. */
+        private final long[] executedByReplica;
 
-        private Question(long number, long id, Replicas replicas, long askedTick) {
+        private Query(long number, long id, ReplicaTracker replicas, long sentTick) {
             this.number = number;
             this.id = id;
             this.quorum = replicas.quorum();
-            this.askedTick = askedTick;
-            this.executed = new long[replicas.end()];
+            this.sentTick = sentTick;
+            this.executedByReplica = new long[replicas.idLimit()];
             // Query 0 is a placeholder that counts as answered.
-            Arrays.fill(executed, number == 0 ? 0 : UNANSWERED);
+            Arrays.fill(executedByReplica, number == 0 ? 0 : NO_REPLY);
         }
 
-        boolean isAnswered() {
-            return Arrays.stream(executed).filter(seq -> seq != UNANSWERED).count() >= quorum.quorum();
+        boolean hasQuorum() {
+            return Arrays.stream(executedByReplica)
+                            .filter(seq -> seq != NO_REPLY)
+                            .count()
+                    >= quorum.quorum();
         }
 
-        /** Returns the horizon for this query. Requires {@link #isAnswered}. */
-        long seq() {
-            return Arrays.stream(executed)
-                    .filter(seq -> seq != UNANSWERED)
+        /** Returns the horizon for this query. Requires {@link #hasQuorum}. */
+        long horizonSeq() {
+            return Arrays.stream(executedByReplica)
+                    .filter(seq -> seq != NO_REPLY)
                     .sorted()
                     .skip(quorum.quorum() - 1L)
                     .findFirst()
@@ -70,8 +73,8 @@ final class Horizon {
         }
 
         /** Returns a sequence number that at least one correct replica has executed. */
-        long reached() {
-            return Arrays.stream(executed)
+        long weakQuorumSeq() {
+            return Arrays.stream(executedByReplica)
                     .map(seq -> -seq)
                     .sorted()
                     .map(seq -> -seq)
@@ -82,64 +85,64 @@ final class Horizon {
     }
 
     private final Supplier<Config> config;
-    private final Replicas replicas;
+    private final ReplicaTracker replicas;
     private final long firstId;
 
-    private Question last;
+    private Query latestQuery;
 
     /** An earlier query that is still open because some replicas have not replied. */
-    private @Nullable Question slow;
+    private @Nullable Query slowQuery;
 
     /** The highest sequence number that a correct replica is known to have executed, across all queries. */
-    private long reached;
+    private long executedSeq;
 
     /** Whether a query is needed that starts later than the latest one. */
-    private boolean again;
+    private boolean newQueryNeeded;
 
-    /** @param firstId the first of {@link #IDS} consecutive IDs that are reserved for this instance */
-    Horizon(Supplier<Config> config, Replicas replicas, long firstId) {
+    /** @param firstId the first of {@link #QUERY_ID_COUNT} consecutive IDs that are reserved for this instance */
+    Horizon(Supplier<Config> config, ReplicaTracker replicas, long firstId) {
         this.config = config;
         this.replicas = replicas;
         this.firstId = firstId;
-        this.last = new Question(0, firstId, replicas, 0);
+        this.latestQuery = new Query(0, firstId, replicas, 0);
     }
 
     /** Discards all replies, so that the latest query is repeated for the new membership. */
-    void regroup() {
-        slow = null;
-        last = new Question(last.number, last.id, replicas, last.askedTick);
+    void switchMembership() {
+        slowQuery = null;
+        latestQuery = new Query(latestQuery.number, latestQuery.id, replicas, latestQuery.sentTick);
     }
 
-    boolean isAnswerTo(long askedId) {
-        return askedId >= firstId && askedId < firstId + IDS;
+    boolean ownsQueryId(long askedId) {
+        return askedId >= firstId && askedId < firstId + QUERY_ID_COUNT;
     }
 
     /** Requests a new query as soon as possible, and returns its number. */
-    long wantLater(long tick, Effects out) {
-        again = true;
-        long next = last.number + 1;
-        askAgain(tick, out);
+    long requestNewQuery(long tick, Effects out) {
+        newQueryNeeded = true;
+        long next = latestQuery.number + 1;
+        startQueryIfNeeded(tick, out);
         return next;
     }
 
     /** Starts a new query periodically, and retransmits the unanswered ones. */
     void tick(long tick, Effects out) {
-        if (tick - last.askedTick >= config.get().retransmitTicks()) {
-            if (last.isAnswered()) {
-                again = true;
+        if (tick - latestQuery.sentTick >= config.get().retransmitTicks()) {
+            if (latestQuery.hasQuorum()) {
+                newQueryNeeded = true;
             } else {
-                repeat(last, tick, out);
+                broadcastQuery(latestQuery, tick, out);
             }
         }
-        if (slow != null && tick - slow.askedTick >= 2L * config.get().retransmitTicks()) {
-            repeat(slow, tick, out);
+        if (slowQuery != null && tick - slowQuery.sentTick >= 2L * config.get().retransmitTicks()) {
+            broadcastQuery(slowQuery, tick, out);
         }
-        askAgain(tick, out);
+        startQueryIfNeeded(tick, out);
     }
 
-    private void repeat(Question question, long tick, Effects out) {
-        question.askedTick = tick;
-        for (int replica : replicas.allUp()) {
+    private void broadcastQuery(Query question, long tick, Effects out) {
+        question.sentTick = tick;
+        for (int replica : replicas.connectedIds()) {
             send(question, replica, out);
         }
     }
@@ -148,41 +151,42 @@ final class Horizon {
      * Starts the next query if one is needed and the latest has a quorum of replies. Waits briefly for all reachable
      * replicas first, because the earliest replies may include an inflated value.
      */
-    void askAgain(long tick, Effects out) {
-        boolean heard = replicas.allUp().stream().noneMatch(replica -> last.executed[replica] == UNANSWERED);
-        if (!again
-                || !last.isAnswered()
-                || (!heard && tick - last.askedTick < config.get().fetchTicks())) {
+    void startQueryIfNeeded(long tick, Effects out) {
+        boolean heard = replicas.connectedIds().stream()
+                .noneMatch(replica -> latestQuery.executedByReplica[replica] == NO_REPLY);
+        if (!newQueryNeeded
+                || !latestQuery.hasQuorum()
+                || (!heard && tick - latestQuery.sentTick < config.get().fetchDelayTicks())) {
             return;
         }
-        again = false;
-        if (slow == null && !isReached(last)) {
-            slow = last;
+        newQueryNeeded = false;
+        if (slowQuery == null && !isReached(latestQuery)) {
+            slowQuery = latestQuery;
         }
-        long id = slow == null || slow.id != firstId ? firstId : firstId + 1;
-        last = new Question(last.number + 1, id, replicas, tick);
-        out.add(new Effect.AsksHorizon(last.number));
-        repeat(last, tick, out);
+        long id = slowQuery == null || slowQuery.id != firstId ? firstId : firstId + 1;
+        latestQuery = new Query(latestQuery.number + 1, id, replicas, tick);
+        out.add(new Effect.HorizonQueryStarted(latestQuery.number));
+        broadcastQuery(latestQuery, tick, out);
     }
 
-    private boolean isReached(Question question) {
-        return question.isAnswered() && question.seq() <= reached;
+    private boolean isReached(Query question) {
+        return question.hasQuorum() && question.horizonSeq() <= executedSeq;
     }
 
-    void onUp(int replica, Effects out) {
-        if (slow != null) {
-            send(slow, replica, out);
+    void onReplicaConnected(int replica, Effects out) {
+        if (slowQuery != null) {
+            send(slowQuery, replica, out);
         }
-        if (last.number > 0) {
-            send(last, replica, out);
+        if (latestQuery.number > 0) {
+            send(latestQuery, replica, out);
         }
     }
 
-    private void send(Question question, int replica, Effects out) {
-        if (question.executed[replica] == UNANSWERED) {
+    private void send(Query question, int replica, Effects out) {
+        if (question.executedByReplica[replica] == NO_REPLY) {
             out.add(new Effect.Send(
                     replica,
-                    new Follow(
+                    new SubscribeRequest(
                             question.id,
                             question.number,
                             Bytes.EMPTY,
@@ -196,17 +200,17 @@ final class Horizon {
     }
 
     /** Records a replica's first reply to an open query and returns that query. Returns empty for any other reply. */
-    Optional<Question> onAnswer(int from, Events answer) {
-        Question asked = slow != null && slow.number == answer.nonce() ? slow : last;
-        if (asked.number != answer.nonce() || asked.executed[from] != UNANSWERED) {
+    Optional<Query> onReply(int from, Events answer) {
+        Query asked = slowQuery != null && slowQuery.number == answer.nonce() ? slowQuery : latestQuery;
+        if (asked.number != answer.nonce() || asked.executedByReplica[from] != NO_REPLY) {
             return Optional.empty();
         }
-        asked.executed[from] = answer.upTo().seq();
-        if (asked.isAnswered()) {
-            reached = Math.max(reached, asked.reached());
+        asked.executedByReplica[from] = answer.upTo().seq();
+        if (asked.hasQuorum()) {
+            executedSeq = Math.max(executedSeq, asked.weakQuorumSeq());
         }
-        if (slow != null && isReached(slow)) {
-            slow = null;
+        if (slowQuery != null && isReached(slowQuery)) {
+            slowQuery = null;
         }
         return Optional.of(asked);
     }

@@ -13,7 +13,7 @@ class SettingsChangesTest {
     private static final ReplicaSummary CHANGED = new ReplicaSummary(true, Map.of(), true, 1);
 
     private static List<Integer> unconfirmed(Map<Integer, ReplicaSummary> summaries) {
-        return SettingsChanges.unconfirmed(List.of(0, 1, 2, 3), summaries, 1);
+        return SettingsChanges.possiblyOutdatedReplicas(List.of(0, 1, 2, 3), summaries, 1);
     }
 
     @Test

@@ -12,10 +12,11 @@ class TimerChangesTest {
 
     @Test
     void timerOperationsNeedAQuorumOfNewReplicasAndNoOldOne() {
-        assertThat(TimerChanges.obstacle(Map.of(0, NEW, 1, NEW, 2, NEW), 3)).isEmpty();
-        assertThat(TimerChanges.obstacle(Map.of(0, NEW, 1, NEW), 3).orElseThrow())
+        assertThat(TimerChanges.unsupportedReason(Map.of(0, NEW, 1, NEW, 2, NEW), 3))
+                .isEmpty();
+        assertThat(TimerChanges.unsupportedReason(Map.of(0, NEW, 1, NEW), 3).orElseThrow())
                 .contains("only 2 replicas");
-        assertThat(TimerChanges.obstacle(Map.of(0, NEW, 1, NEW, 2, NEW, 3, OLD), 3)
+        assertThat(TimerChanges.unsupportedReason(Map.of(0, NEW, 1, NEW, 2, NEW, 3, OLD), 3)
                         .orElseThrow())
                 .contains("replicas [3]");
     }

@@ -35,42 +35,42 @@ public final class Checkpoints {
     private final ReplicaState state;
     private final Execution execution;
     private final CheckpointVotes votes;
-    private final DivergenceRecovery split;
+    private final DivergenceRecovery divergence;
     private final StateTransferTrigger transfer;
     private final EraBoundary boundary;
 
     /** The root of every CHECKPOINT that this replica has promised above the stable checkpoint. */
-    private final TreeMap<Long, Digest> vouched = new TreeMap<>();
+    private final TreeMap<Long, Digest> signedRoots = new TreeMap<>();
 
-    /** See {@link #await}. */
-    private long awaitedOutside;
+    /** See {@link #awaitStable}. */
+    private long externallyAwaitedSeq;
 
     /** A stable checkpoint that this replica has executed up to, but whose local snapshot is not durable yet. */
-    private @Nullable CheckpointCertificate settling;
+    private @Nullable CheckpointCertificate pendingStable;
 
     public Checkpoints(ReplicaState state, Execution execution) {
         this.state = state;
         this.execution = execution;
         this.votes = new CheckpointVotes(state.config::isCheckpoint);
-        this.split = new DivergenceRecovery(state, votes);
+        this.divergence = new DivergenceRecovery(state, votes);
         this.transfer = new StateTransferTrigger(state, execution, votes);
         this.boundary = new EraBoundary(state, transfer);
     }
 
     /** Signs a checkpoint that has become durable locally. */
     public void onSnapshotTaken(Input.SnapshotTaken taken, Effects out) {
-        execution.snapshotTaken(taken.seq());
-        CheckpointCertificate begun = settling;
+        execution.onSnapshotTaken(taken.seq());
+        CheckpointCertificate begun = pendingStable;
         if (begun != null && begun.seq() == taken.seq() && !transfer.isReplacingState()) {
-            settle(begun, taken.root(), out);
+            confirmPendingStable(begun, taken.root(), out);
             return;
         }
         if (taken.seq() <= state.lowWaterMark() || transfer.isReplacingState()) {
-            state.ignore(IgnoreReason.LOCAL_CHECKPOINT_OUTDATED);
+            state.countIgnored(IgnoreReason.LOCAL_CHECKPOINT_OUTDATED);
             return;
         }
         state.localCheckpoints.add(taken.seq(), taken.root());
-        vouch(taken.seq(), taken.root(), out);
+        signCheckpoint(taken.seq(), taken.root(), out);
         CheckpointCertificate certificate = votes.certificate(taken.seq(), state.quorum.quorum());
         if (certificate == null) {
             certificate = transfer.certificateAt(taken.seq());
@@ -81,32 +81,33 @@ public final class Checkpoints {
     }
 
     /** Compares the local snapshot, which is now durable, with the stable checkpoint that the view started from. */
-    private void settle(CheckpointCertificate certificate, Digest root, Effects out) {
-        settling = null;
+    private void confirmPendingStable(CheckpointCertificate certificate, Digest root, Effects out) {
+        pendingStable = null;
         if (root.equals(certificate.state())) {
             state.localCheckpoints.add(certificate.seq(), root);
             onStableAndDurable(certificate, out);
         } else {
-            diverged(certificate, root, out);
+            onDivergence(certificate, root, out);
         }
     }
 
     /**
      * Promises at most one CHECKPOINT per sequence number, even if the state later proved incorrect and was replaced.
      */
-    private void vouch(long seq, Digest root, Effects out) {
-        boolean early = seq == state.eraBoundary() && !DivergenceRecovery.leadsToBorder(state, state.lowWaterMark());
+    private void signCheckpoint(long seq, Digest root, Effects out) {
+        boolean early =
+                seq == state.eraBoundary() && !DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark());
         if (!state.isRejoining()
                 && !early
                 && DivergenceRecovery.mayHaveCheckpoint(state, seq)
-                && vouched.putIfAbsent(seq, root) == null) {
+                && signedRoots.putIfAbsent(seq, root) == null) {
             Checkpoint checkpoint = new Checkpoint(
                     seq,
                     root,
                     state.self,
                     state.config.era().number(),
-                    state.registry.plans().borderAt(seq));
-            out.add(new Effect.Bind(new Promise.Vouch(checkpoint)));
+                    state.registry.plans().boundaryAt(seq));
+            out.add(new Effect.JournalAndSend(new Promise.SendCheckpoint(checkpoint)));
         }
     }
 
@@ -115,16 +116,16 @@ public final class Checkpoints {
      * CHECKPOINT, or may just have finished rejoining. If the quorum needs its vote, the window cannot advance without
      * it.
      */
-    public void vouchForOpen(Effects out) {
-        state.localCheckpoints.forEachAbove(state.lowWaterMark(), (seq, root) -> vouch(seq, root, out));
+    public void signUnstableCheckpoints(Effects out) {
+        state.localCheckpoints.forEachAbove(state.lowWaterMark(), (seq, root) -> signCheckpoint(seq, root, out));
     }
 
     public void onCheckpoint(Signed<Checkpoint> vote, Effects out) {
         Checkpoint checkpoint = vote.statement();
         if (checkpoint.seq() <= state.lowWaterMark()) {
-            state.ignore(IgnoreReason.CHECKPOINT_OUTDATED);
+            state.countIgnored(IgnoreReason.CHECKPOINT_OUTDATED);
         } else if (!DivergenceRecovery.mayHaveCheckpoint(state, checkpoint.seq())) {
-            state.ignore(IgnoreReason.CHECKPOINT_INVALID_SEQUENCE_NUMBER);
+            state.countIgnored(IgnoreReason.CHECKPOINT_INVALID_SEQUENCE_NUMBER);
         } else {
             Signed<Checkpoint> earlier = votes.add(vote);
             if (earlier != null) {
@@ -141,34 +142,34 @@ public final class Checkpoints {
     /** Handles the proof that a checkpoint is stable. */
     public void onCertificate(CheckpointCertificate certificate, Effects out) {
         if (certificate.seq() <= state.lowWaterMark()) {
-            state.ignore(IgnoreReason.CHECKPOINT_CERTIFICATE_OUTDATED);
+            state.countIgnored(IgnoreReason.CHECKPOINT_CERTIFICATE_OUTDATED);
             return;
         }
         state.learnStableCheckpoint(certificate);
-        Digest own = own(certificate.seq());
+        Digest own = localRoot(certificate.seq());
         if (own == null) {
             transfer.onCertificateAhead(certificate);
         } else if (own.equals(certificate.state())) {
             makeStable(certificate, out);
         } else {
-            diverged(certificate, own, out);
+            onDivergence(certificate, own, out);
         }
     }
 
     /**
      * Returns the root of the local checkpoint at {@code seq}, or null if there is none or the state is being replaced.
      */
-    private @Nullable Digest own(long seq) {
+    private @Nullable Digest localRoot(long seq) {
         return transfer.isReplacingState() ? null : state.localCheckpoints.root(seq);
     }
 
-    private void diverged(CheckpointCertificate certificate, Digest own, Effects out) {
-        state.note(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "the local state digest is " + own);
+    private void onDivergence(CheckpointCertificate certificate, Digest own, Effects out) {
+        state.reportEvent(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "the local state digest is " + own);
         transfer.request(certificate);
         if (certificate.seq() > state.lowWaterMark()) {
-            moveWindowAhead(certificate, out);
+            moveWindowWithoutState(certificate, out);
         }
-        beginInstall(out);
+        startPendingTransfer(out);
     }
 
     /**
@@ -180,14 +181,14 @@ public final class Checkpoints {
         if (certificate.seq() <= state.lowWaterMark()) {
             return;
         }
-        Digest own = own(certificate.seq());
+        Digest own = localRoot(certificate.seq());
         if (own != null && own.equals(certificate.state())) {
             makeStable(certificate, out);
         } else if (own == null && transfer.expectsLocalCheckpoint(certificate.seq()) && !transfer.isReplacingState()) {
-            moveWindowAhead(certificate, out);
-            settling = certificate;
+            moveWindowWithoutState(certificate, out);
+            pendingStable = certificate;
         } else {
-            install(certificate, out);
+            fetchState(certificate, out);
         }
     }
 
@@ -198,60 +199,60 @@ public final class Checkpoints {
 
     /** Runs once the state of the last stable checkpoint is durable locally. */
     private void onStableAndDurable(CheckpointCertificate certificate, Effects out) {
-        out.add(new Effect.Truncate(certificate));
-        state.note(
+        out.add(new Effect.TruncateJournal(certificate));
+        state.reportEvent(
                 out,
                 CoreEvent.CHECKPOINT_STABLE,
                 certificate.seq(),
                 certificate.state().toString());
-        vouchForBorder(out);
-        boundary.crossIfReached(out);
+        signBoundaryCheckpoint(out);
+        boundary.endEraIfReached(out);
     }
 
     /** Signs the checkpoint at the era boundary as soon as the local state is known to be correct. */
-    private void vouchForBorder(Effects out) {
-        Digest own = own(state.eraBoundary());
+    private void signBoundaryCheckpoint(Effects out) {
+        Digest own = localRoot(state.eraBoundary());
         if (own != null && state.eraBoundary() > state.lowWaterMark()) {
-            vouch(state.eraBoundary(), own, out);
+            signCheckpoint(state.eraBoundary(), own, out);
         }
     }
 
     /** Handles the proof that the peers have moved to the next era. */
-    public void onLink(Link link, Effects out) {
-        boundary.onLink(link, out);
+    public void onTransitionProof(Link link, Effects out) {
+        boundary.onTransitionProof(link, out);
     }
 
     /**
      * Advances the window before the state is available. The proof is persisted, because later promises may lie above
      * the old window and must survive a restart.
      */
-    private void moveWindowAhead(CheckpointCertificate certificate, Effects out) {
+    private void moveWindowWithoutState(CheckpointCertificate certificate, Effects out) {
         moveWindow(certificate);
-        out.add(new Effect.KeepProof(certificate));
+        out.add(new Effect.PersistStableProof(certificate));
     }
 
     private void moveWindow(CheckpointCertificate certificate) {
         state.advanceLowWaterMark(certificate);
-        state.log.archive().dropUpTo(certificate.seq() - transfer.decisionsKept(), certificate.seq());
+        state.log.archive().dropUpTo(certificate.seq() - transfer.retainedDecisionCount(), certificate.seq());
         state.localCheckpoints.discardBelow(certificate.seq());
         votes.dropUpTo(certificate.seq());
-        vouched.headMap(certificate.seq(), true).clear();
-        if (settling != null && settling.seq() < certificate.seq()) {
-            settling = null;
+        signedRoots.headMap(certificate.seq(), true).clear();
+        if (pendingStable != null && pendingStable.seq() < certificate.seq()) {
+            pendingStable = null;
         }
         transfer.onWindowMoved(certificate.seq());
     }
 
-    private void install(CheckpointCertificate certificate, Effects out) {
+    private void fetchState(CheckpointCertificate certificate, Effects out) {
         transfer.request(certificate);
-        moveWindowAhead(certificate, out);
-        beginInstall(out);
+        moveWindowWithoutState(certificate, out);
+        startPendingTransfer(out);
     }
 
     /** Starts the pending state transfer, unless a batch is still executing on the old state. */
-    public void beginInstall(Effects out) {
+    public void startPendingTransfer(Effects out) {
         if (transfer.start(out)) {
-            settling = null;
+            pendingStable = null;
         }
     }
 
@@ -261,23 +262,23 @@ public final class Checkpoints {
         if (target == null
                 || target.seq() != installed.seq()
                 || (target.seq() > 0 && !target.state().equals(installed.root()))) {
-            state.ignore(IgnoreReason.INSTALLED_STATE_OUTDATED);
+            state.countIgnored(IgnoreReason.INSTALLED_STATE_OUTDATED);
             return;
         }
         state.finishStateTransfer(installed.seq());
-        execution.restart(installed.seq(), installed.root(), installed.system());
+        execution.resetToCheckpoint(installed.seq(), installed.root(), installed.systemEntries());
         if (state.lowWaterMark() == target.seq() && target.seq() > 0) {
-            out.add(new Effect.Truncate(target));
-            boundary.crossIfReached(out);
+            out.add(new Effect.TruncateJournal(target));
+            boundary.endEraIfReached(out);
         }
-        state.note(
+        state.reportEvent(
                 out,
                 CoreEvent.STATE_TRANSFER_FINISHED,
                 installed.seq(),
                 installed.root().toString());
         if (installed.seq() > state.lowWaterMark()) {
-            split.allowRollback();
-            vouchForOpen(out);
+            divergence.allowRollback();
+            signUnstableCheckpoints(out);
             CheckpointCertificate proven = votes.certificate(installed.seq(), state.quorum.quorum());
             if (proven != null) {
                 onCertificate(proven, out);
@@ -291,12 +292,12 @@ public final class Checkpoints {
      * @param idle whether nothing was executed in the interval
      * @param behind whether a correct replica has executed further
      */
-    public void interval(boolean idle, boolean behind, Effects out) {
+    public void onStatusInterval(boolean idle, boolean behind, Effects out) {
         transfer.onInterval(idle);
-        boolean apart = votes.split(state.quorum.quorum(), Long.MAX_VALUE) != null;
+        boolean apart = votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) != null;
         state.updateDivergence(apart, idle);
-        if (!transfer.isReplacingState() && split.shouldRollBack(idle, peersLackOwnCheckpoint(), out)) {
-            state.note(
+        if (!transfer.isReplacingState() && divergence.shouldRollBack(idle, peersLackLocalCheckpoint(), out)) {
+            state.reportEvent(
                     out,
                     CoreEvent.WENT_BACK,
                     state.lowWaterMark(),
@@ -313,7 +314,7 @@ public final class Checkpoints {
     private void fetchWithoutMovingWindow(CheckpointCertificate target, Effects out) {
         transfer.resetIdleIntervals();
         transfer.request(target);
-        beginInstall(out);
+        startPendingTransfer(out);
     }
 
     /**
@@ -321,20 +322,20 @@ public final class Checkpoints {
      * produced a different state than it last signed, or if peers have since signed a sequence number at which it took
      * no checkpoint.
      */
-    private boolean peersLackOwnCheckpoint() {
-        if (state.isRejoining() || execution.takesSnapshots()) {
+    private boolean peersLackLocalCheckpoint() {
+        if (state.isRejoining() || execution.isWritingSnapshot()) {
             return false;
         }
-        long signed = vouched.isEmpty() ? state.lowWaterMark() : vouched.lastKey();
-        return hasAnotherState() || votes.othersVouched(state.self, signed, state.lastExecuted());
+        long signed = signedRoots.isEmpty() ? state.lowWaterMark() : signedRoots.lastKey();
+        return differsFromSignedRoot() || votes.hasPeerVoteIn(state.self, signed, state.lastExecuted());
     }
 
     /**
      * Returns whether the latest local checkpoint that this replica signed now has a different root than the signed
      * one.
      */
-    private boolean hasAnotherState() {
-        for (Map.Entry<Long, Digest> signed : vouched.descendingMap().entrySet()) {
+    private boolean differsFromSignedRoot() {
+        for (Map.Entry<Long, Digest> signed : signedRoots.descendingMap().entrySet()) {
             Digest own = state.localCheckpoints.root(signed.getKey());
             if (own != null) {
                 return !own.equals(signed.getValue());
@@ -345,12 +346,12 @@ public final class Checkpoints {
 
     /** Returns the replicas that signed a different state than this replica, as long as no state has a quorum. */
     public List<Concern> concerns() {
-        CheckpointVotes.@Nullable Split found =
-                state.statesDiffer() ? votes.split(state.quorum.quorum(), Long.MAX_VALUE) : null;
+        CheckpointVotes.@Nullable Divergence found =
+                state.statesDiffer() ? votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) : null;
         if (found == null) {
             return List.of();
         }
-        return found.states().values().stream()
+        return found.signersByState().values().stream()
                 .filter(same -> !same.contains(state.self))
                 .flatMap(List::stream)
                 .sorted()
@@ -362,24 +363,25 @@ public final class Checkpoints {
      * Records that an external task is waiting for a stable checkpoint at or above {@code seq}. Further calls are
      * ignored until that checkpoint is stable.
      */
-    public void await(long seq) {
-        if (awaitedOutside <= state.lowWaterMark()) {
-            awaitedOutside = seq;
+    public void awaitStable(long seq) {
+        if (externallyAwaitedSeq <= state.lowWaterMark()) {
+            externallyAwaitedSeq = seq;
         }
     }
 
     /**
      * Returns the stable checkpoint that divergence recovery or an external task is waiting for, or 0 if there is none.
      */
-    public long awaited() {
-        return Math.max(split.awaited(), awaitedOutside > state.lowWaterMark() ? awaitedOutside : 0);
+    public long awaitedSeq() {
+        return Math.max(
+                divergence.awaitedSeq(), externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
     }
 
     /** Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing. */
     public void tick(Effects out) {
         CheckpointCertificate target = transfer.stableTarget();
         if (target != null) {
-            install(target, out);
+            fetchState(target, out);
         }
     }
 
@@ -387,8 +389,8 @@ public final class Checkpoints {
      * Resends this replica's CHECKPOINTs that are not stable yet. The latest one is not enough: after a divergence, a
      * restarted replica may need an earlier sequence number to see a quorum of votes.
      */
-    public void repeatOwn(Effects out) {
-        vouchForBorder(out);
+    public void resendCheckpoints(Effects out) {
+        signBoundaryCheckpoint(out);
         votes.of(state.self).forEach(vote -> out.add(new Effect.Broadcast(vote)));
     }
 
@@ -402,18 +404,18 @@ public final class Checkpoints {
         if (begun.seq() > state.lowWaterMark()) {
             state.advanceLowWaterMark(begun);
             // The next NEW-VIEW replaces this one in the journal and may start from an earlier checkpoint.
-            out.add(new Effect.KeepProof(begun));
+            out.add(new Effect.PersistStableProof(begun));
         }
         for (Signed<Checkpoint> vote : recovered.checkpoints()) {
             if (vote.statement().seq() > state.lowWaterMark()) {
                 Signed<Checkpoint> earlier = votes.add(vote);
                 InvariantViolation.check(
                         earlier == null, "the journal contains two CHECKPOINTs for one sequence number");
-                vouched.put(vote.statement().seq(), vote.statement().state());
+                signedRoots.put(vote.statement().seq(), vote.statement().state());
             }
         }
         if (recovered.holdsStable() && recovered.stateSeq() > state.lowWaterMark()) {
-            split.allowRollback();
+            divergence.allowRollback();
         }
         boolean wrong = state.lowWaterMark() > 0
                 && recovered.stateSeq() == state.lowWaterMark()
@@ -421,7 +423,7 @@ public final class Checkpoints {
         if (state.lowWaterMark() > recovered.stateSeq() || wrong) {
             transfer.request(state.stableCheckpoint());
         }
-        vouchForOpen(out);
-        boundary.crossIfReached(out);
+        signUnstableCheckpoints(out);
+        boundary.endEraIfReached(out);
     }
 }

@@ -25,34 +25,35 @@ final class EraBoundary {
      * Ends the era once the boundary checkpoint is stable and its state is durable locally. A replica that is not a
      * member of the next era stays in this era to serve peers that have not reached the boundary.
      */
-    void crossIfReached(Effects out) {
-        Plan.Approved next = state.registry.plans().following();
+    void endEraIfReached(Effects out) {
+        Plan.Approved next = state.registry.plans().nextPlan();
         if (next == null
-                || !state.stableCheckpoint().isBorder()
+                || !state.stableCheckpoint().isEraBoundary()
                 || state.lastExecuted() != state.lowWaterMark()
                 || transfer.isReplacingState()) {
             return;
         }
-        cross(new Link(next, state.stableCheckpoint()), out);
+        endEra(new Link(next, state.stableCheckpoint()), out);
     }
 
     /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
-    void onLink(Link link, Effects out) {
+    void onTransitionProof(Link link, Effects out) {
         if (link.plan().plan().era() == state.config.era().number() + 1) {
-            cross(link, out);
+            endEra(link, out);
         } else {
-            state.ignore(IgnoreReason.LINK_NOT_NEXT_ERA);
+            state.countIgnored(IgnoreReason.LINK_NOT_NEXT_ERA);
         }
     }
 
-    private void cross(Link link, Effects out) {
+    private void endEra(Link link, Effects out) {
         long era = link.plan().plan().era();
         if (link.plan().plan().members().has(state.self)) {
-            state.note(out, CoreEvent.ERA_ENDED, link.border().seq(), "era " + era + " follows");
-            out.add(new Effect.Cross(link));
+            state.reportEvent(out, CoreEvent.ERA_ENDED, link.border().seq(), "era " + era + " follows");
+            out.add(new Effect.EnterNextEra(link));
         } else if (!removed) {
             removed = true;
-            state.note(out, CoreEvent.REMOVED, link.border().seq(), "this replica is not a member of era " + era);
+            state.reportEvent(
+                    out, CoreEvent.REMOVED, link.border().seq(), "this replica is not a member of era " + era);
         }
     }
 }

@@ -31,7 +31,7 @@ public final class IdleCheckpointTrigger {
     private final int intervalTicks;
 
     /** The checkpoint that each replica reports that it is waiting for, or 0 for none. */
-    private final long[] awaited;
+    private final long[] awaitedSeqs;
 
     /** Consecutive status intervals for which each replica has waited for a checkpoint that is not stable yet. */
     private final long[] waitedIntervals;
@@ -39,42 +39,43 @@ public final class IdleCheckpointTrigger {
     private final long[] credit;
 
     /**
-     * The sequence numbers granted in the last interval of the window that starts at {@link #grantedAt}, each with the
+     * The sequence numbers granted in the last interval of the window that starts at {@link #grantsLowWaterMark}, each with the
      * replica that requested it.
      */
-    private final TreeMap<Long, Integer> granted = new TreeMap<>();
+    private final TreeMap<Long, Integer> grantsBySeq = new TreeMap<>();
 
-    private long grantedAt;
+    private long grantsLowWaterMark;
 
     public IdleCheckpointTrigger(ReplicaState state) {
         this.state = state;
         this.creditMax = 2L * state.parameters.window() + state.parameters.checkpointInterval();
         this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
-        this.awaited = new long[state.members.end()];
-        this.waitedIntervals = new long[state.members.end()];
-        this.credit = new long[state.members.end()];
+        this.awaitedSeqs = new long[state.members.idLimit()];
+        this.waitedIntervals = new long[state.members.idLimit()];
+        this.credit = new long[state.members.idLimit()];
         Arrays.fill(credit, creditMax);
     }
 
     /**
      * Records that {@code replica} is waiting for a stable checkpoint at or above {@code seq}, or for none if it is 0.
      */
-    public void awaits(int replica, long seq) {
-        awaited[replica] = seq;
+    public void setAwaitedSeq(int replica, long seq) {
+        awaitedSeqs[replica] = seq;
     }
 
     public void tick() {
         if (state.tick() % intervalTicks == 0) {
             for (int replica = 0; replica < credit.length; replica++) {
                 credit[replica] = Math.min(creditMax, credit[replica] + 1);
-                waitedIntervals[replica] = awaited[replica] > state.lowWaterMark() ? waitedIntervals[replica] + 1 : 0;
+                waitedIntervals[replica] =
+                        awaitedSeqs[replica] > state.lowWaterMark() ? waitedIntervals[replica] + 1 : 0;
             }
         }
     }
 
     /** Returns whether to order a null request at {@code seq}. If so, the waiting replica is charged one credit. */
-    public boolean isDue(long seq) {
-        boolean quiet = state.tick() - state.progress.lastTick() >= (long) QUIET_INTERVALS * intervalTicks;
+    public boolean tryGrantNullRequest(long seq) {
+        boolean quiet = state.tick() - state.progress.lastProgressTick() >= (long) QUIET_INTERVALS * intervalTicks;
         for (int replica = 0; replica < credit.length; replica++) {
             // While states differ no checkpoint becomes stable, so the rest of the window is reserved for clients.
             boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer();
@@ -82,7 +83,8 @@ public final class IdleCheckpointTrigger {
                 continue;
             }
             // A correct replica never waits for a checkpoint that the maximum credit cannot reach.
-            boolean waits = awaited[replica] - seq <= creditMax && seq <= state.config.checkpointFrom(awaited[replica]);
+            boolean waits =
+                    awaitedSeqs[replica] - seq <= creditMax && seq <= state.config.checkpointFrom(awaitedSeqs[replica]);
             if (waits && credit[replica] > 0) {
                 credit[replica]--;
                 return true;
@@ -95,12 +97,12 @@ public final class IdleCheckpointTrigger {
      * Returns whether to order a null request at {@code seq} in the last interval of the window, because a replica
      * needs an extra checkpoint to test whether the states agree again ({@link DivergenceRecovery}).
      */
-    public boolean isExtraCheckpoint(long seq) {
-        return seq > DivergenceRecovery.usualEnd(state) && isWanted(seq) && isGranted(seq);
+    public boolean tryGrantExtraCheckpoint(long seq) {
+        return seq > DivergenceRecovery.proposalLimit(state) && isAwaited(seq) && tryGrant(seq);
     }
 
-    private boolean isWanted(long seq) {
-        return Arrays.stream(awaited).anyMatch(wanted -> wanted == seq);
+    private boolean isAwaited(long seq) {
+        return Arrays.stream(awaitedSeqs).anyMatch(wanted -> wanted == seq);
     }
 
     /**
@@ -108,21 +110,21 @@ public final class IdleCheckpointTrigger {
      * share of these sequence numbers, which every other replica tracks. A Byzantine backup, a Byzantine primary or a
      * long series of view changes therefore cannot spend more than that share.
      */
-    public boolean isGranted(long seq) {
-        if (grantedAt != state.lowWaterMark()) {
-            grantedAt = state.lowWaterMark();
-            granted.clear();
+    public boolean tryGrant(long seq) {
+        if (grantsLowWaterMark != state.lowWaterMark()) {
+            grantsLowWaterMark = state.lowWaterMark();
+            grantsBySeq.clear();
         }
-        if (granted.containsKey(seq)) {
+        if (grantsBySeq.containsKey(seq)) {
             return true;
         }
         if (seq >= state.eraBoundary()) {
             return false;
         }
         int share = Math.max(1, state.parameters.checkpointInterval() / state.quorum.replicas());
-        for (int replica = 0; replica < awaited.length; replica++) {
-            if (awaited[replica] == seq && Collections.frequency(granted.values(), replica) < share) {
-                granted.put(seq, replica);
+        for (int replica = 0; replica < awaitedSeqs.length; replica++) {
+            if (awaitedSeqs[replica] == seq && Collections.frequency(grantsBySeq.values(), replica) < share) {
+                grantsBySeq.put(seq, replica);
                 return true;
             }
         }

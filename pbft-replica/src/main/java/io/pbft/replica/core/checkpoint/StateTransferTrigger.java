@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class StateTransferTrigger {
     /** Status intervals without progress after which a replica behind a stable checkpoint fetches the state. */
-    private static final int PATIENCE_INTERVALS = 3;
+    private static final int TIMEOUT_INTERVALS = 3;
 
     private final ReplicaState state;
     private final Execution execution;
@@ -26,14 +26,14 @@ final class StateTransferTrigger {
     private int idleIntervals;
 
     /** The highest certificate whose state is not available locally, or null. */
-    private @Nullable CheckpointCertificate ahead;
+    private @Nullable CheckpointCertificate certificateAhead;
 
-    private long aheadTick;
+    private long certificateAheadTick;
 
-    private long installTick;
+    private long transferStartTick;
 
     /** The target of a state transfer that starts as soon as no batch is executing. */
-    private @Nullable CheckpointCertificate wanted;
+    private @Nullable CheckpointCertificate requestedTarget;
 
     StateTransferTrigger(ReplicaState state, Execution execution, CheckpointVotes votes) {
         this.state = state;
@@ -43,21 +43,21 @@ final class StateTransferTrigger {
 
     /** Records a certificate whose state is not available locally. */
     void onCertificateAhead(CheckpointCertificate certificate) {
-        if (ahead == null || ahead.seq() < certificate.seq()) {
-            ahead = certificate;
-            aheadTick = state.tick();
+        if (certificateAhead == null || certificateAhead.seq() < certificate.seq()) {
+            certificateAhead = certificate;
+            certificateAheadTick = state.tick();
         }
     }
 
     /** Returns the recorded certificate if it is for {@code seq}, and otherwise null. */
     @Nullable
     CheckpointCertificate certificateAt(long seq) {
-        return ahead != null && ahead.seq() == seq ? ahead : null;
+        return certificateAhead != null && certificateAhead.seq() == seq ? certificateAhead : null;
     }
 
     void onWindowMoved(long stableSeq) {
-        if (ahead != null && ahead.seq() <= stableSeq) {
-            ahead = null;
+        if (certificateAhead != null && certificateAhead.seq() <= stableSeq) {
+            certificateAhead = null;
         }
     }
 
@@ -73,22 +73,22 @@ final class StateTransferTrigger {
     /** Returns the stable checkpoint to fetch now, or null if the replica may still catch up without a new transfer. */
     @Nullable
     CheckpointCertificate stableTarget() {
-        CheckpointCertificate target = ahead;
-        if (target == null || wanted != null) {
+        CheckpointCertificate target = certificateAhead;
+        if (target == null || requestedTarget != null) {
             return null;
         }
-        long patience = (long) PATIENCE_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
+        long patience = (long) TIMEOUT_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
         if (state.isTransferringState()) {
             // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
             // difference.
-            return state.tick() - installTick >= patience ? target : null;
+            return state.tick() - transferStartTick >= patience ? target : null;
         }
-        boolean stuck = state.tick() - Math.max(aheadTick, state.progress.lastTick()) >= patience;
+        boolean stuck = state.tick() - Math.max(certificateAheadTick, state.progress.lastProgressTick()) >= patience;
         if (state.lastExecuted() >= target.seq()) {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
         }
-        boolean outOfReach = state.lastExecuted() < target.seq() - decisionsKept();
+        boolean outOfReach = state.lastExecuted() < target.seq() - retainedDecisionCount();
         return outOfReach || stuck ? target : null;
     }
 
@@ -103,20 +103,20 @@ final class StateTransferTrigger {
     CheckpointCertificate unprovenTarget(boolean diverged) {
         // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
         // ask every peer for the votes needed to execute the log before fetching that state.
-        int patience = PATIENCE_INTERVALS + (diverged ? state.quorum.replicas() : 0);
-        if (idleIntervals < patience || wanted != null) {
+        int patience = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0);
+        if (idleIntervals < patience || requestedTarget != null) {
             return null;
         }
         CheckpointCertificate running = state.transferTarget();
         long above = running == null ? state.lastExecuted() : running.seq();
-        CheckpointCertificate known = votes.unproven(
+        CheckpointCertificate known = votes.highestWeakCertificate(
                 state.self, state.quorum.weak(), above, state.lowWaterMark() + state.parameters.window());
-        return known != null && (ahead == null || ahead.seq() < known.seq()) ? known : null;
+        return known != null && (certificateAhead == null || certificateAhead.seq() < known.seq()) ? known : null;
     }
 
     /** Requests a transfer of the state of {@code target}. See {@link #start}. */
     void request(CheckpointCertificate target) {
-        wanted = target;
+        requestedTarget = target;
     }
 
     /**
@@ -125,20 +125,20 @@ final class StateTransferTrigger {
      * @return whether the requested checkpoint has become the target of a running transfer
      */
     boolean start(Effects out) {
-        CheckpointCertificate target = wanted;
+        CheckpointCertificate target = requestedTarget;
         if (target == null || execution.isRunning()) {
             return false;
         }
-        wanted = null;
+        requestedTarget = null;
         CheckpointCertificate underWay = state.transferTarget();
         state.startStateTransfer(target);
-        if (underWay != null && isSame(underWay, target)) {
+        if (underWay != null && isSameCheckpoint(underWay, target)) {
             // The running transfer has the same target, which has been certified since. A second installation would
             // undo the batches that are executed after the first one completes.
             return true;
         }
-        installTick = state.tick();
-        state.note(
+        transferStartTick = state.tick();
+        state.reportEvent(
                 out,
                 CoreEvent.STATE_TRANSFER_STARTED,
                 target.seq(),
@@ -147,7 +147,7 @@ final class StateTransferTrigger {
         return true;
     }
 
-    private static boolean isSame(CheckpointCertificate one, CheckpointCertificate other) {
+    private static boolean isSameCheckpoint(CheckpointCertificate one, CheckpointCertificate other) {
         return one.seq() == other.seq() && one.state().equals(other.state());
     }
 
@@ -156,7 +156,7 @@ final class StateTransferTrigger {
      * ignored in the meantime. Trusting one of them could move the window above the point at which execution resumes.
      */
     boolean isReplacingState() {
-        return state.isTransferringState() || wanted != null;
+        return state.isTransferringState() || requestedTarget != null;
     }
 
     /**
@@ -165,14 +165,14 @@ final class StateTransferTrigger {
      * divergence ({@link DivergenceRecovery}).
      */
     boolean expectsLocalCheckpoint(long seq) {
-        return state.lastExecuted() >= seq && (execution.takesSnapshots() || state.localCheckpoints.hasAbove(seq));
+        return state.lastExecuted() >= seq && (execution.isWritingSnapshot() || state.localCheckpoints.hasAbove(seq));
     }
 
     /**
      * Returns how many decisions below a stable checkpoint are retained for lagging replicas. This equals the number of
      * batches that a primary may propose above it. A replica that is further behind fetches the state immediately.
      */
-    int decisionsKept() {
+    int retainedDecisionCount() {
         return state.parameters.window() - state.parameters.checkpointInterval();
     }
 }

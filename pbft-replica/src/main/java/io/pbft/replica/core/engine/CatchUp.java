@@ -26,12 +26,12 @@ import io.pbft.replica.core.checkpoint.Checkpoints;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
 import io.pbft.replica.core.monitor.Complaints;
 import io.pbft.replica.core.ordering.RequestForwarder;
-import io.pbft.replica.core.state.AnswerQuota;
-import io.pbft.replica.core.state.BatchQuestions;
-import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.BatchFetchRound;
+import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.LogSize;
-import io.pbft.replica.core.state.Peers;
+import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.ResponseQuota;
 import io.pbft.replica.core.state.Slot;
 import io.pbft.replica.core.viewchange.ViewChanger;
 import java.util.ArrayList;
@@ -47,42 +47,42 @@ import org.jspecify.annotations.Nullable;
  */
 final class CatchUp {
     /** The maximum number of decisions in one response. */
-    static final int DECISIONS_PER_ANSWER = 64;
+    static final int DECISIONS_PER_RESPONSE = 64;
 
     /** The approximate size of a signed vote. */
     private static final long VOTE_BYTES = 114;
 
     /** The maximum number of slots whose votes are resent in one round. */
-    static final int REPEATED_SLOTS_MAX = 16;
+    static final int RESENT_SLOTS_MAX = 16;
 
     /** The maximum number of queued requests that are forwarded to the primary again in one round. */
-    static final int REPEATED_REQUESTS_MAX = 16;
+    static final int RESENT_REQUESTS_MAX = 16;
 
     private static final class Peer {
         long newViewSentTick = Long.MIN_VALUE / 2;
-        long proofSentTick = Long.MIN_VALUE / 2;
-        long linkSentTick = Long.MIN_VALUE / 2;
-        long answeredTick = Long.MIN_VALUE / 2;
-        int answersThisTick;
+        long stableProofSentTick = Long.MIN_VALUE / 2;
+        long transitionProofSentTick = Long.MIN_VALUE / 2;
+        long lastResponseTick = Long.MIN_VALUE / 2;
+        int responsesThisTick;
 
         /** The last sequence number that was sent to the peer, and when. */
-        long answeredSeq = -1;
+        long lastSentSeq = -1;
 
-        long answeredSeqTick = Long.MIN_VALUE / 2;
+        long lastSentSeqTick = Long.MIN_VALUE / 2;
 
         /** The batches that the peer fetched by digest, each with the tick at which it may fetch the batch again. */
-        final TreeMap<Digest, Long> batchesSent = new TreeMap<>();
+        final TreeMap<Digest, Long> batchResendTicks = new TreeMap<>();
 
         /** The highest stable checkpoint that the peer has proven. It determines the rejoin bound. */
-        long provenStable = -1;
+        long provenStableSeq = -1;
     }
 
     /** The maximum number of catch-up requests from one peer that are served per tick. */
-    private static final int ANSWERS_PER_TICK = 4;
+    private static final int RESPONSES_PER_TICK = 4;
 
     private final ReplicaState state;
-    private final Peers peerStatuses;
-    private final Clocks clocks;
+    private final PeerProgress peerStatuses;
+    private final ClockEstimator clocks;
     private final VoteRetransmitter retransmitter;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
@@ -90,27 +90,27 @@ final class CatchUp {
     private final Complaints complaints;
     private final IdleCheckpointTrigger idleCheckpoints;
     private final Peer[] peers;
-    private final AnswerQuota quota;
+    private final ResponseQuota quota;
     private final int intervalTicks;
 
     /** When each learner's STATUS was last handled. */
-    private final TreeMap<Integer, Long> learnersShown = new TreeMap<>();
+    private final TreeMap<Integer, Long> learnerStatusTicks = new TreeMap<>();
 
     private long executedAtLastInterval;
-    private int nextHelper;
+    private int nextPeerToQuery;
 
-    /** Separate from {@link #nextHelper}, because a shared counter could skip the same replica forever. */
+    /** Separate from {@link #nextPeerToQuery}, because a shared counter could skip the same replica forever. */
     private int fetchRounds;
 
-    private int decisionsSinceQuestion;
+    private int decisionsSinceRequest;
 
     /** The next catch-up request is sent as soon as this sequence number is executed. */
-    private long askAgainAfter = Long.MAX_VALUE;
+    private long nextRequestAfterSeq = Long.MAX_VALUE;
 
     CatchUp(
             ReplicaState state,
-            Peers peerStatuses,
-            Clocks clocks,
+            PeerProgress peerStatuses,
+            ClockEstimator clocks,
             Checkpoints checkpoints,
             ViewChanger viewChanger,
             RequestForwarder forwarder,
@@ -126,8 +126,8 @@ final class CatchUp {
         this.complaints = complaints;
         this.idleCheckpoints = idleCheckpoints;
         this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
-        this.quota = new AnswerQuota(state);
-        this.peers = new Peer[state.members.end()];
+        this.quota = new ResponseQuota(state);
+        this.peers = new Peer[state.members.idLimit()];
         for (int i = 0; i < peers.length; i++) {
             peers[i] = new Peer();
         }
@@ -139,30 +139,30 @@ final class CatchUp {
         if ((state.tick() + state.self) % intervalTicks != 0) {
             return;
         }
-        if (complaints.hasOwn()) {
+        if (complaints.shouldComplain()) {
             // Send the complaint first. An older replica reads it as an ordinary STATUS and uses the awaited checkpoint
             // of the last STATUS that it received.
-            out.add(new Effect.Broadcast(own(true).asComplaint()));
+            out.add(new Effect.Broadcast(localStatus(true).asComplaint()));
             complaints.add(state.self, state.view());
         }
-        out.add(new Effect.Broadcast(own(true)));
+        out.add(new Effect.Broadcast(localStatus(true)));
         boolean stuck = state.lastExecuted() == executedAtLastInterval;
         executedAtLastInterval = state.lastExecuted();
         if (stuck) {
-            retransmitter.retransmit(REPEATED_SLOTS_MAX, out);
-            checkpoints.repeatOwn(out);
-            fetchCommitted(out);
-            ask(out);
+            retransmitter.retransmit(RESENT_SLOTS_MAX, out);
+            checkpoints.resendCheckpoints(out);
+            fetchCommittedBatches(out);
+            requestDecisions(out);
         }
-        checkpoints.interval(stuck, peerStatuses.areAhead(), out);
-        idleCheckpoints.awaits(state.self, awaited());
-        viewChanger.repeatOpen(out);
+        checkpoints.onStatusInterval(stuck, peerStatuses.isAheadOfSelf(), out);
+        idleCheckpoints.setAwaitedSeq(state.self, awaitedSeq());
+        viewChanger.resendViewChange(out);
         long overdueTicks = 2L * intervalTicks;
         forwarder.forwardAgain(
-                state.queue.overdue(state.tick(), overdueTicks, REPEATED_REQUESTS_MAX), overdueTicks, out);
+                state.queue.overdueRequests(state.tick(), overdueTicks, RESENT_REQUESTS_MAX), overdueTicks, out);
     }
 
-    private Status own(boolean answer) {
+    private Status localStatus(boolean answer) {
         // A rejoining replica needs a checkpoint proof from its peers, so it claims to have no stable checkpoint.
         boolean rejoining = state.isRejoining();
         boolean asksForProofs = rejoining && state.rejoinBound() < 0;
@@ -172,29 +172,30 @@ final class CatchUp {
                 state.lastExecuted(),
                 asksForProofs ? 0 : state.lowWaterMark(),
                 answer,
-                clocks.awaitedField(
-                        rejoining ? Math.max(0, state.rejoinBound()) : Math.max(state.abstainsUpTo(), awaited())));
+                clocks.encodeAwaitedField(
+                        rejoining ? Math.max(0, state.rejoinBound()) : Math.max(state.abstainsUpTo(), awaitedSeq())));
     }
 
     /**
      * Returns the sequence number that this replica wants an idle primary to reach with null requests, or 0 for none.
      */
-    private long awaited() {
+    private long awaitedSeq() {
         long toCopy = state.registry.plans().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
-        return Math.max(toCopy, Math.max(checkpoints.awaited(), state.registry.awaited(state.lastExecuted())));
+        return Math.max(
+                toCopy, Math.max(checkpoints.awaitedSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
     }
 
     /** Requests decisions from the next peer that is ahead of this replica. */
-    private void ask(Effects out) {
+    private void requestDecisions(Effects out) {
         for (int i = 0; i < peers.length; i++) {
-            int candidate = (nextHelper + i) % peers.length;
+            int candidate = (nextPeerToQuery + i) % peers.length;
             Status status = peerStatuses.lastStatus(candidate);
             boolean ahead = status != null
-                    && (status.lastExecuted() > state.lastExecuted() || status.stable() > state.lowWaterMark());
+                    && (status.lastExecuted() > state.lastExecuted() || status.stableSeq() > state.lowWaterMark());
             if (candidate != state.self && ahead) {
-                nextHelper = candidate + 1;
-                decisionsSinceQuestion = 0;
-                out.add(new Effect.Send(ReplicaState.to(candidate), own(false)));
+                nextPeerToQuery = candidate + 1;
+                decisionsSinceRequest = 0;
+                out.add(new Effect.Send(ReplicaState.replicaNode(candidate), localStatus(false)));
                 return;
             }
         }
@@ -209,9 +210,9 @@ final class CatchUp {
             if (state.config.era().number() == 0) {
                 state.arrivals.onArrival(replica, state.tick());
             }
-            out.add(new Effect.Send(ReplicaState.to(replica), own(true)));
+            out.add(new Effect.Send(ReplicaState.replicaNode(replica), localStatus(true)));
         } else if (state.connections.markClosed(replica)) {
-            state.holders.forget(replica);
+            state.broadcastAcks.removeBackup(replica);
         }
     }
 
@@ -220,17 +221,17 @@ final class CatchUp {
      * lacks. A sender in a later era receives this replica's STATUS, to which it responds with the proof.
      */
     void onOtherEra(int from, long era, Effects out) {
-        state.ignore(IgnoreReason.DIFFERENT_ERA);
+        state.countIgnored(IgnoreReason.DIFFERENT_ERA);
         Peer peer = peers[from];
-        if (state.tick() - peer.linkSentTick < intervalTicks) {
+        if (state.tick() - peer.transitionProofSentTick < intervalTicks) {
             return;
         }
-        peer.linkSentTick = state.tick();
+        peer.transitionProofSentTick = state.tick();
         if (era > state.config.era().number()) {
-            out.add(new Effect.Send(ReplicaState.to(from), own(true)));
+            out.add(new Effect.Send(ReplicaState.replicaNode(from), localStatus(true)));
             return;
         }
-        showLink(from, era, out);
+        sendTransitionProof(from, era, out);
     }
 
     void onStatus(int from, Status status, Effects out) {
@@ -240,28 +241,28 @@ final class CatchUp {
         }
         Peer peer = peers[from];
         peerStatuses.onStatus(from, status);
-        idleCheckpoints.awaits(from, clocks.awaited(from, status.awaited(), out));
-        if (status.stable() <= state.config.era().base().seq()) {
+        idleCheckpoints.setAwaitedSeq(from, clocks.decodeAwaitedField(from, status.awaitedSeq(), out));
+        if (status.stableSeq() <= state.config.era().base().seq()) {
             // The checkpoint that the era starts from needs no proof.
-            peer.provenStable =
-                    Math.max(peer.provenStable, state.config.era().base().seq());
+            peer.provenStableSeq =
+                    Math.max(peer.provenStableSeq, state.config.era().base().seq());
         }
         boolean missesView = status.view() < state.view() || (status.view() == state.view() && status.changingView());
         if (state.isNormal()
                 && state.newView() != null
                 && missesView
                 && state.tick() - peer.newViewSentTick >= intervalTicks
-                && quota.isLeft(from)) {
+                && quota.hasCapacity(from)) {
             peer.newViewSentTick = state.tick();
-            quota.draw(from, bytes(state.newView().statement()));
-            out.add(new Effect.Send(ReplicaState.to(from), state.newView()));
+            quota.charge(from, estimateBytes(state.newView().statement()));
+            out.add(new Effect.Send(ReplicaState.replicaNode(from), state.newView()));
         }
-        if (status.stable() < state.lowWaterMark() && state.tick() - peer.proofSentTick >= intervalTicks) {
-            peer.proofSentTick = state.tick();
-            out.add(new Effect.Send(ReplicaState.to(from), new StableProof(state.stableCheckpoint())));
+        if (status.stableSeq() < state.lowWaterMark() && state.tick() - peer.stableProofSentTick >= intervalTicks) {
+            peer.stableProofSentTick = state.tick();
+            out.add(new Effect.Send(ReplicaState.replicaNode(from), new StableProof(state.stableCheckpoint())));
         }
-        if (!status.answer()) {
-            answer(from, status, out);
+        if (!status.isResponse()) {
+            sendDecisions(from, status, out);
         }
     }
 
@@ -270,31 +271,31 @@ final class CatchUp {
      * per tick, and the same decisions are not sent twice within half a status interval. If they are lost, the replica
      * asks a different peer one interval later.
      */
-    private void answer(int from, Status status, Effects out) {
+    private void sendDecisions(int from, Status status, Effects out) {
         Peer peer = peers[from];
-        if (peer.answeredTick != state.tick()) {
-            peer.answeredTick = state.tick();
-            peer.answersThisTick = 0;
+        if (peer.lastResponseTick != state.tick()) {
+            peer.lastResponseTick = state.tick();
+            peer.responsesThisTick = 0;
         }
-        if (peer.answersThisTick++ >= ANSWERS_PER_TICK) {
-            state.ignore(IgnoreReason.STATUS_RATE_LIMITED);
+        if (peer.responsesThisTick++ >= RESPONSES_PER_TICK) {
+            state.countIgnored(IgnoreReason.STATUS_RATE_LIMITED);
             return;
         }
         long seq = status.lastExecuted() + 1;
-        if (seq <= peer.answeredSeq && state.tick() - peer.answeredSeqTick < intervalTicks / 2) {
-            state.ignore(IgnoreReason.STATUS_REPEATED);
+        if (seq <= peer.lastSentSeq && state.tick() - peer.lastSentSeqTick < intervalTicks / 2) {
+            state.countIgnored(IgnoreReason.STATUS_REPEATED);
             return;
         }
-        for (int i = 0; i < DECISIONS_PER_ANSWER && quota.isLeft(from); i++, seq++) {
-            Decision decision = decision(seq);
+        for (int i = 0; i < DECISIONS_PER_RESPONSE && quota.hasCapacity(from); i++, seq++) {
+            Decision decision = findDecision(seq);
             if (decision != null) {
-                quota.draw(from, LogSize.bytes(decision.batch()) + VOTE_BYTES * state.quorum.quorum());
-                out.add(new Effect.Send(ReplicaState.to(from), decision));
+                quota.charge(from, LogSize.bytes(decision.batch()) + VOTE_BYTES * state.quorum.quorum());
+                out.add(new Effect.Send(ReplicaState.replicaNode(from), decision));
             } else if (!sendOwnVotes(from, seq, out)) {
                 return;
             }
-            peer.answeredSeq = seq;
-            peer.answeredSeqTick = state.tick();
+            peer.lastSentSeq = seq;
+            peer.lastSentSeqTick = state.tick();
         }
     }
 
@@ -306,26 +307,27 @@ final class CatchUp {
      */
     private boolean sendOwnVotes(int to, long seq, Effects out) {
         Slot slot = state.log.find(seq);
-        Signed<Commit> commit = slot == null ? null : slot.commits.of(state.self, slot.commitView());
+        Signed<Commit> commit = slot == null ? null : slot.commits.voteOf(state.self, slot.commitView());
         // Never resend a PREPARE from a view that this replica has left, even if it is in the journal.
-        Signed<Prepare> prepare = slot == null || !state.isNormal() ? null : slot.prepares.of(state.self, state.view());
+        Signed<Prepare> prepare =
+                slot == null || !state.isNormal() ? null : slot.prepares.voteOf(state.self, state.view());
         if (commit == null) {
             return false;
         }
         if (prepare != null) {
-            out.add(new Effect.Send(ReplicaState.to(to), prepare));
+            out.add(new Effect.Send(ReplicaState.replicaNode(to), prepare));
         }
-        out.add(new Effect.Send(ReplicaState.to(to), commit));
+        out.add(new Effect.Send(ReplicaState.replicaNode(to), commit));
         return true;
     }
 
-    private @Nullable Decision decision(long seq) {
+    private @Nullable Decision findDecision(long seq) {
         Decision executed = state.log.archive().decision(seq);
         if (executed != null) {
             return executed;
         }
         Slot slot = state.log.find(seq);
-        Batch batch = slot == null ? null : slot.executable();
+        Batch batch = slot == null ? null : slot.executableBatch();
         CommitCertificate committed = slot == null ? null : slot.committed();
         return batch != null && committed != null ? new Decision(committed, batch) : null;
     }
@@ -333,28 +335,28 @@ final class CatchUp {
     void onDecision(int from, Decision decision, Effects out) {
         CommitCertificate certificate = decision.certificate();
         if (certificate.seq() <= state.lastExecuted() || !state.inWindow(certificate.seq())) {
-            state.ignore(IgnoreReason.DECISION_NOT_NEEDED);
+            state.countIgnored(IgnoreReason.DECISION_NOT_NEEDED);
             return;
         }
         Slot slot = state.log.slot(certificate.seq());
         if (slot.committed() == null) {
             slot.markCommitted(certificate);
-            state.note(out, CoreEvent.DECISION_LEARNED, certificate.seq(), "from replica " + from);
+            state.reportEvent(out, CoreEvent.DECISION_LEARNED, certificate.seq(), "from replica " + from);
         }
-        slot.offer(certificate.digest(), decision.batch());
-        if (++decisionsSinceQuestion == DECISIONS_PER_ANSWER) {
-            decisionsSinceQuestion = 0;
-            nextHelper = from;
+        slot.offerBatch(certificate.digest(), decision.batch());
+        if (++decisionsSinceRequest == DECISIONS_PER_RESPONSE) {
+            decisionsSinceRequest = 0;
+            nextPeerToQuery = from;
             // afterStep requests more decisions once these are executed.
-            askAgainAfter = certificate.seq();
+            nextRequestAfterSeq = certificate.seq();
         }
     }
 
     /** Requests more decisions after a full response is executed, without waiting for the next status interval. */
     void afterStep(Effects out) {
-        if (state.lastExecuted() >= askAgainAfter) {
-            askAgainAfter = Long.MAX_VALUE;
-            ask(out);
+        if (state.lastExecuted() >= nextRequestAfterSeq) {
+            nextRequestAfterSeq = Long.MAX_VALUE;
+            requestDecisions(out);
         }
     }
 
@@ -362,45 +364,45 @@ final class CatchUp {
      * Handles a learner's STATUS, at most once per status interval. The learner receives only the proof of a checkpoint
      * to copy or an era transition proof.
      */
-    void onLearner(int from, Status status, Effects out) {
-        Long last = learnersShown.get(from);
+    void onLearnerStatus(int from, Status status, Effects out) {
+        Long last = learnerStatusTicks.get(from);
         if (last != null && state.tick() - last < intervalTicks) {
             return;
         }
-        learnersShown.put(from, state.tick());
+        learnerStatusTicks.put(from, state.tick());
         long era = Era.of(status.view());
         if (era != state.config.era().number()) {
-            showLink(from, era, out);
-        } else if (status.stable() < state.lowWaterMark()
+            sendTransitionProof(from, era, out);
+        } else if (status.stableSeq() < state.lowWaterMark()
                 && state.lowWaterMark() > state.config.era().base().seq()) {
-            out.add(new Effect.Send(ReplicaState.to(from), new StableProof(state.stableCheckpoint())));
+            out.add(new Effect.Send(ReplicaState.replicaNode(from), new StableProof(state.stableCheckpoint())));
         }
     }
 
-    private void showLink(int to, long era, Effects out) {
+    private void sendTransitionProof(int to, long era, Effects out) {
         for (Link link : state.config.links()) {
             if (link.plan().plan().era() == era + 1) {
-                out.add(new Effect.Send(ReplicaState.to(to), link));
+                out.add(new Effect.Send(ReplicaState.replicaNode(to), link));
             }
         }
     }
 
     void onStableProof(int from, CheckpointCertificate certificate, Effects out) {
-        peers[from].provenStable = Math.max(peers[from].provenStable, certificate.seq());
+        peers[from].provenStableSeq = Math.max(peers[from].provenStableSeq, certificate.seq());
         checkpoints.onCertificate(certificate, out);
     }
 
     /** Fetches committed batches that are missing locally from the replicas that signed their commit certificates. */
-    private void fetchCommitted(Effects out) {
-        BatchQuestions questions = new BatchQuestions(state, fetchRounds);
-        for (Slot slot : state.log.unexecuted()) {
+    private void fetchCommittedBatches(Effects out) {
+        BatchFetchRound questions = new BatchFetchRound(state, fetchRounds);
+        for (Slot slot : state.log.unexecutedSlots()) {
             CommitCertificate committed = slot.committed();
             if (committed == null || slot.isExecutable()) {
                 continue;
             }
-            Batch elsewhere = batch(committed.digest());
+            Batch elsewhere = findBatch(committed.digest());
             if (elsewhere != null) {
-                slot.offer(committed.digest(), elsewhere);
+                slot.offerBatch(committed.digest(), elsewhere);
                 continue;
             }
             List<Integer> holders = new ArrayList<>();
@@ -409,43 +411,43 @@ final class CatchUp {
                     holders.add(vote.statement().replica());
                 }
             }
-            questions.ask(committed.digest(), holders);
+            questions.add(committed.digest(), holders);
         }
         fetchRounds++;
-        questions.send(REPEATED_SLOTS_MAX, 0, out);
+        questions.send(RESENT_SLOTS_MAX, 0, out);
     }
 
     void onBatchFetch(int from, BatchFetch fetch, Effects out) {
         Peer peer = peers[from];
-        if (peer.answeredTick != state.tick()) {
-            peer.answeredTick = state.tick();
-            peer.answersThisTick = 0;
+        if (peer.lastResponseTick != state.tick()) {
+            peer.lastResponseTick = state.tick();
+            peer.responsesThisTick = 0;
         }
-        if (peer.answersThisTick++ >= ANSWERS_PER_TICK) {
-            state.ignore(IgnoreReason.BATCH_FETCH_RATE_LIMITED);
+        if (peer.responsesThisTick++ >= RESPONSES_PER_TICK) {
+            state.countIgnored(IgnoreReason.BATCH_FETCH_RATE_LIMITED);
             return;
         }
         // A replica that did not receive a batch tries another peer first, and returns here after one interval at the
         // earliest. A large batch may be in transit for longer (rule: slow links).
-        peer.batchesSent.values().removeIf(againTick -> state.tick() >= againTick);
+        peer.batchResendTicks.values().removeIf(againTick -> state.tick() >= againTick);
         for (Digest digest : fetch.digests()) {
-            if (peer.batchesSent.containsKey(digest)) {
-                state.ignore(IgnoreReason.BATCH_FETCH_REPEATED);
+            if (peer.batchResendTicks.containsKey(digest)) {
+                state.countIgnored(IgnoreReason.BATCH_FETCH_REPEATED);
                 continue;
             }
-            Batch batch = quota.isLeft(from) ? batch(digest) : null;
+            Batch batch = quota.hasCapacity(from) ? findBatch(digest) : null;
             if (batch != null) {
                 int largeTicks =
                         state.isLarge(LogSize.bytes(batch)) ? state.ticks(state.parameters.requestTimeoutMillis()) : 0;
-                peer.batchesSent.put(digest, state.tick() + Math.max(intervalTicks / 2, largeTicks));
-                quota.draw(from, LogSize.bytes(batch));
-                out.add(new Effect.Send(ReplicaState.to(from), new BatchBody(batch)));
+                peer.batchResendTicks.put(digest, state.tick() + Math.max(intervalTicks / 2, largeTicks));
+                quota.charge(from, LogSize.bytes(batch));
+                out.add(new Effect.Send(ReplicaState.replicaNode(from), new BatchBody(batch)));
             }
         }
     }
 
     /** Estimates the encoded size of a NEW-VIEW. */
-    private long bytes(NewView newView) {
+    private long estimateBytes(NewView newView) {
         long votes = newView.proposals().size();
         for (Signed<ViewChange> viewChange : newView.viewChanges()) {
             votes += 2L * state.quorum.quorum();
@@ -454,23 +456,23 @@ final class CatchUp {
         return votes * VOTE_BYTES;
     }
 
-    private @Nullable Batch batch(Digest digest) {
-        Batch batch = state.log.batch(digest);
-        return batch != null ? batch : viewChanger.fetched(digest);
+    private @Nullable Batch findBatch(Digest digest) {
+        Batch batch = state.log.findBatch(digest);
+        return batch != null ? batch : viewChanger.fetchedBatch(digest);
     }
 
     void onBatchBody(Batch batch, Effects out) {
         Digest digest = Codec.digest(batch);
-        boolean wanted = viewChanger.offer(digest, batch, out);
-        for (Slot slot : state.log.unexecuted()) {
+        boolean wanted = viewChanger.offerBatch(digest, batch, out);
+        for (Slot slot : state.log.unexecutedSlots()) {
             CommitCertificate committed = slot.committed();
             if (committed != null && committed.digest().equals(digest) && !slot.isExecutable()) {
-                wanted |= slot.offer(digest, batch);
-                state.note(out, CoreEvent.BATCH_FETCHED, slot.seq, digest.toString());
+                wanted |= slot.offerBatch(digest, batch);
+                state.reportEvent(out, CoreEvent.BATCH_FETCHED, slot.seq, digest.toString());
             }
         }
         if (!wanted) {
-            state.ignore(IgnoreReason.BATCH_BODY_NOT_NEEDED);
+            state.countIgnored(IgnoreReason.BATCH_BODY_NOT_NEEDED);
         }
     }
 
@@ -484,9 +486,9 @@ final class CatchUp {
         int proven = 0;
         long highest = 0;
         for (Peer peer : peers) {
-            if (peer.provenStable >= 0) {
+            if (peer.provenStableSeq >= 0) {
                 proven++;
-                highest = Math.max(highest, peer.provenStable);
+                highest = Math.max(highest, peer.provenStableSeq);
             }
         }
         return proven >= state.quorum.quorum() ? highest + 2L * state.parameters.window() : -1;

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Learner implements Core {
     /** After this long, a transfer switches to a newer checkpoint, because the peers may have discarded the old one. */
-    private static final int PATIENCE_MILLIS = 10_000;
+    private static final int RETARGET_MILLIS = 10_000;
 
     /**
      * The learner opens a new session after this many "ready" requests. A request that was executed too early has no
@@ -50,7 +50,7 @@ public final class Learner implements Core {
 
     private final Config config;
     private final int intervalTicks;
-    private final TreeMap<String, Long> ignored = new TreeMap<>();
+    private final TreeMap<String, Long> ignoredMessages = new TreeMap<>();
 
     private long tick;
     private long stateSeq;
@@ -58,10 +58,10 @@ public final class Learner implements Core {
     private long agreedTimeMillis;
 
     /** The latest stable checkpoint for which the learner has received a proof. */
-    private CheckpointCertificate newest = CheckpointCertificate.GENESIS;
+    private CheckpointCertificate latestStable = CheckpointCertificate.GENESIS;
 
-    private @Nullable CheckpointCertificate installing;
-    private long installTick;
+    private @Nullable CheckpointCertificate transferTarget;
+    private long transferStartTick;
     private long readyReports;
 
     /** Creates a learner that resumes from the state it copied before its last restart. */
@@ -91,62 +91,68 @@ public final class Learner implements Core {
         if ((tick + config.self()) % intervalTicks != 0) {
             return;
         }
-        out.add(new Effect.Broadcast(new Status(config.era().firstView(), false, stateSeq, newest.seq(), true, 0)));
-        copy(out);
+        out.add(new Effect.Broadcast(
+                new Status(config.era().firstView(), false, stateSeq, latestStable.seq(), true, 0)));
+        fetchStateIfBehind(out);
         // Once the era boundary is fixed, the cluster is no longer waiting for learners.
-        if (isReady() && newest.border().isEmpty()) {
+        if (isReady() && latestStable.boundary().isEmpty()) {
             long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | readyReports++ / REPORTS_PER_SESSION;
-            out.add(new Effect.Ask(new Request(
-                    Learners.client(config.self()), epoch, 1, 1, -1, List.of(new AdminOperation.Ready().encode()))));
+            out.add(new Effect.SubmitRequest(new Request(
+                    Learners.clientId(config.self()),
+                    epoch,
+                    1,
+                    1,
+                    -1,
+                    List.of(new AdminOperation.LearnerReady().encode()))));
         }
     }
 
     private void onReceived(Message message, Effects out) {
         if (message instanceof StableProof proof) {
-            if (proof.certificate().seq() > newest.seq()) {
-                newest = proof.certificate();
-                copy(out);
+            if (proof.certificate().seq() > latestStable.seq()) {
+                latestStable = proof.certificate();
+                fetchStateIfBehind(out);
             }
         } else if (message instanceof Link link
                 && link.plan().plan().era() == config.era().number() + 1) {
-            out.add(new Effect.Cross(link));
+            out.add(new Effect.EnterNextEra(link));
         } else {
-            ignored.merge(IgnoreReason.RECEIVER_IS_LEARNER.label(message.type()), 1L, Long::sum);
+            ignoredMessages.merge(IgnoreReason.RECEIVER_IS_LEARNER.label(message.type()), 1L, Long::sum);
         }
     }
 
     /** Returns whether the copied state is within one window of the latest stable checkpoint. */
     private boolean isReady() {
-        return newest.seq() > 0
+        return latestStable.seq() > 0
                 && stateSeq > 0
-                && newest.seq() - stateSeq <= config.parameters().window();
+                && latestStable.seq() - stateSeq <= config.parameters().window();
     }
 
-    private void copy(Effects out) {
-        CheckpointCertificate underWay = installing;
+    private void fetchStateIfBehind(Effects out) {
+        CheckpointCertificate underWay = transferTarget;
         boolean waits = underWay != null
-                && (underWay.seq() == newest.seq()
-                        || (tick - installTick) * config.parameters().tickMillis() < PATIENCE_MILLIS);
-        if (waits || newest.seq() <= stateSeq || isReady()) {
+                && (underWay.seq() == latestStable.seq()
+                        || (tick - transferStartTick) * config.parameters().tickMillis() < RETARGET_MILLIS);
+        if (waits || latestStable.seq() <= stateSeq || isReady()) {
             return;
         }
-        installing = newest;
-        installTick = tick;
-        note(out, CoreEvent.STATE_TRANSFER_STARTED, newest.seq(), newest.state());
-        out.add(new Effect.InstallState(newest));
+        transferTarget = latestStable;
+        transferStartTick = tick;
+        reportEvent(out, CoreEvent.STATE_TRANSFER_STARTED, latestStable.seq(), latestStable.state());
+        out.add(new Effect.InstallState(latestStable));
     }
 
     private void onInstalled(Input.StateInstalled installed, Effects out) {
-        installing = null;
+        transferTarget = null;
         stateSeq = installed.seq();
         root = installed.root();
-        agreedTimeMillis = Execution.agreedTimeMillis(installed.system());
-        note(out, CoreEvent.STATE_TRANSFER_FINISHED, stateSeq, root);
-        copy(out);
+        agreedTimeMillis = Execution.agreedTimeMillis(installed.systemEntries());
+        reportEvent(out, CoreEvent.STATE_TRANSFER_FINISHED, stateSeq, root);
+        fetchStateIfBehind(out);
     }
 
-    private void note(Effects out, CoreEvent event, long seq, Digest state) {
-        out.add(new Effect.Note(event, config.era().firstView(), seq, state.toString()));
+    private void reportEvent(Effects out, CoreEvent event, long seq, Digest state) {
+        out.add(new Effect.ReportEvent(event, config.era().firstView(), seq, state.toString()));
     }
 
     @Override
@@ -165,7 +171,7 @@ public final class Learner implements Core {
                 0,
                 0,
                 0,
-                new TreeMap<>(ignored),
+                new TreeMap<>(ignoredMessages),
                 Optional.empty());
     }
 }

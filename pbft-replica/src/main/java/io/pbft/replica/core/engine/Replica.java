@@ -9,26 +9,26 @@ import io.pbft.protocol.Verified;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.BroadcastAck;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Decision;
-import io.pbft.protocol.message.Held;
 import io.pbft.protocol.message.NewView;
-import io.pbft.protocol.message.Notice;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
 import io.pbft.protocol.message.client.ReplyFetch;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Core;
@@ -46,21 +46,21 @@ import io.pbft.replica.core.execution.Execution;
 import io.pbft.replica.core.execution.ReadHandler;
 import io.pbft.replica.core.execution.Replies;
 import io.pbft.replica.core.monitor.Complaints;
-import io.pbft.replica.core.monitor.LoneVotes;
-import io.pbft.replica.core.monitor.PrimaryPace;
-import io.pbft.replica.core.monitor.PrimaryWatch;
-import io.pbft.replica.core.monitor.Turnaround;
+import io.pbft.replica.core.monitor.LoneViewChanges;
+import io.pbft.replica.core.monitor.PrimaryMonitor;
+import io.pbft.replica.core.monitor.SlowPrimaryDetector;
+import io.pbft.replica.core.monitor.TurnaroundMonitor;
 import io.pbft.replica.core.ordering.Agreement;
+import io.pbft.replica.core.ordering.BroadcastWaiter;
 import io.pbft.replica.core.ordering.DeferredProposals;
 import io.pbft.replica.core.ordering.EquivocationDetector;
 import io.pbft.replica.core.ordering.PendingProposals;
 import io.pbft.replica.core.ordering.Proposer;
 import io.pbft.replica.core.ordering.RedundantRequestMeter;
 import io.pbft.replica.core.ordering.RequestForwarder;
-import io.pbft.replica.core.ordering.Spreading;
-import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.Invariants;
-import io.pbft.replica.core.state.Peers;
+import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.viewchange.ViewChanger;
 import java.util.ArrayList;
@@ -78,14 +78,14 @@ import java.util.Optional;
  * <ul>
  *   <li>{@link Agreement}: the normal case (PRE-PREPARE, PREPARE and COMMIT)
  *   <li>{@link Proposer}: batching and null requests on the primary
- *   <li>{@link Spreading}, {@link Outlines}: requests that clients broadcast to all replicas
+ *   <li>{@link BroadcastWaiter}, {@link OutlineAssembler}: requests that clients broadcast to all replicas
  *   <li>{@link Execution}: execution of committed batches and the client table
  *   <li>{@link Replies}, {@link ReadHandler}: replies to ordered operations and to unordered reads
  *   <li>{@link Checkpoints}: checkpoints, the window and state transfer
- *   <li>{@link PrimaryWatch}: the decision to leave a view
+ *   <li>{@link PrimaryMonitor}: the decision to leave a view
  *   <li>{@link ViewChanger}: VIEW-CHANGE and NEW-VIEW
  *   <li>{@link CatchUp}: STATUS, decisions for lagging replicas and retransmission
- *   <li>{@link PrimaryPace}, {@link Turnaround}, {@link Complaints}: detection of a slow primary
+ *   <li>{@link SlowPrimaryDetector}, {@link TurnaroundMonitor}, {@link Complaints}: detection of a slow primary
  *   <li>{@link IdleCheckpointTrigger}: null requests that lead to an awaited checkpoint
  *   <li>{@link EventSubscriptions}: subscriptions to the {@link io.pbft.replica.core.replicated.EventLog}
  * </ul>
@@ -94,7 +94,7 @@ public final class Replica implements Core {
     private final ReplicaState state;
     private final Agreement agreement;
     private final Proposer proposer;
-    private final DeferredProposals deferred;
+    private final DeferredProposals deferredProposals;
     private final EquivocationDetector equivocation;
     private final Execution execution;
     private final Replies replies;
@@ -103,42 +103,43 @@ public final class Replica implements Core {
     private final ViewChanger viewChanger;
     private final CatchUp catchUp;
     private final EventSubscriptions subscriptions;
-    private final Clocks clocks;
-    private final LoneVotes loneVotes;
+    private final ClockEstimator clocks;
+    private final LoneViewChanges loneViewChanges;
     private final Complaints complaints;
     private final RedundantRequestMeter redundantRequests;
-    private final Spreading spreading;
-    private final Outlines outlines;
+    private final BroadcastWaiter broadcastWaiter;
+    private final OutlineAssembler outlines;
     private final RequestForwarder forwarder;
 
     /** The effects of recovery, which are emitted with the first step. */
-    private final Effects pending = new Effects();
+    private final Effects recoveryEffects = new Effects();
 
     public Replica(Config config, Recovered recovered) {
         state = new ReplicaState(config, recovered);
-        Peers peers = new Peers(state);
-        Turnaround turnaround = new Turnaround(state);
+        PeerProgress peers = new PeerProgress(state);
+        TurnaroundMonitor turnaround = new TurnaroundMonitor(state);
         complaints = new Complaints(state, peers, turnaround);
-        PrimaryPace pace = new PrimaryPace(state, peers, turnaround);
-        PrimaryWatch watch = new PrimaryWatch(state, peers, pace, complaints);
+        SlowPrimaryDetector pace = new SlowPrimaryDetector(state, peers, turnaround);
+        PrimaryMonitor watch = new PrimaryMonitor(state, peers, pace, complaints);
         IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
-        clocks = new Clocks(state);
-        loneVotes = new LoneVotes(state, peers);
+        clocks = new ClockEstimator(state);
+        loneViewChanges = new LoneViewChanges(state, peers);
         redundantRequests = new RedundantRequestMeter(state);
         forwarder = new RequestForwarder(state, pace);
         PendingProposals pendingProposals = new PendingProposals(state);
-        deferred = new DeferredProposals(state, idleCheckpoints);
+        deferredProposals = new DeferredProposals(state, idleCheckpoints);
         equivocation = new EquivocationDetector(state);
-        agreement = new Agreement(state, clocks, pace, forwarder, pendingProposals, deferred, equivocation);
+        agreement = new Agreement(state, clocks, pace, forwarder, pendingProposals, deferredProposals, equivocation);
         proposer = new Proposer(state, agreement, clocks, idleCheckpoints, pendingProposals);
-        spreading = new Spreading(state, this::onRequest);
-        outlines = new Outlines(state, agreement, equivocation);
+        broadcastWaiter = new BroadcastWaiter(state, this::onRequest);
+        outlines = new OutlineAssembler(state, agreement, equivocation);
         replies = new Replies(state);
         execution = new Execution(state, replies);
         reads = new ReadHandler(state, execution);
         subscriptions = new EventSubscriptions(state);
         checkpoints = new Checkpoints(state, execution);
-        viewChanger = new ViewChanger(state, agreement, proposer, deferred, checkpoints, watch, loneVotes, forwarder);
+        viewChanger = new ViewChanger(
+                state, agreement, proposer, deferredProposals, checkpoints, watch, loneViewChanges, forwarder);
         catchUp = new CatchUp(state, peers, clocks, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
         recover(recovered);
     }
@@ -155,7 +156,7 @@ public final class Replica implements Core {
             }
 
             @Override
-            public Core core() {
+            public Core delegate() {
                 return replica;
             }
         };
@@ -163,9 +164,9 @@ public final class Replica implements Core {
 
     /** Restores the view, the promises and the execution state from the journal and the last checkpoint. */
     private void recover(Recovered recovered) {
-        execution.restart(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
-        viewChanger.recover(recovered, pending);
-        checkpoints.recover(recovered, pending);
+        execution.resetToCheckpoint(recovered.stateSeq(), recovered.stateRoot(), recovered.system());
+        viewChanger.recover(recovered, recoveryEffects);
+        checkpoints.recover(recovered, recoveryEffects);
         state.log.restore(recovered);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
         for (Proposal proposal : recovered.proposals()) {
@@ -174,12 +175,12 @@ public final class Replica implements Core {
                 proposer.markAssignedUpTo(prePrepare.seq());
             }
         }
-        viewChanger.resign(proposer.lastAssigned(), pending);
+        viewChanger.resignIfProposalsLost(proposer.lastAssigned(), recoveryEffects);
     }
 
     @Override
     public void step(Input input, Effects out) {
-        for (Effect effect : pending.drain()) {
+        for (Effect effect : recoveryEffects.drain()) {
             out.add(effect);
         }
         if (input instanceof Input.Received received) {
@@ -194,30 +195,30 @@ public final class Replica implements Core {
             checkpoints.onSnapshotTaken(taken, out);
         } else if (input instanceof Input.StateInstalled installed) {
             checkpoints.onStateInstalled(installed, out);
-        } else if (input instanceof Input.Connection connection) {
+        } else if (input instanceof Input.ConnectionChanged connection) {
             catchUp.onConnection(connection.replica(), connection.up(), out);
-        } else if (input instanceof Input.Absent absent) {
-            state.connections.markAbsent(absent.replica());
-            state.arrivals.awaits(absent.replica());
+        } else if (input instanceof Input.PeerNotConnected absent) {
+            state.connections.markNeverOpened(absent.replica());
+            state.arrivals.markAbsent(absent.replica());
         } else if (input instanceof Input.CheckpointAwaited asked) {
-            checkpoints.await(asked.seq());
-        } else if (input instanceof Input.Stopping) {
-            viewChanger.stopping(out);
+            checkpoints.awaitStable(asked.seq());
+        } else if (input instanceof Input.ShutdownRequested) {
+            viewChanger.onShutdownRequested(out);
         }
-        settle(out);
+        runUnblockedWork(out);
     }
 
     /** Performs the work that the last input unblocked. */
-    private void settle(Effects out) {
-        checkpoints.beginInstall(out);
+    private void runUnblockedWork(Effects out) {
+        checkpoints.startPendingTransfer(out);
         // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
-        reads.answerReads(out);
-        subscriptions.answer(out);
+        reads.serveReadyReads(out);
+        subscriptions.sendResponses(out);
         execution.runNext(out);
         catchUp.afterStep(out);
-        rejoin(out);
+        finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
-        deferred.release(proposal -> agreement.onPrePrepare(proposal, out));
+        deferredProposals.release(proposal -> agreement.onPrePrepare(proposal, out));
         proposer.propose(out);
     }
 
@@ -228,7 +229,7 @@ public final class Replica implements Core {
         checkpoints.tick(out);
         catchUp.tick(out);
         subscriptions.tick();
-        spreading.tick(out);
+        broadcastWaiter.tick(out);
         outlines.tick(out);
         forwarder.tick(out);
     }
@@ -237,7 +238,7 @@ public final class Replica implements Core {
         int from = message.from().index();
         MessageType type = message.type();
         if (message.from().isReplica() && !state.members.has(from)) {
-            onLearner(message, out);
+            onLearnerMessage(message, out);
             return;
         }
         long era = Era.of(message.message());
@@ -251,10 +252,12 @@ public final class Replica implements Core {
         switch (type) {
             case REQUEST -> onRequest(message, out);
             case PROPOSAL -> agreement.onPrePrepare(message.message(Proposal.class), out);
-            case SPREAD -> onSpread(message, out);
-            case HELD -> spreading.onHeld(from, message.message(Held.class).request(), out);
+            case SPREAD -> onBroadcastRequest(message, out);
+            case HELD ->
+                broadcastWaiter.onBroadcastAck(
+                        from, message.message(BroadcastAck.class).request(), out);
             case OUTLINE -> outlines.onOutline(message.message(Outline.class), out);
-            case NOTICE -> forwarder.onNotice(from, message.message(Notice.class), out);
+            case NOTICE -> forwarder.onNotice(from, message.message(RequestNotice.class), out);
             case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
             case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
             case CHECKPOINT -> checkpoints.onCheckpoint(message.signed(Checkpoint.class), out);
@@ -271,22 +274,22 @@ public final class Replica implements Core {
                 ReplyFetch fetch = message.message(ReplyFetch.class);
                 replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
             }
-            case FOLLOW -> subscriptions.onFollow(message.from(), message.message(Follow.class));
+            case FOLLOW -> subscriptions.onSubscribe(message.from(), message.message(SubscribeRequest.class));
             case PRE_PREPARE -> equivocation.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
-            case LINK -> checkpoints.onLink(message.message(Link.class), out);
+            case LINK -> checkpoints.onTransitionProof(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
-                state.ignore(IgnoreReason.UNEXPECTED_TYPE, type);
+                state.countIgnored(IgnoreReason.UNEXPECTED_TYPE, type);
         }
     }
 
     /** Handles a message from a learner. The verifier rejects messages from all other non-members. */
-    private void onLearner(Verified<?> message, Effects out) {
+    private void onLearnerMessage(Verified<?> message, Effects out) {
         if (message.type() == MessageType.STATUS) {
-            catchUp.onLearner(message.from().index(), message.message(Status.class), out);
+            catchUp.onLearnerStatus(message.from().index(), message.message(Status.class), out);
         } else if (message.type() == MessageType.REQUEST) {
             onRequest(message, out);
         } else {
-            state.ignore(IgnoreReason.SENDER_NOT_MEMBER, message.type());
+            state.countIgnored(IgnoreReason.SENDER_NOT_MEMBER, message.type());
         }
     }
 
@@ -296,40 +299,40 @@ public final class Replica implements Core {
         }
     }
 
-    private void onSpread(Verified<?> message, Effects out) {
-        Request request = request(message).statement();
-        if (state.isPastVersion1() && !state.clients.settled(request) && state.held.add(message)) {
-            spreading.holds(request.digest(), out);
+    private void onBroadcastRequest(Verified<?> message, Effects out) {
+        Request request = unwrapRequest(message).statement();
+        if (state.isPastVersion1() && !state.clientTable.isSettled(request) && state.broadcastRequests.add(message)) {
+            broadcastWaiter.onRequestStored(request.digest(), out);
         } else if (state.isPrimary()) {
             onRequest(message, out);
         } else {
-            state.ignore(IgnoreReason.SPREAD_NOT_STORED);
+            state.countIgnored(IgnoreReason.SPREAD_NOT_STORED);
             redundantRequests.add(request.client());
         }
     }
 
-    private static Signed<Request> request(Verified<?> message) {
-        return message.message() instanceof Spread spread ? spread.request() : message.signed(Request.class);
+    private static Signed<Request> unwrapRequest(Verified<?> message) {
+        return message.message() instanceof BroadcastRequest spread ? spread.request() : message.signed(Request.class);
     }
 
     private void onRequest(Verified<?> message, Effects out) {
-        if (!isNew(message, out) && message.from().isClient()) {
+        if (!tryEnqueue(message, out) && message.from().isClient()) {
             redundantRequests.add(message.from().index());
         }
     }
 
     /** Handles a request and returns whether it was added to the queue. */
-    private boolean isNew(Verified<?> message, Effects out) {
-        Signed<Request> request = request(message);
-        if (!state.registry.isCurrent(request.statement().client(), message.key())) {
-            state.ignore(IgnoreReason.REQUEST_KEY_NOT_CURRENT);
+    private boolean tryEnqueue(Verified<?> message, Effects out) {
+        Signed<Request> request = unwrapRequest(message);
+        if (!state.registry.isCurrentKey(request.statement().client(), message.signingKey())) {
+            state.countIgnored(IgnoreReason.REQUEST_KEY_NOT_CURRENT);
         } else if (request.statement().client() >= Administrators.FIRST_ID
                 && !state.registry.acceptsAdminRequests(state.lastExecuted())) {
-            state.ignore(IgnoreReason.REQUEST_ADMINISTRATORS_INACTIVE);
-        } else if (state.clients.expired(request.statement())) {
-            agreement.refuse(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
-        } else if (state.clients.settled(request.statement())) {
-            replies.answerAgain(request.statement(), out);
+            state.countIgnored(IgnoreReason.REQUEST_ADMINISTRATORS_INACTIVE);
+        } else if (state.clientTable.isExpired(request.statement())) {
+            agreement.rejectRequest(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
+        } else if (state.clientTable.isSettled(request.statement())) {
+            replies.resendCachedReplies(request.statement(), out);
         } else {
             return agreement.onRequest(message.from(), request, out);
         }
@@ -337,7 +340,7 @@ public final class Replica implements Core {
     }
 
     /** Lets a rejoining replica vote again once it has passed every sequence number that it could have voted on. */
-    private void rejoin(Effects out) {
+    private void finishRejoinIfReady(Effects out) {
         if (!state.isRejoining()) {
             return;
         }
@@ -345,8 +348,8 @@ public final class Replica implements Core {
             state.setRejoinBound(catchUp.rejoinBound());
         }
         if (state.hasReachedRejoinBound()) {
-            viewChanger.voteAgain(out);
-            checkpoints.vouchForOpen(out);
+            viewChanger.resumeVoting(out);
+            checkpoints.signUnstableCheckpoints(out);
         }
     }
 
@@ -357,7 +360,7 @@ public final class Replica implements Core {
 
     @Override
     public int waitingOf(int client) {
-        return state.queue.broughtBy(client) + redundantRequests.of(client);
+        return state.queue.directRequestCount(client) + redundantRequests.count(client);
     }
 
     @Override
@@ -367,7 +370,7 @@ public final class Replica implements Core {
 
     @Override
     public ReplicaReport report() {
-        List<Concern> concerns = new ArrayList<>(loneVotes.concerns());
+        List<Concern> concerns = new ArrayList<>(loneViewChanges.concerns());
         concerns.addAll(clocks.concerns());
         concerns.addAll(complaints.concerns());
         concerns.addAll(checkpoints.concerns());
@@ -383,10 +386,10 @@ public final class Replica implements Core {
                 execution.executedOperations(),
                 state.log.slots().size(),
                 state.queue.size(),
-                state.clients.answers(),
-                state.clients.resultBytes(),
+                state.clientTable.replyCount(),
+                state.clientTable.resultBytes(),
                 state.viewsEntered(),
-                state.ignored(),
+                state.ignoredMessages(),
                 viewChanger.timer(),
                 concerns);
     }

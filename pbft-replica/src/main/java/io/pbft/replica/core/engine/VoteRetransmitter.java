@@ -26,7 +26,7 @@ final class VoteRetransmitter {
     /** Resends this replica's votes for the first {@code max} unexecuted slots. */
     void retransmit(int max, Effects out) {
         int repeated = 0;
-        for (Slot slot : state.log.unexecuted()) {
+        for (Slot slot : state.log.unexecutedSlots()) {
             if (repeated++ == max) {
                 return;
             }
@@ -34,9 +34,9 @@ final class VoteRetransmitter {
             if (accepted != null && accepted.statement().replica() == state.self) {
                 broadcast(retransmission(slot.proposal(accepted)), out);
             }
-            broadcast(slot.prepares.of(state.self, state.view()), out);
+            broadcast(slot.prepares.voteOf(state.self, state.view()), out);
             if (slot.commitView() != Slot.NEVER) {
-                broadcast(slot.commits.of(state.self, slot.commitView()), out);
+                broadcast(slot.commits.voteOf(state.self, slot.commitView()), out);
             }
         }
     }

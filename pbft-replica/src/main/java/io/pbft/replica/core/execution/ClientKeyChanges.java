@@ -23,7 +23,7 @@ final class ClientKeyChanges {
     /** Publishes the keys if they have changed since the last call. */
     void publish(Effects out) {
         if (unpublished && state.registry.exists()) {
-            out.add(new Effect.Serve(state.registry.keys(), state.registry.successions()));
+            out.add(new Effect.PublishClientKeys(state.registry.keys(), state.registry.successions()));
         }
         unpublished = false;
     }
@@ -34,9 +34,9 @@ final class ClientKeyChanges {
      */
     void onClientChanged(int client) {
         unpublished = true;
-        state.queue.forget(client);
-        if (!state.registry.serves(client)) {
-            state.clients.forgetClient(client);
+        state.queue.removeClient(client);
+        if (!state.registry.maySendRequests(client)) {
+            state.clientTable.evictClient(client);
         }
     }
 
@@ -45,7 +45,7 @@ final class ClientKeyChanges {
      * contain more of their requests.
      */
     void onLearnersChanged(Map<Integer, PublicKey> before) {
-        applyDifference(before, state.registry.learners());
+        applyDifference(before, state.registry.learnerKeys());
     }
 
     /** Handles key changes that arrived with an installed state. */
@@ -59,7 +59,7 @@ final class ClientKeyChanges {
             unpublished = true;
             before.forEach((client, key) -> {
                 if (!key.equals(after.get(client))) {
-                    state.queue.forget(client);
+                    state.queue.removeClient(client);
                 }
             });
         }

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Execution {
     /** The number of request timeouts for which null requests up to one checkpoint count as progress. */
-    public static final int ROOM_TIMEOUTS = 8;
+    public static final int NULL_PROGRESS_TIMEOUTS = 8;
 
     /** The size of a page of registrations without its entries. */
     private static final int PAGE_HEAD_BYTES = 32;
@@ -46,22 +46,26 @@ public final class Execution {
     static final Bytes TIME_KEY = Bytes.utf8("T");
 
     /** The batch that is currently executing. */
-    private record Running(
-            long seq, Digest digest, Batch batch, List<Request> requests, List<ClientTable.Planned> planned) {}
+    private record RunningBatch(
+            long seq,
+            Digest digest,
+            Batch batch,
+            List<Request> requests,
+            List<ClientTable.PlannedOperation> operations) {}
 
     private final ReplicaState state;
     private final Replies replies;
     private final ClientKeyChanges keyChanges;
-    private @Nullable Running running;
+    private @Nullable RunningBatch running;
     private long executedOperations;
 
     /**
-     * The view and checkpoint of the current run of null requests, and when that run started. See {@link #makesRoom}.
+     * The view and checkpoint of the current run of null requests, and when that run started. See {@link #isNullRequestProgress}.
      */
-    private long roomView = Slot.NEVER;
+    private long nullRunView = Slot.NEVER;
 
-    private long roomInterval;
-    private long roomSinceTick;
+    private long nullRunCheckpoint;
+    private long nullRunStartTick;
 
     private final WriteThrottle throttle;
 
@@ -72,12 +76,12 @@ public final class Execution {
         this.throttle = new WriteThrottle(state);
     }
 
-    public boolean takesSnapshots() {
+    public boolean isWritingSnapshot() {
         return throttle.isWriting();
     }
 
-    public void snapshotTaken(long seq) {
-        throttle.written(seq);
+    public void onSnapshotTaken(long seq) {
+        throttle.onCheckpointWritten(seq);
     }
 
     public boolean isRunning() {
@@ -96,8 +100,8 @@ public final class Execution {
     /** Starts the next batch if it is committed and available, and no batch or state transfer is running. */
     public void runNext(Effects out) {
         keyChanges.publish(out);
-        if (state.registry.hasBegun(state.lastExecuted())) {
-            state.note(
+        if (state.registry.pollActivated(state.lastExecuted())) {
+            state.reportEvent(
                     out,
                     CoreEvent.ADMINISTRATORS_BEGAN,
                     state.lastExecuted(),
@@ -110,36 +114,38 @@ public final class Execution {
         if (slot == null) {
             return;
         }
-        Batch batch = slot.executable();
+        Batch batch = slot.executableBatch();
         CommitCertificate committed = slot.committed();
         if (batch == null || committed == null) {
             return;
         }
         // Null requests write nothing and hurry to a checkpoint, so they are not delayed.
-        if (!batch.requests().isEmpty() && !throttle.admit()) {
+        if (!batch.requests().isEmpty() && !throttle.tryAdmitBatch()) {
             return;
         }
         state.advanceAgreedTime(batch.timeMillis());
         long timeMillis = state.agreedTimeMillis();
-        ExecutionParameters terms = ExecutionParameters.at(state.config.terms(), slot.seq);
-        state.clients.under(state.registry.isInForce(slot.seq) ? terms.forClients(state.registry.clients()) : terms);
-        state.events.under(terms.eventBytesMax(), slot.seq);
-        List<Request> requests = admitted(slot.seq, batch);
-        List<ClientTable.Planned> planned = new ArrayList<>();
-        List<Effect.Call> calls = new ArrayList<>();
+        ExecutionParameters terms = ExecutionParameters.activeAt(state.config.terms(), slot.seq);
+        state.clientTable.setParameters(
+                state.registry.isActiveAt(slot.seq) ? terms.withClients(state.registry.activeClientCount()) : terms);
+        state.events.setRetention(terms.eventBytesMax(), slot.seq);
+        List<Request> requests = admittedRequests(slot.seq, batch);
+        List<ClientTable.PlannedOperation> planned = new ArrayList<>();
+        List<Effect.OperationCall> calls = new ArrayList<>();
         TreeSet<Integer> clients = new TreeSet<>();
         for (Request request : requests) {
             clients.add(request.client());
-            for (ClientTable.Planned operation : state.clients.admit(slot.seq, timeMillis, request)) {
+            for (ClientTable.PlannedOperation operation : state.clientTable.admit(slot.seq, timeMillis, request)) {
                 planned.add(operation);
-                if (operation.refused() == null && isForService(slot.seq, operation)) {
-                    calls.add(new Effect.Call(
-                            request.client(), operation.operation(), state.registry.rights(request.client())));
+                if (operation.rejection() == null && isForService(slot.seq, operation)) {
+                    calls.add(new Effect.OperationCall(
+                            request.client(), operation.operation(), state.registry.permissions(request.client())));
                 }
             }
         }
-        running = new Running(slot.seq, committed.digest(), batch, requests, planned);
-        out.add(new Effect.Execute(slot.seq, timeMillis, committed.digest(), calls, state.clients.room(clients)));
+        running = new RunningBatch(slot.seq, committed.digest(), batch, requests, planned);
+        out.add(new Effect.Execute(
+                slot.seq, timeMillis, committed.digest(), calls, state.clientTable.resultBudget(clients)));
     }
 
     /**
@@ -147,25 +153,25 @@ public final class Execution {
      * before further processing. It gets no reply, consumes no request number, opens no session and does not count as
      * progress.
      */
-    private List<Request> admitted(long seq, Batch batch) {
+    private List<Request> admittedRequests(long seq, Batch batch) {
         List<Request> admitted = new ArrayList<>(batch.requests().size());
         for (int i = 0; i < batch.requests().size(); i++) {
-            if (state.registry.admits(seq, batch, i)) {
+            if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
                 admitted.add(batch.requests().get(i).statement());
             } else {
-                state.ignore(IgnoreReason.ORDERED_REQUEST_KEY_NOT_CURRENT);
+                state.countIgnored(IgnoreReason.ORDERED_REQUEST_KEY_NOT_CURRENT);
             }
         }
         return admitted;
     }
 
-    private static boolean isAdministrators(Request request) {
+    private static boolean isAdminRequest(Request request) {
         return request.client() >= Administrators.FIRST_ID;
     }
 
     /** Returns whether the application executes the operation. Otherwise the registry does. */
-    private boolean isForService(long seq, ClientTable.Planned planned) {
-        return !isAdministrators(planned.request())
+    private boolean isForService(long seq, ClientTable.PlannedOperation planned) {
+        return !isAdminRequest(planned.request())
                 || state.registry.isForService(seq, planned.operation(), state.agreedTimeMillis());
     }
 
@@ -175,33 +181,35 @@ public final class Execution {
      * interval of them takes on a slow network. A correct primary orders nothing else while the log is full, so a
      * Byzantine primary must not gain time by interleaving a client request.
      */
-    private boolean makesRoom(long seq, Batch batch) {
-        if (!batch.requests().isEmpty() || !(state.log.size().fillsUp() || state.needsNullRequests())) {
+    private boolean isNullRequestProgress(long seq, Batch batch) {
+        if (!batch.requests().isEmpty() || !(state.log.size().mayBeFullOnPrimary() || state.needsNullRequests())) {
             return false;
         }
         long interval = state.config.checkpointFrom(seq);
-        if (roomView != state.view() || roomInterval != interval) {
-            roomView = state.view();
-            roomInterval = interval;
-            roomSinceTick = state.tick();
+        if (nullRunView != state.view() || nullRunCheckpoint != interval) {
+            nullRunView = state.view();
+            nullRunCheckpoint = interval;
+            nullRunStartTick = state.tick();
         }
-        long patience = (long) ROOM_TIMEOUTS * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
-        return state.tick() - roomSinceTick < patience;
+        long patience =
+                (long) NULL_PROGRESS_TIMEOUTS * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+        return state.tick() - nullRunStartTick < patience;
     }
 
     public void onExecuted(Input.Executed executed, Effects out) {
-        Running done = InvariantViolation.present(running, "an execution result arrived while no batch was executing");
+        RunningBatch done =
+                InvariantViolation.checkNotNull(running, "an execution result arrived while no batch was executing");
         InvariantViolation.check(
                 done.seq() == executed.seq(), "an execution result is not for the batch that was executing");
         running = null;
-        List<Effect.UnsignedReply> answers = new ArrayList<>(done.planned().size());
+        List<Effect.UnsignedReply> answers = new ArrayList<>(done.operations().size());
         int next = 0;
         int served = -1;
-        List<ClientTable.Planned> administrators = new ArrayList<>();
-        for (ClientTable.Planned planned : done.planned()) {
-            Outcome refused = planned.refused();
+        List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
+        for (ClientTable.PlannedOperation planned : done.operations()) {
+            Outcome refused = planned.rejection();
             if (refused != null) {
-                answers.add(replies.answer(planned, cached(done.seq(), planned, refused, Bytes.EMPTY)));
+                answers.add(replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
             if (!isForService(done.seq(), planned)) {
@@ -209,82 +217,84 @@ public final class Execution {
                 continue;
             }
             Input.Result result = executed.results().get(next++);
-            ClientTable.Cached reply = cached(done.seq(), planned, result.outcome(), result.content());
-            state.clients.executed(planned, reply);
+            ClientTable.CachedReply reply = newCachedReply(done.seq(), planned, result.outcome(), result.content());
+            state.clientTable.cacheReply(planned, reply);
             state.events.add(
                     done.seq(), state.agreedTimeMillis(), planned.request().client(), result.events());
-            answers.add(replies.answer(planned, reply));
+            answers.add(replies.buildReply(planned, reply));
             if (planned.request().client() != served) {
                 served = planned.request().client();
-                state.queue.served(served, state.tick());
+                state.queue.markServed(served, state.tick());
             }
         }
         InvariantViolation.check(
                 next == executed.results().size(),
                 "the number of results differs from the number of executed operations");
         // Administrative operations run last, because the other results were charged against a budget without them.
-        for (ClientTable.Planned planned : administrators) {
-            answers.add(replies.answer(planned, administer(done.seq(), planned)));
+        for (ClientTable.PlannedOperation planned : administrators) {
+            answers.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
         }
         executedOperations += next + administrators.size();
         // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
         // Otherwise a primary could replay old requests forever and never be replaced.
         boolean progress = next > 0 || !administrators.isEmpty();
         for (Request request : done.requests()) {
-            if (state.queue.contradicts(request)) {
+            if (state.queue.conflictsWithQueued(request)) {
                 state.reportConflictingRequest(request, out);
             }
-            progress |= state.queue.executed(request, state.tick());
+            progress |= state.queue.onExecuted(request, state.tick());
         }
         state.markExecuted(done.seq());
-        if (progress || makesRoom(done.seq(), done.batch())) {
+        if (progress || isNullRequestProgress(done.seq(), done.batch())) {
             state.progress.recordProgress();
         }
         if (!answers.isEmpty()) {
-            out.add(new Effect.Reply(state.view(), answers));
+            out.add(new Effect.SendReplies(state.view(), answers));
         }
         if (state.config.isCheckpoint(done.seq())) {
-            Map<Bytes, Optional<Bytes>> changes = state.clients.checkpoint(state.agreedTimeMillis());
+            Map<Bytes, Optional<Bytes>> changes = state.clientTable.checkpoint(state.agreedTimeMillis());
             state.events.trim();
             // If a backup kept requests that the primary has dropped, it could stop reading from their client.
-            state.queue.dropSettled(state.clients);
+            state.queue.dropSettled(state.clientTable);
             takeSnapshot(done.seq(), changes, out);
         } else if (state.statesDiffer() && DivergenceRecovery.isExtraCheckpoint(state, done.seq(), done.batch())) {
-            takeSnapshot(done.seq(), state.clients.drainChanges(), out);
+            takeSnapshot(done.seq(), state.clientTable.drainChanges(), out);
         }
     }
 
     private void takeSnapshot(long seq, Map<Bytes, Optional<Bytes>> changes, Effects out) {
-        state.registry.drain(seq, changes);
-        state.events.drain(changes);
-        changes.put(TIME_KEY, Optional.of(ClientTable.numbers(state.agreedTimeMillis())));
-        throttle.started(seq);
+        state.registry.drainChanges(seq, changes);
+        state.events.drainChanges(changes);
+        changes.put(TIME_KEY, Optional.of(ClientTable.encodeLongs(state.agreedTimeMillis())));
+        throttle.onCheckpointStarted(seq);
         out.add(new Effect.TakeSnapshot(seq, changes));
     }
 
     /** Executes an administrative operation. Any change takes effect with the next batch. */
-    private ClientTable.Cached administer(long seq, ClientTable.Planned planned) {
+    private ClientTable.CachedReply executeAdminOperation(long seq, ClientTable.PlannedOperation planned) {
         int client = planned.request().client();
-        ResultBudget room = state.clients.room(Collections.singleton(client));
+        ResultBudget room = state.clientTable.resultBudget(Collections.singleton(client));
         // Shrink the page if the shared pool is full, so that administrators can still find the client to revoke.
-        Map<Integer, PublicKey> learners = state.registry.learners();
-        boolean hasRoom = room.meter().take(client, AdminResult.Page.BYTES);
-        long pageBytes = hasRoom ? AdminResult.Page.BYTES : room.share() - PAGE_HEAD_BYTES;
+        Map<Integer, PublicKey> learners = state.registry.learnerKeys();
+        boolean hasRoom = room.meter().tryCharge(client, AdminResult.RegistrationPage.BYTES_MAX);
+        long pageBytes = hasRoom ? AdminResult.RegistrationPage.BYTES_MAX : room.shareBytes() - PAGE_HEAD_BYTES;
         AdminOutcome executed =
                 state.registry.execute(seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
-        executed.changed().ifPresent(keyChanges::onClientChanged);
+        executed.changedNode().ifPresent(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
         Bytes result = executed.result();
-        boolean fits = room.meter().take(client, result.size());
-        ClientTable.Cached reply = fits
-                ? cached(seq, planned, Outcome.EXECUTED, result)
-                : cached(seq, planned, Outcome.RESULTS_FULL, Bytes.EMPTY);
-        state.clients.executed(planned, reply);
+        boolean fits = room.meter().tryCharge(client, result.size());
+        ClientTable.CachedReply reply = fits
+                ? newCachedReply(seq, planned, Outcome.EXECUTED, result)
+                : newCachedReply(seq, planned, Outcome.RESULTS_FULL, Bytes.EMPTY);
+        state.clientTable.cacheReply(planned, reply);
         return reply;
     }
 
-    private ClientTable.Cached cached(long seq, ClientTable.Planned planned, Outcome outcome, Bytes result) {
-        return new ClientTable.Cached(seq, state.agreedTimeMillis(), Digest.of(planned.operation()), outcome, result);
+    private ClientTable.CachedReply newCachedReply(
+            long seq, ClientTable.PlannedOperation planned, Outcome outcome, Bytes result) {
+        return new ClientTable.CachedReply(
+                seq, state.agreedTimeMillis(), Digest.of(planned.operation()), outcome, result);
     }
 
     /** Returns the agreed time in the system entries of a state, or 0 if it is absent. */
@@ -298,19 +308,20 @@ public final class Execution {
     }
 
     /** Resets execution to the checkpoint at {@code seq}, regardless of what was executed before. */
-    public void restart(long seq, Digest root, List<StateView.Entry> system) {
+    public void resetToCheckpoint(long seq, Digest root, List<StateView.Entry> system) {
         InvariantViolation.check(running == null, "the state was replaced while a batch was executing");
         throttle.clear();
         state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
-        state.clients.load(system);
+        state.clientTable.load(system);
         state.events.load(system);
-        state.events.under(ExecutionParameters.at(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);
+        state.events.setRetention(
+                ExecutionParameters.activeAt(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);
         if (state.registry.exists()) {
             Map<Integer, PublicKey> before = state.registry.keys();
             state.registry.load(system);
             keyChanges.onRegistryReplaced(before);
         }
         state.localCheckpoints.resumeFrom(seq, root);
-        state.queue.dropSettled(state.clients);
+        state.queue.dropSettled(state.clientTable);
     }
 }

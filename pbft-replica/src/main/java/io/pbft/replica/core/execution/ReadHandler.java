@@ -21,7 +21,7 @@ import java.util.Optional;
  * while the state is being replaced, or until the writes that it must observe are executed. Not thread-safe.
  */
 public final class ReadHandler {
-    private static final Bytes STANDING = new AdminOperation.Standing().encode();
+    private static final Bytes ERA_QUERY = new AdminOperation.ReadEraStatus().encode();
 
     private final ReplicaState state;
     private final Execution execution;
@@ -39,23 +39,23 @@ public final class ReadHandler {
      */
     public void onRead(NodeId client, ReadRequest request, Effects out) {
         if (state.isRejoining()) {
-            state.ignore(IgnoreReason.READ_WHILE_REJOINING);
+            state.countIgnored(IgnoreReason.READ_WHILE_REJOINING);
         } else if (client.index() >= Administrators.FIRST_ID) {
-            answerEraQuery(client, request, out);
+            serveEraQuery(client, request, out);
         } else if (state.isAtEraBoundary() || !state.registry.plans().mayRead(request.era())) {
             // The client would count replies from two eras and could miss decisions of the later era.
-            state.ignore(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
+            state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
         } else if (!execution.isRunning()
                 && !state.isTransferringState()
                 && (!request.upToDate() || state.lastExecuted() >= state.log.highestCommitSent())) {
-            query(client.index(), request, out);
+            runQuery(client.index(), request, out);
         } else {
             long promised = request.upToDate() ? state.log.highestCommitSent() : 0;
             CheckpointCertificate installing = state.transferTarget();
             long installed = installing == null ? 0 : installing.seq();
             long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), promised));
-            if (!reads.add(new WaitingReads.Waiting(afterSeq, client.index(), request))) {
-                state.ignore(IgnoreReason.READ_QUEUE_FULL);
+            if (!reads.add(new WaitingReads.PendingRead(afterSeq, client.index(), request))) {
+                state.countIgnored(IgnoreReason.READ_QUEUE_FULL);
             }
         }
     }
@@ -65,13 +65,13 @@ public final class ReadHandler {
      * send. It must work without ordering, because a new era may be unable to order anything until its newest member is
      * started with this response.
      */
-    private void answerEraQuery(NodeId administrator, ReadRequest request, Effects out) {
-        if (!state.registry.serves(administrator.index())
-                || !request.operation().equals(STANDING)) {
-            state.ignore(IgnoreReason.READ_FROM_ADMINISTRATOR);
+    private void serveEraQuery(NodeId administrator, ReadRequest request, Effects out) {
+        if (!state.registry.maySendRequests(administrator.index())
+                || !request.operation().equals(ERA_QUERY)) {
+            state.countIgnored(IgnoreReason.READ_FROM_ADMINISTRATOR);
             return;
         }
-        Bytes result = state.registry.plans().standing().encode();
+        Bytes result = state.registry.plans().eraStatus().encode();
         out.add(new Effect.Send(
                 administrator,
                 new ReadReply(
@@ -80,41 +80,43 @@ public final class ReadHandler {
                         state.agreedTimeMillis(),
                         Outcome.EXECUTED,
                         Digest.of(result),
-                        request.full() ? Optional.of(result) : Optional.empty())));
+                        request.fullResult() ? Optional.of(result) : Optional.empty())));
     }
 
     /**
      * Answers the waiting reads that have become ready, in queue order. No read is answered during a state transfer,
      * because the old state may be incorrect and only the store knows which of the two states is current.
      */
-    public void answerReads(Effects out) {
+    public void serveReadyReads(Effects out) {
         if (state.isTransferringState()) {
             return;
         }
         for (var read = reads.poll(state.lastExecuted()); read != null; read = reads.poll(state.lastExecuted())) {
-            query(read.client(), read.request(), out);
+            runQuery(read.client(), read.request(), out);
         }
     }
 
-    private void query(int reader, ReadRequest request, Effects out) {
+    private void runQuery(int reader, ReadRequest request, Effects out) {
         // The client may have been revoked while the read was waiting.
-        if (!state.registry.serves(reader)) {
-            state.ignore(IgnoreReason.READ_FROM_INACTIVE_CLIENT);
+        if (!state.registry.maySendRequests(reader)) {
+            state.countIgnored(IgnoreReason.READ_FROM_INACTIVE_CLIENT);
             return;
         }
-        out.add(new Effect.Query(
+        out.add(new Effect.RunQuery(
                 reader,
                 request.nonce(),
                 state.lastExecuted(),
                 state.agreedTimeMillis(),
-                request.full(),
+                request.fullResult(),
                 request.operation(),
-                state.registry.rights(reader)));
+                state.registry.permissions(reader)));
     }
 
-    /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #query}. */
+    /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */
     public Optional<Rights> mayRead(int client) {
         boolean answers = !state.isRejoining() && !state.isTransferringState() && !state.isAtEraBoundary();
-        return answers && state.registry.serves(client) ? Optional.of(state.registry.rights(client)) : Optional.empty();
+        return answers && state.registry.maySendRequests(client)
+                ? Optional.of(state.registry.permissions(client))
+                : Optional.empty();
     }
 }

@@ -7,8 +7,8 @@ import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.replicated.ClientTable;
-import io.pbft.replica.core.state.AnswerQuota;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.ResponseQuota;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -18,94 +18,95 @@ import java.util.TreeMap;
  */
 public final class Replies {
     /** The maximum number of retransmitted requests per client and tick that are answered from the reply cache. */
-    public static final int ANSWERS_AGAIN_PER_TICK = 16;
+    public static final int RESENDS_PER_TICK = 16;
 
     /** The approximate size of a reply without its result: the leaf, its Merkle path and a share of the signature. */
-    private static final int ANSWER_BYTES = 512;
+    private static final int REPLY_OVERHEAD_BYTES = 512;
 
     /** The quota charge for signing a reply, which takes about as long as hashing this many bytes. */
-    public static final int SIGNATURE_BYTES = 16 << 10;
+    public static final int SIGNING_COST_BYTES = 16 << 10;
 
     /** Every replica sends a result of up to this size in full, because a digest would save little. */
     private static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
 
     private final ReplicaState state;
-    private long answeredAgainTick;
-    private final TreeMap<Integer, Integer> answeredAgain = new TreeMap<>();
-    private final AnswerQuota quota;
+    private long resendTick;
+    private final TreeMap<Integer, Integer> resendsByClient = new TreeMap<>();
+    private final ResponseQuota quota;
 
     public Replies(ReplicaState state) {
         this.state = state;
-        this.quota = new AnswerQuota(state);
+        this.quota = new ResponseQuota(state);
     }
 
     /** Builds the first reply to an operation that has just been executed or refused. */
-    Effect.UnsignedReply answer(ClientTable.Planned planned, ClientTable.Cached reply) {
+    Effect.UnsignedReply buildReply(ClientTable.PlannedOperation planned, ClientTable.CachedReply reply) {
         Request request = planned.request();
-        return answer(request.client(), request.epoch(), planned.number(), reply, isFull(request, reply));
+        return buildReply(request.client(), request.epoch(), planned.number(), reply, sendsFullResult(request, reply));
     }
 
     /**
      * Resends the cached replies for {@code request} (TOCS'02, section 2.3.1). This is rate-limited per client, because
      * each reply costs a signature, whereas replaying an old request costs the sender nothing.
      */
-    public void answerAgain(Request request, Effects out) {
-        if (answeredAgainTick != state.tick()) {
-            answeredAgainTick = state.tick();
-            answeredAgain.clear();
+    public void resendCachedReplies(Request request, Effects out) {
+        if (resendTick != state.tick()) {
+            resendTick = state.tick();
+            resendsByClient.clear();
         }
-        if (answeredAgain.merge(request.client(), 1, Integer::sum) > ANSWERS_AGAIN_PER_TICK
-                || !quota.isLeft(request.client())) {
-            state.ignore(IgnoreReason.REQUEST_RETRANSMISSION_RATE_LIMITED);
+        if (resendsByClient.merge(request.client(), 1, Integer::sum) > RESENDS_PER_TICK
+                || !quota.hasCapacity(request.client())) {
+            state.countIgnored(IgnoreReason.REQUEST_RETRANSMISSION_RATE_LIMITED);
             return;
         }
-        if (state.clients.contradicts(request)) {
+        if (state.clientTable.conflictsWithCached(request)) {
             // The cached reply belongs to a different operation and would be useless to the client.
             state.reportConflictingRequest(request, out);
             return;
         }
         List<Effect.UnsignedReply> answers = new ArrayList<>();
-        for (long number = request.first(); number <= request.last(); number++) {
-            ClientTable.Cached reply = state.clients.cached(request.client(), request.epoch(), number);
+        for (long number = request.firstNumber(); number <= request.lastNumber(); number++) {
+            ClientTable.CachedReply reply = state.clientTable.cachedReply(request.client(), request.epoch(), number);
             if (reply != null) {
-                boolean full = isFull(request, reply);
-                answers.add(answer(request.client(), request.epoch(), number, reply, full));
+                boolean full = sendsFullResult(request, reply);
+                answers.add(buildReply(request.client(), request.epoch(), number, reply, full));
                 // The result is hashed again even if only its digest is sent.
-                quota.draw(request.client(), ANSWER_BYTES + reply.result().size());
+                quota.charge(
+                        request.client(), REPLY_OVERHEAD_BYTES + reply.result().size());
             }
         }
         if (!answers.isEmpty()) {
-            out.add(new Effect.Reply(state.view(), answers));
+            out.add(new Effect.SendReplies(state.view(), answers));
         }
     }
 
     /** Sends the full result to a client that has received only its digest. */
     public void onReplyFetch(NodeId client, long epoch, long number, Effects out) {
-        ClientTable.Cached reply = state.clients.cached(client.index(), epoch, number);
+        ClientTable.CachedReply reply = state.clientTable.cachedReply(client.index(), epoch, number);
         if (reply == null) {
-            state.ignore(IgnoreReason.REPLY_FETCH_NOT_CACHED);
+            state.countIgnored(IgnoreReason.REPLY_FETCH_NOT_CACHED);
             return;
         }
-        if (!quota.isLeft(client.index())) {
-            state.ignore(IgnoreReason.REPLY_FETCH_RATE_LIMITED);
+        if (!quota.hasCapacity(client.index())) {
+            state.countIgnored(IgnoreReason.REPLY_FETCH_RATE_LIMITED);
             return;
         }
-        quota.draw(client.index(), SIGNATURE_BYTES + reply.result().size());
-        out.add(new Effect.Reply(state.view(), List.of(answer(client.index(), epoch, number, reply, true))));
+        quota.charge(client.index(), SIGNING_COST_BYTES + reply.result().size());
+        out.add(new Effect.SendReplies(state.view(), List.of(buildReply(client.index(), epoch, number, reply, true))));
     }
 
     /**
      * Returns whether this replica sends the full result instead of its digest. Every replica does so if the result is
      * small or the designated replier is not a member.
      */
-    private boolean isFull(Request request, ClientTable.Cached reply) {
+    private boolean sendsFullResult(Request request, ClientTable.CachedReply reply) {
         return !state.members.has(request.replier())
                 || request.replier() == state.self
                 || reply.result().size() <= SMALL_RESULT_BYTES;
     }
 
-    private static Effect.UnsignedReply answer(
-            int client, long epoch, long number, ClientTable.Cached reply, boolean full) {
+    private static Effect.UnsignedReply buildReply(
+            int client, long epoch, long number, ClientTable.CachedReply reply, boolean full) {
         return new Effect.UnsignedReply(
                 client,
                 epoch,

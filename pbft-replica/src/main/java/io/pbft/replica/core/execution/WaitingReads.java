@@ -11,49 +11,49 @@ import org.jspecify.annotations.Nullable;
  * to an ordered request. Not thread-safe.
  */
 final class WaitingReads {
-    /** The limit per client. Each read counts as the size of its operation plus {@link #READ_BYTES}. */
+    /** The limit per client. Each read counts as the size of its operation plus {@link #READ_OVERHEAD_BYTES}. */
     static final long CLIENT_BYTES_MAX = 4L << 20;
 
     static final long BYTES_MAX = 32L << 20;
 
-    static final int READ_BYTES = 1 << 10;
+    static final int READ_OVERHEAD_BYTES = 1 << 10;
 
     /** A read that can be answered once {@code afterSeq} is executed. */
-    record Waiting(long afterSeq, int client, ReadRequest request) {}
+    record PendingRead(long afterSeq, int client, ReadRequest request) {}
 
     /** Ordered by the sequence number that each read is waiting for. */
-    private final ArrayDeque<Waiting> reads = new ArrayDeque<>();
+    private final ArrayDeque<PendingRead> reads = new ArrayDeque<>();
 
-    private final TreeMap<Integer, Long> bytesOfClients = new TreeMap<>();
+    private final TreeMap<Integer, Long> bytesByClient = new TreeMap<>();
     private long bytes;
 
     /** Queues a read, or returns false if it would exceed a limit. */
-    boolean add(Waiting read) {
+    boolean add(PendingRead read) {
         long more = bytes(read);
-        if (bytes + more > BYTES_MAX || bytesOfClients.getOrDefault(read.client(), 0L) + more > CLIENT_BYTES_MAX) {
+        if (bytes + more > BYTES_MAX || bytesByClient.getOrDefault(read.client(), 0L) + more > CLIENT_BYTES_MAX) {
             return false;
         }
         bytes += more;
-        bytesOfClients.merge(read.client(), more, Long::sum);
+        bytesByClient.merge(read.client(), more, Long::sum);
         reads.add(read);
         return true;
     }
 
     /** Removes and returns the first read if it is ready, and otherwise returns null. */
     @Nullable
-    Waiting poll(long executedSeq) {
-        Waiting first = reads.peek();
+    PendingRead poll(long executedSeq) {
+        PendingRead first = reads.peek();
         if (first == null || first.afterSeq() > executedSeq) {
             return null;
         }
         reads.remove();
         long less = bytes(first);
         bytes -= less;
-        bytesOfClients.computeIfPresent(first.client(), (client, its) -> its == less ? null : its - less);
+        bytesByClient.computeIfPresent(first.client(), (client, its) -> its == less ? null : its - less);
         return first;
     }
 
-    private static long bytes(Waiting read) {
-        return (long) READ_BYTES + read.request().operation().size();
+    private static long bytes(PendingRead read) {
+        return (long) READ_OVERHEAD_BYTES + read.request().operation().size();
     }
 }

@@ -13,7 +13,7 @@ import java.util.TreeSet;
  */
 final class WriteThrottle {
     /** The primary leaves the last interval of the window unused, and the one before it is throttled. */
-    private static final int INTERVALS_LEFT = 2;
+    private static final int RESERVED_INTERVALS = 2;
 
     /** A batch waits for this fraction of the oldest checkpoint's age, so the delay grows for as long as disks stall. */
     private static final int AGE_DIVISOR = 8;
@@ -24,10 +24,10 @@ final class WriteThrottle {
     private final ReplicaState state;
 
     /** The tick at which each unfinished checkpoint started, by sequence number. */
-    private final TreeMap<Long, Long> unfinished = new TreeMap<>();
+    private final TreeMap<Long, Long> checkpointStartTicks = new TreeMap<>();
 
     /** The checkpoints that are not durable yet. */
-    private final TreeSet<Long> writing = new TreeSet<>();
+    private final TreeSet<Long> unwrittenCheckpoints = new TreeSet<>();
 
     private long admittedTick;
 
@@ -35,35 +35,35 @@ final class WriteThrottle {
         this.state = state;
     }
 
-    void started(long seq) {
+    void onCheckpointStarted(long seq) {
         dropFinished();
-        unfinished.put(seq, state.tick());
-        writing.add(seq);
+        checkpointStartTicks.put(seq, state.tick());
+        unwrittenCheckpoints.add(seq);
     }
 
-    void written(long seq) {
-        writing.remove(seq);
+    void onCheckpointWritten(long seq) {
+        unwrittenCheckpoints.remove(seq);
     }
 
     void clear() {
-        unfinished.clear();
-        writing.clear();
+        checkpointStartTicks.clear();
+        unwrittenCheckpoints.clear();
     }
 
     boolean isWriting() {
-        return !writing.isEmpty();
+        return !unwrittenCheckpoints.isEmpty();
     }
 
     private void dropFinished() {
-        while (!unfinished.isEmpty()
-                && unfinished.firstKey() <= state.lowWaterMark()
-                && !writing.contains(unfinished.firstKey())) {
-            unfinished.pollFirstEntry();
+        while (!checkpointStartTicks.isEmpty()
+                && checkpointStartTicks.firstKey() <= state.lowWaterMark()
+                && !unwrittenCheckpoints.contains(checkpointStartTicks.firstKey())) {
+            checkpointStartTicks.pollFirstEntry();
         }
     }
 
     /** Returns whether the next batch may execute now. If so, the caller must execute it. */
-    boolean admit() {
+    boolean tryAdmitBatch() {
         if (state.tick() - admittedTick < delayTicks()) {
             return false;
         }
@@ -75,14 +75,14 @@ final class WriteThrottle {
         int intervals = state.parameters.window() / state.parameters.checkpointInterval();
         dropFinished();
         // After a divergence, waiting does not make a checkpoint stable.
-        if (state.statesDiffer() || unfinished.size() < Math.max(1, intervals - INTERVALS_LEFT)) {
+        if (state.statesDiffer() || checkpointStartTicks.size() < Math.max(1, intervals - RESERVED_INTERVALS)) {
             return 0;
         }
-        if (!state.isPrimary() && state.highestKnownStable() >= unfinished.firstKey()) {
+        if (!state.isPrimary() && state.highestKnownStable() >= checkpointStartTicks.firstKey()) {
             // A quorum keeps up without this backup, which would only fall further behind.
             return 0;
         }
-        long ageTicks = state.tick() - unfinished.firstEntry().getValue();
+        long ageTicks = state.tick() - checkpointStartTicks.firstEntry().getValue();
         long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
         return Math.min((ageTicks + AGE_DIVISOR - 1) / AGE_DIVISOR, timeoutTicks / TIMEOUT_DIVISOR);
     }

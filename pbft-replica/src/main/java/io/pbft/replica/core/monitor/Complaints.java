@@ -2,56 +2,56 @@ package io.pbft.replica.core.monitor;
 
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Concern;
-import io.pbft.replica.core.state.Peers;
+import io.pbft.replica.core.state.PeerProgress;
 import io.pbft.replica.core.state.ReplicaState;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Tracks which backups find the primary's {@link Turnaround} too long, and whether they are enough to replace it (rule:
+ * Tracks which backups find the primary's {@link TurnaroundMonitor} too long, and whether they are enough to replace it (rule:
  * turnaround). Not thread-safe.
  *
  * <p>A single backup cannot distinguish a slow primary from its own slow connection. It therefore first sends a
  * non-binding complaint, and leaves the view only when every possible quorum contains a backup that complains.
  *
  * <p>Byzantine replicas can complain about any primary, and all primaries may be slow. A replica therefore helps to
- * replace at most f different primaries within {@link #REMEMBERED_TIMEOUTS} maximum view-change timeouts.
+ * replace at most f different primaries within {@link #RETENTION_TIMEOUTS} maximum view-change timeouts.
  */
 public final class Complaints {
     /** How long the replacement of a slow primary is counted and reported, in maximum view-change timeouts. */
-    static final int REMEMBERED_TIMEOUTS = 10;
+    static final int RETENTION_TIMEOUTS = 10;
 
     /** The number of status intervals after which a complaint expires unless it is repeated. */
     static final int VALID_INTERVALS = 3;
 
     /** The logged reason for leaving the view. */
-    static final String REASON = "backups complain that the primary is slow";
+    static final String VIEW_CHANGE_REASON = "backups complain that the primary is slow";
 
-    private record Left(long view, long tick) {}
+    private record SlowView(long view, long tick) {}
 
     private final ReplicaState state;
-    private final Peers peers;
-    private final Turnaround turnaround;
+    private final PeerProgress peers;
+    private final TurnaroundMonitor turnaround;
 
     /** When each backup, including this one, last complained in this view. */
     private final Map<Integer, Long> complainedTick = new TreeMap<>();
 
     /** For each primary, the last view that this replica left because that primary was slow. */
-    private final Map<Integer, Left> left = new TreeMap<>();
+    private final Map<Integer, SlowView> slowViewByPrimary = new TreeMap<>();
 
-    public Complaints(ReplicaState state, Peers peers, Turnaround turnaround) {
+    public Complaints(ReplicaState state, PeerProgress peers, TurnaroundMonitor turnaround) {
         this.state = state;
         this.peers = peers;
         this.turnaround = turnaround;
     }
 
-    void viewBegins() {
+    void onViewStarted() {
         complainedTick.clear();
     }
 
     /** Returns whether this replica should send a complaint. */
-    public boolean hasOwn() {
+    public boolean shouldComplain() {
         return state.isNormal() && !state.isTransferringState() && turnaround.isTooLong() && mayAccuse(state.primary());
     }
 
@@ -71,18 +71,18 @@ public final class Complaints {
     }
 
     /** Returns whether there are enough complaints for this replica to leave its view. */
-    boolean areEnough() {
+    boolean justifyViewChange() {
         // Use the recorded complaint, so that this replica honors it for as long as its peers may count it.
-        if (!complains(state.self)) {
+        if (!isComplaining(state.self)) {
             return false;
         }
         long against = state.members.ids().stream()
-                .filter(replica -> replica != state.primary() && (complains(replica) || hasLeft(replica)))
+                .filter(replica -> replica != state.primary() && (isComplaining(replica) || hasLeftView(replica)))
                 .count();
         return against > state.quorum.replicas() - state.quorum.quorum();
     }
 
-    private boolean complains(int replica) {
+    private boolean isComplaining(int replica) {
         Long tick = complainedTick.get(replica);
         long validTicks = (long) VALID_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
         return tick != null && state.tick() - tick < validTicks;
@@ -92,24 +92,24 @@ public final class Complaints {
      * A replica that has left the view counts as complaining. Its last complaint may have been lost, and it sends no
      * more.
      */
-    private boolean hasLeft(int replica) {
+    private boolean hasLeftView(int replica) {
         Status status = peers.lastStatus(replica);
         return status != null && status.view() > state.view();
     }
 
     /** Records that this replica is leaving its view because the primary is slow. */
-    void leaves() {
-        left.put(state.primary(), new Left(state.view(), state.tick()));
+    void recordSlowPrimary() {
+        slowViewByPrimary.put(state.primary(), new SlowView(state.view(), state.tick()));
     }
 
-    private boolean isRemembered(Left view) {
+    private boolean isRecent(SlowView view) {
         return state.tick() - view.tick()
-                < (long) REMEMBERED_TIMEOUTS * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
+                < (long) RETENTION_TIMEOUTS * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
     }
 
     public List<Concern> concerns() {
-        return left.values().stream()
-                .filter(this::isRemembered)
+        return slowViewByPrimary.values().stream()
+                .filter(this::isRecent)
                 .map(ended -> new Concern(Concern.Kind.SLOW, state.members.primary(ended.view()), ended.view()))
                 .toList();
     }

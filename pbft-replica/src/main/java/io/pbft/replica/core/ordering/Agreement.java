@@ -19,8 +19,8 @@ import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Promise;
-import io.pbft.replica.core.monitor.PrimaryPace;
-import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.monitor.SlowPrimaryDetector;
+import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.RequestQueue;
 import io.pbft.replica.core.state.Slot;
@@ -44,27 +44,27 @@ import java.util.Optional;
  */
 public final class Agreement {
     private final ReplicaState state;
-    private final Clocks clocks;
-    private final PrimaryPace pace;
+    private final ClockEstimator clocks;
+    private final SlowPrimaryDetector slowPrimary;
     private final RequestForwarder forwarder;
-    private final PendingProposals pending;
-    private final DeferredProposals deferred;
+    private final PendingProposals pendingProposals;
+    private final DeferredProposals deferredProposals;
     private final EquivocationDetector equivocation;
 
     public Agreement(
             ReplicaState state,
-            Clocks clocks,
-            PrimaryPace pace,
+            ClockEstimator clocks,
+            SlowPrimaryDetector slowPrimary,
             RequestForwarder forwarder,
-            PendingProposals pending,
-            DeferredProposals deferred,
+            PendingProposals pendingProposals,
+            DeferredProposals deferredProposals,
             EquivocationDetector equivocation) {
         this.state = state;
         this.clocks = clocks;
-        this.pace = pace;
+        this.slowPrimary = slowPrimary;
         this.forwarder = forwarder;
-        this.pending = pending;
-        this.deferred = deferred;
+        this.pendingProposals = pendingProposals;
+        this.deferredProposals = deferredProposals;
         this.equivocation = equivocation;
     }
 
@@ -75,29 +75,29 @@ public final class Agreement {
      */
     public boolean onRequest(NodeId from, Signed<Request> request, Effects out) {
         Request statement = request.statement();
-        int source = from.isReplica() ? from.index() : RequestQueue.CLIENT;
-        RequestQueue.Offer offer = state.queue.offer(request, source, state.tick());
+        int source = from.isReplica() ? from.index() : RequestQueue.FROM_CLIENT;
+        RequestQueue.OfferResult offer = state.queue.offer(request, source, state.tick());
         switch (offer) {
-            case KNOWN -> state.ignore(IgnoreReason.REQUEST_ALREADY_QUEUED);
-            case CONTRADICTS -> state.reportConflictingRequest(statement, out);
-            case REFUSED -> refuse(from, statement, Refusal.Reason.OVERLOADED, out);
-            case TAKEN -> {
+            case DUPLICATE -> state.countIgnored(IgnoreReason.REQUEST_ALREADY_QUEUED);
+            case CONFLICT -> state.reportConflictingRequest(statement, out);
+            case REJECTED -> rejectRequest(from, statement, Refusal.Reason.OVERLOADED, out);
+            case ADDED -> {
                 if (from.isClient()) {
-                    forwarder.taken(request, out);
+                    forwarder.onClientRequest(request, out);
                 }
             }
         }
-        return offer == RequestQueue.Offer.TAKEN;
+        return offer == RequestQueue.OfferResult.ADDED;
     }
 
-    public void refuse(NodeId from, Request request, Refusal.Reason reason, Effects out) {
-        state.ignore(
+    public void rejectRequest(NodeId from, Request request, Refusal.Reason reason, Effects out) {
+        state.countIgnored(
                 switch (reason) {
                     case OVERLOADED -> IgnoreReason.REQUEST_QUEUE_FULL;
                     case SESSION_EXPIRED -> IgnoreReason.REQUEST_SESSION_EXPIRED;
                 });
         if (from.isClient()) {
-            out.add(new Effect.Send(from, new Refusal(request.epoch(), request.first(), reason)));
+            out.add(new Effect.Send(from, new Refusal(request.epoch(), request.firstNumber(), reason)));
         }
     }
 
@@ -106,8 +106,9 @@ public final class Agreement {
         InvariantViolation.check(state.isPrimary(), "a backup tried to send a PRE-PREPARE");
         PrePrepare prePrepare = new PrePrepare(state.view(), seq, Codec.digest(batch), state.self);
         state.log.slot(seq).recordPrePrepareSent(state.view());
-        pending.add(seq, batch);
-        out.add(new Effect.Bind(new Promise.Propose(prePrepare, batch, state.holders.of(batch))));
+        pendingProposals.add(seq, batch);
+        out.add(new Effect.JournalAndSend(
+                new Promise.SendPrePrepare(prePrepare, batch, state.broadcastAcks.heldByBackup(batch))));
     }
 
     /**
@@ -116,13 +117,13 @@ public final class Agreement {
      */
     public void onPrePrepare(Proposal proposal, Effects out) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
-        pending.onDelivered(prePrepare);
+        pendingProposals.onDelivered(prePrepare);
         if (!state.isNormal() || prePrepare.view() != state.view()) {
-            state.ignore(IgnoreReason.PRE_PREPARE_VIEW_NOT_ACTIVE);
+            state.countIgnored(IgnoreReason.PRE_PREPARE_VIEW_NOT_ACTIVE);
             return;
         }
         if (!state.inWindow(prePrepare.seq())) {
-            state.ignore(IgnoreReason.PRE_PREPARE_OUTSIDE_WINDOW);
+            state.countIgnored(IgnoreReason.PRE_PREPARE_OUTSIDE_WINDOW);
             return;
         }
         Slot slot = state.log.slot(prePrepare.seq());
@@ -132,19 +133,19 @@ public final class Agreement {
         if (earlier != null && !earlier.statement().digest().equals(prePrepare.digest())) {
             state.reportEquivocation(earlier, proposal.prePrepare(), out);
         } else if (accepted != null) {
-            state.ignore(IgnoreReason.PRE_PREPARE_DUPLICATE);
+            state.countIgnored(IgnoreReason.PRE_PREPARE_DUPLICATE);
         } else if (inNewView != null) {
             // A re-proposed batch passed the remaining checks when it was first prepared.
             accept(slot, proposal, out);
-        } else if (!state.log.size().hasRoom(proposal.batch())) {
-            state.ignore(IgnoreReason.PRE_PREPARE_LOG_FULL);
-        } else if (deferred.isEarly(proposal)) {
+        } else if (!state.log.size().hasCapacity(proposal.batch())) {
+            state.countIgnored(IgnoreReason.PRE_PREPARE_LOG_FULL);
+        } else if (deferredProposals.isEarly(proposal)) {
             slot.storeUnaccepted(prePrepare.digest(), proposal.batch());
-            deferred.add(proposal);
-            state.ignore(IgnoreReason.PRE_PREPARE_DEFERRED);
+            deferredProposals.add(proposal);
+            state.countIgnored(IgnoreReason.PRE_PREPARE_DEFERRED);
         } else if (!hasAcceptableTime(proposal)) {
             slot.storeUnaccepted(prePrepare.digest(), proposal.batch());
-            state.ignore(IgnoreReason.PRE_PREPARE_CLOCK_SKEW);
+            state.countIgnored(IgnoreReason.PRE_PREPARE_CLOCK_SKEW);
         } else {
             accept(slot, proposal, out);
         }
@@ -153,17 +154,17 @@ public final class Agreement {
     /** Returns whether the proposed timestamp is acceptable. A primary always accepts its own. */
     private boolean hasAcceptableTime(Proposal proposal) {
         long time = proposal.batch().timeMillis();
-        return time == 0 || proposal.prePrepare().statement().replica() == state.self || clocks.vouchFor(time);
+        return time == 0 || proposal.prePrepare().statement().replica() == state.self || clocks.isAcceptableTime(time);
     }
 
     /** Accepts a PRE-PREPARE of the current view. A backup also votes for it with a PREPARE. */
     public void accept(Slot slot, Proposal proposal, Effects out) {
         slot.accept(proposal);
-        state.held.proposed(proposal.batch());
+        state.broadcastRequests.removeProposed(proposal.batch());
         if (slot.seq > state.lastExecuted()) {
             // A re-proposed batch that is already executed locally is not in flight. One of its requests may have been
             // queued again since, and then needs a new batch.
-            pace.proposed(slot.seq, proposal.batch());
+            slowPrimary.onProposed(slot.seq, proposal.batch());
         }
         PrePrepare prePrepare = proposal.prePrepare().statement();
         if (prePrepare.replica() != state.self) {
@@ -184,15 +185,15 @@ public final class Agreement {
         }
         slot.recordPrepareSent(prePrepare.view());
         Prepare prepare = new Prepare(prePrepare.view(), slot.seq, prePrepare.digest(), state.self);
-        out.add(new Effect.Bind(new Promise.AgreeTo(prepare, proposal)));
+        out.add(new Effect.JournalAndSend(new Promise.SendPrepare(prepare, proposal)));
     }
 
     public void onPrepare(Signed<Prepare> vote, Effects out) {
         Prepare prepare = vote.statement();
         if (!state.inWindow(prepare.seq())) {
-            state.ignore(IgnoreReason.PREPARE_OUTSIDE_WINDOW);
+            state.countIgnored(IgnoreReason.PREPARE_OUTSIDE_WINDOW);
         } else if (prepare.view() < state.view()) {
-            state.ignore(IgnoreReason.PREPARE_EARLIER_VIEW);
+            state.countIgnored(IgnoreReason.PREPARE_EARLIER_VIEW);
         } else {
             Slot slot = state.log.slot(prepare.seq());
             Signed<Prepare> earlier = slot.addPrepare(vote);
@@ -223,7 +224,7 @@ public final class Agreement {
         state.log.recordCommitSent(certificate);
         Commit commit = new Commit(state.view(), slot.seq, digest, state.self);
         Optional<Proposal> unjournaled = slot.hasAbstained() ? Optional.of(slot.proposal(accepted)) : Optional.empty();
-        out.add(new Effect.Bind(new Promise.CommitTo(commit, certificate, unjournaled)));
+        out.add(new Effect.JournalAndSend(new Promise.SendCommit(commit, certificate, unjournaled)));
     }
 
     /**
@@ -233,7 +234,7 @@ public final class Agreement {
     public void onCommit(Signed<Commit> vote, Effects out) {
         Commit commit = vote.statement();
         if (!state.inWindow(commit.seq())) {
-            state.ignore(IgnoreReason.COMMIT_OUTSIDE_WINDOW);
+            state.countIgnored(IgnoreReason.COMMIT_OUTSIDE_WINDOW);
             return;
         }
         Slot slot = state.log.slot(commit.seq());

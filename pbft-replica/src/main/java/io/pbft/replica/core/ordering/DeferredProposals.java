@@ -29,11 +29,11 @@ public final class DeferredProposals {
     boolean isEarly(Proposal proposal) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
         if (prePrepare.replica() == state.self
-                || prePrepare.seq() <= DivergenceRecovery.usualEnd(state, state.highestKnownStable())) {
+                || prePrepare.seq() <= DivergenceRecovery.proposalLimit(state, state.highestKnownStable())) {
             return false;
         }
-        boolean granted = DivergenceRecovery.leadsToBorder(state, state.highestKnownStable())
-                || idleCheckpoints.isGranted(prePrepare.seq());
+        boolean granted = DivergenceRecovery.isLastIntervalOfEra(state, state.highestKnownStable())
+                || idleCheckpoints.tryGrant(prePrepare.seq());
         return !(proposal.batch().requests().isEmpty() && granted);
     }
 

@@ -38,7 +38,7 @@ public final class EquivocationDetector {
         if (betweenBackups
                 && !vote.digest().equals(prePrepare.digest())
                 && slot.markPrePrepareForwarded(vote.replica(), vote.view())) {
-            out.add(new Effect.Send(ReplicaState.to(vote.replica()), accepted));
+            out.add(new Effect.Send(ReplicaState.replicaNode(vote.replica()), accepted));
         }
     }
 
@@ -53,7 +53,7 @@ public final class EquivocationDetector {
         if (logged != null && !logged.statement().digest().equals(prePrepare.digest())) {
             state.reportEquivocation(logged, received, out);
         } else {
-            state.ignore(IgnoreReason.PRE_PREPARE_WITHOUT_BATCH);
+            state.countIgnored(IgnoreReason.PRE_PREPARE_WITHOUT_BATCH);
         }
     }
 }

@@ -31,18 +31,18 @@ import java.util.TreeMap;
  */
 public final class Pipeline {
     /** The minimum number of queued operations that justifies a concurrent batch. */
-    public static final int WORTH_OPERATIONS = 32;
+    public static final int OVERLAP_OPERATIONS_MIN = 32;
 
     /** The minimum duration of a lone batch that indicates network latency rather than processing time. */
-    public static final int FAR_TICKS = 4;
+    public static final int HIGH_LATENCY_TICKS = 4;
 
     /** One batch runs alone after this many overlapping batches. */
-    static final int ALONE_EVERY = 256;
+    static final int LONE_BATCH_INTERVAL = 256;
 
     /**
      * The latency estimate is the minimum of the last n to 2n samples, because unrelated delays can inflate a sample.
      */
-    private static final int QUICKEST_OF = 4;
+    private static final int SAMPLES_PER_GROUP = 4;
 
     private static final long NONE = -1;
 
@@ -51,31 +51,31 @@ public final class Pipeline {
     private final int bytesMax;
     private final int queueTicks;
 
-    private record Proposed(int operations, long bytes, long tick) {}
+    private record InFlightBatch(int operations, long bytes, long tick) {}
 
-    private final TreeMap<Long, Proposed> underWay = new TreeMap<>();
-    private long operations;
-    private long bytes;
+    private final TreeMap<Long, InFlightBatch> inFlight = new TreeMap<>();
+    private long inFlightOperations;
+    private long inFlightBytes;
 
     /** The recently executed bytes by tick, and their sum. */
-    private final TreeMap<Long, Long> carried = new TreeMap<>();
+    private final TreeMap<Long, Long> executedBytesByTick = new TreeMap<>();
 
-    private long carriedBytes;
-    private long lastTick;
+    private long recentlyExecutedBytes;
+    private long lastProposalTick;
 
     /** The sequence number of the batch in flight that has not overlapped with any other so far. */
-    private long alone = NONE;
+    private long loneBatchSeq = NONE;
 
-    private int sinceAlone;
+    private int batchesSinceLone;
 
     /**
-     * The shortest duration of a lone batch, in ticks, in the last complete group of {@value #QUICKEST_OF} samples and
+     * The shortest duration of a lone batch, in ticks, in the last complete group of {@value #SAMPLES_PER_GROUP} samples and
      * in the current group.
      */
-    private long quickestBefore = Long.MAX_VALUE;
+    private long previousMinTicks = Long.MAX_VALUE;
 
-    private long quickest = Long.MAX_VALUE;
-    private int counted;
+    private long currentMinTicks = Long.MAX_VALUE;
+    private int sampleCount;
 
     /**
      * Creates an empty pipeline.
@@ -89,61 +89,62 @@ public final class Pipeline {
         this.bytesMax = bytesMax;
     }
 
-    void proposed(long seq, Batch batch, long tick) {
-        alone = underWay.isEmpty() ? seq : NONE;
-        sinceAlone++;
-        underWay.put(seq, new Proposed(batch.operations(), LogSize.bytes(batch), tick));
-        bytes += LogSize.bytes(batch);
-        operations += batch.operations();
-        lastTick = tick;
+    void onProposed(long seq, Batch batch, long tick) {
+        loneBatchSeq = inFlight.isEmpty() ? seq : NONE;
+        batchesSinceLone++;
+        inFlight.put(seq, new InFlightBatch(batch.operationCount(), LogSize.bytes(batch), tick));
+        inFlightBytes += LogSize.bytes(batch);
+        inFlightOperations += batch.operationCount();
+        lastProposalTick = tick;
     }
 
     /** Records that all batches up to {@code seq} are executed. */
-    void executed(long seq, long tick) {
-        while (!underWay.isEmpty() && underWay.firstKey() <= seq) {
-            var first = underWay.pollFirstEntry();
-            operations -= first.getValue().operations();
-            bytes -= first.getValue().bytes();
-            carried.merge(tick, first.getValue().bytes(), Long::sum);
-            carriedBytes += first.getValue().bytes();
-            if (first.getKey() == alone) {
+    void onExecuted(long seq, long tick) {
+        while (!inFlight.isEmpty() && inFlight.firstKey() <= seq) {
+            var first = inFlight.pollFirstEntry();
+            inFlightOperations -= first.getValue().operations();
+            inFlightBytes -= first.getValue().bytes();
+            executedBytesByTick.merge(tick, first.getValue().bytes(), Long::sum);
+            recentlyExecutedBytes += first.getValue().bytes();
+            if (first.getKey() == loneBatchSeq) {
                 recordLoneBatch(tick - first.getValue().tick());
             }
         }
-        while (!carried.isEmpty() && carried.firstKey() < tick - loneBatchTicks() - queueTicks) {
-            carriedBytes -= carried.pollFirstEntry().getValue();
+        while (!executedBytesByTick.isEmpty()
+                && executedBytesByTick.firstKey() < tick - loneBatchTicks() - queueTicks) {
+            recentlyExecutedBytes -= executedBytesByTick.pollFirstEntry().getValue();
         }
     }
 
     private void recordLoneBatch(long ticks) {
-        sinceAlone = 0;
-        quickest = Math.min(quickest, ticks);
-        if (++counted == QUICKEST_OF) {
-            quickestBefore = quickest;
-            quickest = Long.MAX_VALUE;
-            counted = 0;
+        batchesSinceLone = 0;
+        currentMinTicks = Math.min(currentMinTicks, ticks);
+        if (++sampleCount == SAMPLES_PER_GROUP) {
+            previousMinTicks = currentMinTicks;
+            currentMinTicks = Long.MAX_VALUE;
+            sampleCount = 0;
         }
     }
 
     /** Empties the pipeline for a new view. The latency estimate remains valid. */
     void clear() {
-        underWay.clear();
-        operations = 0;
-        bytes = 0;
-        alone = NONE;
+        inFlight.clear();
+        inFlightOperations = 0;
+        inFlightBytes = 0;
+        loneBatchSeq = NONE;
     }
 
     /** Returns whether the queued requests should be proposed now. The queue must not be empty. */
-    boolean isWorthABatch(long waitingOperations, long waitingBytes, long tick) {
-        if (operations == 0) {
+    boolean shouldPropose(long waitingOperations, long waitingBytes, long tick) {
+        if (inFlightOperations == 0) {
             // Do not wait for null requests, because a continuous run of them would starve the clients.
             return true;
         }
-        return sinceAlone < ALONE_EVERY
-                && bytes < Math.max(fullBatchBytes(), carriedBytes)
-                && (waitingOperations >= Math.min(operationsMax, Math.max(WORTH_OPERATIONS, operations))
+        return batchesSinceLone < LONE_BATCH_INTERVAL
+                && inFlightBytes < Math.max(fullBatchBytes(), recentlyExecutedBytes)
+                && (waitingOperations >= Math.min(operationsMax, Math.max(OVERLAP_OPERATIONS_MIN, inFlightOperations))
                         || waitingBytes >= bytesMax
-                        || isNextOnItsWay(tick));
+                        || isPacedBatchDue(tick));
     }
 
     /**
@@ -154,13 +155,13 @@ public final class Pipeline {
         return bytesMax + bytesMax / 8;
     }
 
-    private boolean isNextOnItsWay(long tick) {
-        return loneBatchTicks() >= FAR_TICKS && (tick - lastTick) * depth >= loneBatchTicks();
+    private boolean isPacedBatchDue(long tick) {
+        return loneBatchTicks() >= HIGH_LATENCY_TICKS && (tick - lastProposalTick) * depth >= loneBatchTicks();
     }
 
     /** Returns the estimated duration of a lone batch in ticks, or 0 if there is no sample yet. */
     private long loneBatchTicks() {
-        long loneBatchTicks = Math.min(quickest, quickestBefore);
+        long loneBatchTicks = Math.min(currentMinTicks, previousMinTicks);
         return loneBatchTicks == Long.MAX_VALUE ? 0 : loneBatchTicks;
     }
 }

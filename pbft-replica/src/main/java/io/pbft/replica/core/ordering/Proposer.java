@@ -6,7 +6,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.checkpoint.IdleCheckpointTrigger;
-import io.pbft.replica.core.state.Clocks;
+import io.pbft.replica.core.state.ClockEstimator;
 import io.pbft.replica.core.state.DivergenceRecovery;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.RequestQueue;
@@ -19,9 +19,9 @@ import java.util.List;
 public final class Proposer {
     private final ReplicaState state;
     private final Agreement agreement;
-    private final Clocks clocks;
+    private final ClockEstimator clocks;
     private final IdleCheckpointTrigger idleCheckpoints;
-    private final PendingProposals pending;
+    private final PendingProposals pendingProposals;
     private final Pipeline pipeline;
 
     /** The next sequence number that this replica assigns while it is primary. */
@@ -30,14 +30,14 @@ public final class Proposer {
     public Proposer(
             ReplicaState state,
             Agreement agreement,
-            Clocks clocks,
+            ClockEstimator clocks,
             IdleCheckpointTrigger idleCheckpoints,
-            PendingProposals pending) {
+            PendingProposals pendingProposals) {
         this.state = state;
         this.agreement = agreement;
         this.clocks = clocks;
         this.idleCheckpoints = idleCheckpoints;
-        this.pending = pending;
+        this.pendingProposals = pendingProposals;
         this.pipeline = new Pipeline(
                 state.parameters.pipelineDepth(),
                 state.parameters.batchOperationsMax(),
@@ -50,19 +50,19 @@ public final class Proposer {
      * are due.
      */
     public void propose(Effects out) {
-        pipeline.executed(state.lastExecuted(), state.tick());
+        pipeline.onExecuted(state.lastExecuted(), state.tick());
         proposeBatches(out);
         proposeNullRequests(out);
     }
 
     private void proposeBatches(Effects out) {
-        while (mayProposeInWindow() && !isLogFull() && state.queue.hasUnproposed() && isWorthABatch()) {
-            List<Signed<Request>> requests = state.queue.take(
-                    state.parameters.batchOperationsMax(), state.parameters.batchBytesMax(), state.clients);
+        while (mayProposeInWindow() && !isLogFull() && state.queue.hasUnproposed() && shouldProposeBatch()) {
+            List<Signed<Request>> requests = state.queue.takeBatch(
+                    state.parameters.batchOperationsMax(), state.parameters.batchBytesMax(), state.clientTable);
             if (requests.isEmpty()) {
                 break;
             }
-            propose(state.registry.batch(nextSeq, clocks.proposalMillis(), requests), out);
+            propose(state.registry.buildBatch(nextSeq, clocks.proposalMillis(), requests), out);
         }
     }
 
@@ -73,8 +73,8 @@ public final class Proposer {
         while (isAwaitedSeqAhead()) {
             propose(Batch.NULL, out);
         }
-        while (mayProposeInWindow() && idleCheckpoints.isDue(nextSeq)) {
-            state.note(
+        while (mayProposeInWindow() && idleCheckpoints.tryGrantNullRequest(nextSeq)) {
+            state.reportEvent(
                     out,
                     CoreEvent.NULL_REQUEST_PROPOSED,
                     nextSeq,
@@ -84,8 +84,8 @@ public final class Proposer {
         if (state.statesDiffer()
                 && hasPipelineCapacity()
                 && state.inWindow(nextSeq)
-                && idleCheckpoints.isExtraCheckpoint(nextSeq)) {
-            state.note(
+                && idleCheckpoints.tryGrantExtraCheckpoint(nextSeq)) {
+            state.reportEvent(
                     out, CoreEvent.NULL_REQUEST_PROPOSED, nextSeq, "to check whether the replicas' states match again");
             propose(Batch.NULL, out);
         }
@@ -93,17 +93,17 @@ public final class Proposer {
 
     private void propose(Batch batch, Effects out) {
         long seq = nextSeq++;
-        pipeline.proposed(seq, batch, state.tick());
+        pipeline.onProposed(seq, batch, state.tick());
         agreement.sendPrePrepare(seq, batch, out);
     }
 
-    private boolean isWorthABatch() {
-        RequestQueue.Ready ready = state.queue.ready();
-        return pipeline.isWorthABatch(ready.operations(), ready.bytes(), state.tick());
+    private boolean shouldProposeBatch() {
+        RequestQueue.EligibleWork ready = state.queue.eligibleWork();
+        return pipeline.shouldPropose(ready.operations(), ready.bytes(), state.tick());
     }
 
     private boolean isLogFull() {
-        return state.log.size().isFull(pending.bytes());
+        return state.log.size().isFull(pendingProposals.bytes());
     }
 
     /**
@@ -117,7 +117,7 @@ public final class Proposer {
 
     /** Returns whether a null request is needed to reach the era boundary or the activation of the registry. */
     private boolean isAwaitedSeqAhead() {
-        if (DivergenceRecovery.leadsToBorder(state, state.lowWaterMark())) {
+        if (DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark())) {
             // Propose the whole last interval at once. No client is served until it is executed, and there is nothing
             // to batch in the meantime.
             return mayPropose() && nextSeq <= state.eraBoundary();
@@ -128,7 +128,7 @@ public final class Proposer {
     private boolean mayProposeInWindow() {
         // Leave the last checkpoint interval of the window free, so that a backup whose window advances slightly later
         // than the primary's can still accept every proposal.
-        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.usualEnd(state);
+        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.proposalLimit(state);
     }
 
     private boolean hasPipelineCapacity() {
@@ -152,6 +152,6 @@ public final class Proposer {
     public void startView(long seq) {
         nextSeq = seq + 1;
         pipeline.clear();
-        pending.clear();
+        pendingProposals.clear();
     }
 }

@@ -6,40 +6,40 @@ import java.util.TreeMap;
 /**
  * Counts each client's redundant requests, which are already executed, already queued or rejected. Each still costs a
  * signature verification, and no queue quota limits them. They therefore count toward the client's queued requests, and
- * the count decays by {@link #FORGOTTEN_PER_SECOND} per second. This leaves room for a correct client's
+ * the count decays by {@link #DECAY_PER_SECOND} per second. This leaves room for a correct client's
  * retransmissions. Not thread-safe.
  */
 public final class RedundantRequestMeter {
-    public static final int FORGOTTEN_PER_SECOND = 500;
+    public static final int DECAY_PER_SECOND = 500;
 
     /** Counts are stored in thousandths of a request, so that they can decay gradually. */
     private static final int THOUSANDTHS = 1_000;
 
     private final ReplicaState state;
-    private final TreeMap<Integer, Brought> byClient = new TreeMap<>();
+    private final TreeMap<Integer, DecayingCount> byClient = new TreeMap<>();
 
     /** A client's count as of the given tick. */
-    private record Brought(long thousandths, long tick) {}
+    private record DecayingCount(long thousandths, long tick) {}
 
     public RedundantRequestMeter(ReplicaState state) {
         this.state = state;
     }
 
     public void add(int client) {
-        byClient.put(client, new Brought(thousandths(client) + THOUSANDTHS, state.tick()));
+        byClient.put(client, new DecayingCount(thousandths(client) + THOUSANDTHS, state.tick()));
     }
 
-    public int of(int client) {
+    public int count(int client) {
         return (int) (thousandths(client) / THOUSANDTHS);
     }
 
     private long thousandths(int client) {
-        Brought before = byClient.get(client);
+        DecayingCount before = byClient.get(client);
         if (before == null) {
             return 0;
         }
         long millis = (state.tick() - before.tick()) * state.parameters.tickMillis();
         // One request per second equals one thousandth per millisecond.
-        return Math.max(0, before.thousandths() - millis * FORGOTTEN_PER_SECOND);
+        return Math.max(0, before.thousandths() - millis * DECAY_PER_SECOND);
     }
 }

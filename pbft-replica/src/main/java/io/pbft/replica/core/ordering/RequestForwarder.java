@@ -1,13 +1,13 @@
 package io.pbft.replica.core.ordering;
 
 import io.pbft.crypto.Digest;
-import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.IgnoreReason;
-import io.pbft.replica.core.monitor.PrimaryPace;
+import io.pbft.replica.core.monitor.SlowPrimaryDetector;
 import io.pbft.replica.core.state.ReplicaState;
 import io.pbft.replica.core.state.RequestQueue;
 import java.util.ArrayDeque;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * replicas (TOCS'02, section 2.3.1). Not thread-safe.
  *
  * <p>Clients resend to all replicas when replies are late, which happens when the primary's link is saturated. For a
- * large request the backup therefore sends only a {@link Notice}, and the primary fetches the request if it lacks it
+ * large request the backup therefore sends only a {@link RequestNotice}, and the primary fetches the request if it lacks it
  * (rule: slow links). The extra round trip must not make the request timer expire, so a request that arrives at an
  * empty queue is forwarded in full. Its execution restarts the timer.
  */
@@ -30,24 +30,24 @@ public final class RequestForwarder {
      * A notice is delayed by the request timeout divided by this value, because the client's own copy may still be in
      * transit to the primary.
      */
-    public static final int NOTICE_DIVISOR = 8;
+    public static final int NOTICE_DELAY_DIVISOR = 8;
 
     private final ReplicaState state;
-    private final PrimaryPace pace;
+    private final SlowPrimaryDetector slowPrimary;
 
-    private record Due(Notice notice, long tick) {}
+    private record DelayedNotice(RequestNotice notice, long dueTick) {}
 
-    private final Deque<Due> due = new ArrayDeque<>();
+    private final Deque<DelayedNotice> delayedNotices = new ArrayDeque<>();
 
     /** When each large request was forwarded in full, for the last half request timeout. */
-    private final TreeMap<Digest, Long> sent = new TreeMap<>();
+    private final TreeMap<Digest, Long> forwardedTicks = new TreeMap<>();
 
     /** When each notice was sent, for the last request timeout. A notice entitles the primary to one fetch. */
-    private final TreeMap<Digest, Long> noticed = new TreeMap<>();
+    private final TreeMap<Digest, Long> noticeSentTicks = new TreeMap<>();
 
-    public RequestForwarder(ReplicaState state, PrimaryPace pace) {
+    public RequestForwarder(ReplicaState state, SlowPrimaryDetector slowPrimary) {
         this.state = state;
-        this.pace = pace;
+        this.slowPrimary = slowPrimary;
     }
 
     private boolean isBackup() {
@@ -55,23 +55,23 @@ public final class RequestForwarder {
     }
 
     /** Forwards or announces a request that just arrived from its client. */
-    void taken(Signed<Request> request, Effects out) {
+    void onClientRequest(Signed<Request> request, Effects out) {
         if (!isBackup()) {
             return;
         }
         if (state.queue.size() == 1 || !isLarge(request)) {
-            send(request, out);
+            forwardInFull(request, out);
         } else {
-            long ticks = state.ticks(state.parameters.requestTimeoutMillis() / NOTICE_DIVISOR);
-            due.add(new Due(Notice.of(request.statement()), state.tick() + ticks));
+            long ticks = state.ticks(state.parameters.requestTimeoutMillis() / NOTICE_DELAY_DIVISOR);
+            delayedNotices.add(new DelayedNotice(RequestNotice.of(request.statement()), state.tick() + ticks));
         }
     }
 
     /** Hands the queued requests to the primary of a new view, because only the old primary may have known them. */
-    public void handOver(Effects out) {
-        sent.clear();
+    public void forwardToNewPrimary(Effects out) {
+        forwardedTicks.clear();
         if (isBackup()) {
-            announce(state.queue.unproposed(), 1, out);
+            announce(state.queue.unproposedRequests(), 1, out);
         }
     }
 
@@ -81,52 +81,54 @@ public final class RequestForwarder {
      */
     public void forwardAgain(List<Signed<Request>> requests, long ticks, Effects out) {
         if (isBackup()) {
-            boolean isQuiet = sent.isEmpty() && noticed.isEmpty() && state.tick() - state.progress.lastTick() >= ticks;
+            boolean isQuiet = forwardedTicks.isEmpty()
+                    && noticeSentTicks.isEmpty()
+                    && state.tick() - state.progress.lastProgressTick() >= ticks;
             announce(requests, isQuiet ? 1 : 0, out);
         }
     }
 
     private void announce(List<Signed<Request>> requests, int whole, Effects out) {
-        requests.stream().limit(whole).forEach(request -> send(request, out));
+        requests.stream().limit(whole).forEach(request -> forwardInFull(request, out));
         requests.stream().skip(whole).forEach(request -> announce(request, out));
     }
 
     public void tick(Effects out) {
         long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
-        sent.values().removeIf(tick -> state.tick() - tick >= timeoutTicks / 2);
-        noticed.values().removeIf(tick -> state.tick() - tick >= timeoutTicks);
-        while (!due.isEmpty() && due.element().tick() <= state.tick()) {
-            Signed<Request> request = unproposed(due.remove().notice());
+        forwardedTicks.values().removeIf(tick -> state.tick() - tick >= timeoutTicks / 2);
+        noticeSentTicks.values().removeIf(tick -> state.tick() - tick >= timeoutTicks);
+        while (!delayedNotices.isEmpty() && delayedNotices.element().dueTick() <= state.tick()) {
+            Signed<Request> request = findUnproposed(delayedNotices.remove().notice());
             if (request != null && isBackup()) {
                 announce(request, out);
             }
         }
     }
 
-    public void onNotice(int from, Notice notice, Effects out) {
-        if (notice.wanted()) {
-            onWanted(from, notice, out);
-        } else if (state.queue.at(notice) == null && !state.clients.settled(notice)) {
+    public void onNotice(int from, RequestNotice notice, Effects out) {
+        if (notice.isFetch()) {
+            onPrimaryFetch(from, notice, out);
+        } else if (state.queue.find(notice) == null && !state.clientTable.isSettled(notice)) {
             // Fetch the request even if the view has not started here yet, because this replica is about to lead it.
-            out.add(new Effect.Send(ReplicaState.to(from), notice.asWanted()));
+            out.add(new Effect.Send(ReplicaState.replicaNode(from), notice.asFetch()));
         }
     }
 
-    private void onWanted(int from, Notice notice, Effects out) {
-        Signed<Request> request = unproposed(notice);
+    private void onPrimaryFetch(int from, RequestNotice notice, Effects out) {
+        Signed<Request> request = findUnproposed(notice);
         if (request == null
                 || !isBackup()
                 || from != state.primary()
-                || sent.containsKey(request.statement().digest())
-                || noticed.remove(request.statement().digest()) == null) {
-            state.ignore(IgnoreReason.NOTICE_NOT_SERVED);
+                || forwardedTicks.containsKey(request.statement().digest())
+                || noticeSentTicks.remove(request.statement().digest()) == null) {
+            state.countIgnored(IgnoreReason.NOTICE_NOT_SERVED);
             return;
         }
-        send(request, out);
+        forwardInFull(request, out);
     }
 
-    private @Nullable Signed<Request> unproposed(Notice notice) {
-        Signed<Request> request = state.queue.at(notice);
+    private @Nullable Signed<Request> findUnproposed(RequestNotice notice) {
+        Signed<Request> request = state.queue.find(notice);
         return request != null && state.queue.stage(request.statement()) == RequestQueue.Stage.UNPROPOSED
                 ? request
                 : null;
@@ -134,20 +136,20 @@ public final class RequestForwarder {
 
     private void announce(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            noticed.put(request.statement().digest(), state.tick());
-            pace.onForwarded(request.statement());
-            out.add(new Effect.Send(ReplicaState.to(state.primary()), Notice.of(request.statement())));
+            noticeSentTicks.put(request.statement().digest(), state.tick());
+            slowPrimary.onForwarded(request.statement());
+            out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), RequestNotice.of(request.statement())));
         } else {
-            send(request, out);
+            forwardInFull(request, out);
         }
     }
 
-    private void send(Signed<Request> request, Effects out) {
+    private void forwardInFull(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            sent.put(request.statement().digest(), state.tick());
+            forwardedTicks.put(request.statement().digest(), state.tick());
         }
-        pace.onForwarded(request.statement());
-        out.add(new Effect.Send(ReplicaState.to(state.primary()), request));
+        slowPrimary.onForwarded(request.statement());
+        out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), request));
     }
 
     private boolean isLarge(Signed<Request> request) {

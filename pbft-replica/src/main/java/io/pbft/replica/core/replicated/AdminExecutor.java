@@ -22,7 +22,7 @@ import java.util.OptionalInt;
 /** Executes the administrative operations that change or list the {@link Registry}. Not thread-safe. */
 final class AdminExecutor {
     /** The number of administrators that must sign a change. */
-    private final int needed;
+    private final int requiredApprovals;
 
     private final RegistryActivation activation;
     private final Registrations registrations;
@@ -32,19 +32,19 @@ final class AdminExecutor {
     private final AdminRules rules;
 
     AdminExecutor(
-            int needed,
+            int requiredApprovals,
             RegistryActivation activation,
             Registrations registrations,
             ConfigurationHistory history,
             ReconfigurationState plans,
             RenewalHistory renewals) {
-        this.needed = needed;
+        this.requiredApprovals = requiredApprovals;
         this.activation = activation;
         this.registrations = registrations;
         this.history = history;
         this.plans = plans;
         this.renewals = renewals;
-        this.rules = new AdminRules(needed, registrations, history, plans);
+        this.rules = new AdminRules(requiredApprovals, registrations, history, plans);
     }
 
     AdminOutcome execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
@@ -55,140 +55,147 @@ final class AdminExecutor {
             // The empty operation is the only malformed one that passes the verifier.
             return new AdminOutcome(Bytes.EMPTY, OptionalInt.empty());
         }
-        if (Learners.has(client) || asked instanceof AdminOperation.Ready) {
-            boolean isReady = Learners.has(client) && asked instanceof AdminOperation.Ready;
-            AdminResult.Verdict verdict =
-                    isReady ? plans.ready(seq, Learners.replica(client)) : AdminResult.Verdict.NOT_POSSIBLE;
-            return new AdminOutcome(new AdminResult.Made(verdict, history.number()));
+        if (Learners.isLearner(client) || asked instanceof AdminOperation.LearnerReady) {
+            boolean isReady = Learners.isLearner(client) && asked instanceof AdminOperation.LearnerReady;
+            AdminResult.Verdict verdict = isReady
+                    ? plans.markLearnerReady(seq, Learners.replicaId(client))
+                    : AdminResult.Verdict.NOT_POSSIBLE;
+            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.Begin) {
-            activation.begin(seq);
-            return new AdminOutcome(new AdminResult.Made(AdminResult.Verdict.DONE, activation.after()));
+        if (asked instanceof AdminOperation.ActivateRegistry) {
+            activation.schedule(seq);
+            return new AdminOutcome(
+                    new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.activeAfterSeq()));
         }
-        if (!activation.isInForce(seq)) {
-            return new AdminOutcome(new AdminResult.Made(AdminResult.Verdict.NOT_POSSIBLE, history.number()));
+        if (!activation.isActiveAt(seq)) {
+            return new AdminOutcome(
+                    new AdminResult.ChangeResult(AdminResult.Verdict.NOT_POSSIBLE, history.currentNumber()));
         }
-        AdminResult.Verdict forService = rules.judgeForService(asked, timeMillis);
+        AdminResult.Verdict forService = rules.validateForService(asked, timeMillis);
         if (forService == AdminResult.Verdict.DONE && activatesPruning(asked)) {
-            renewals.activate();
+            renewals.activatePruning();
         }
         if (forService != null) {
             // Any other accepted operation was executed by the application.
-            return new AdminOutcome(new AdminResult.Made(forService, history.number()));
+            return new AdminOutcome(new AdminResult.ChangeResult(forService, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.Make make) {
-            AdminResult.Verdict verdict = rules.judge(make.change(), timeMillis);
-            OptionalInt changed = verdict == AdminResult.Verdict.DONE ? make(make.change()) : OptionalInt.empty();
-            return new AdminOutcome(new AdminResult.Made(verdict, history.number()).encode(), changed);
+        if (asked instanceof AdminOperation.ChangeRegistration make) {
+            AdminResult.Verdict verdict = rules.validate(make.change(), timeMillis);
+            OptionalInt changed =
+                    verdict == AdminResult.Verdict.DONE ? applyChange(make.change()) : OptionalInt.empty();
+            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()).encode(), changed);
         }
-        if (asked instanceof AdminOperation.Adopt adopt) {
-            AdminResult.Verdict verdict = RecoveryAgents.has(client)
-                    ? rules.judgeRenewal(RecoveryAgents.replica(client), adopt.plan(), timeMillis)
-                    : rules.judge(adopt.plan(), timeMillis);
+        if (asked instanceof AdminOperation.AdoptPlan adopt) {
+            AdminResult.Verdict verdict = RecoveryAgents.isAgent(client)
+                    ? rules.validateRenewal(RecoveryAgents.replicaId(client), adopt.plan(), timeMillis)
+                    : rules.validate(adopt.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
                 adopt(seq, adopt.plan(), operation);
             }
-            return new AdminOutcome(new AdminResult.Made(verdict, history.number()));
+            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.Await await) {
-            AdminResult.Verdict verdict = rules.judge(await.plan(), timeMillis);
+        if (asked instanceof AdminOperation.AwaitLearners await) {
+            AdminResult.Verdict verdict = rules.validate(await.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
-                plans.await(seq, await.plan());
-                history.remember(operation);
+                plans.awaitLearners(seq, await.plan());
+                history.append(operation);
             }
-            return new AdminOutcome(new AdminResult.Made(verdict, history.number()));
+            return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.Registered registered) {
-            return new AdminOutcome(page(history.number(), registrations.from(registered.from()), pageBytes));
+        if (asked instanceof AdminOperation.ListRegistrations registered) {
+            return new AdminOutcome(
+                    page(history.currentNumber(), registrations.fromId(registered.fromId()), pageBytes));
         }
-        if (asked instanceof AdminOperation.RegisteredAt then) {
-            return new AdminOutcome(page(then.number(), registeredAt(then.number(), then.from()), pageBytes));
+        if (asked instanceof AdminOperation.ListRegistrationsAt then) {
+            return new AdminOutcome(
+                    page(then.configuration(), registrationsAt(then.configuration(), then.fromId()), pageBytes));
         }
-        if (asked instanceof AdminOperation.Standing) {
-            return new AdminOutcome(plans.standing());
+        if (asked instanceof AdminOperation.ReadEraStatus) {
+            return new AdminOutcome(plans.eraStatus());
         }
-        return new AdminOutcome(history.proof(((AdminOperation.Proof) asked).number()));
+        return new AdminOutcome(history.proof(((AdminOperation.ReadProof) asked).configuration()));
     }
 
     boolean isForService(long seq, Bytes operation, long timeMillis) {
-        if (!activation.isInForce(seq)) {
+        if (!activation.isActiveAt(seq)) {
             return false;
         }
         try {
             AdminOperation asked = AdminOperation.decode(operation);
-            return !activatesPruning(asked) && rules.judgeForService(asked, timeMillis) == AdminResult.Verdict.DONE;
+            return !activatesPruning(asked) && rules.validateForService(asked, timeMillis) == AdminResult.Verdict.DONE;
         } catch (MalformedMessage e) {
             return false;
         }
     }
 
     private static boolean activatesPruning(AdminOperation asked) {
-        return asked instanceof AdminOperation.Serve serve
+        return asked instanceof AdminOperation.ActivateService serve
                 && serve.change().change().service().equals(Renewal.PRUNING_SERVICE);
     }
 
     private void adopt(long seq, Plan.Approved plan, Bytes operation) {
         plans.adopt(seq, plan);
-        history.remember(operation);
-        renewals.add(history.number(), plan);
-        renewals.takeExpired().forEach((configuration, era) -> {
+        history.append(operation);
+        renewals.add(history.currentNumber(), plan);
+        renewals.removeExpired().forEach((configuration, era) -> {
             history.remove(configuration);
             plans.remove(era);
         });
     }
 
     /** Applies a change and returns the ID of the node if its effective key changed. */
-    private OptionalInt make(Change.Approved approved) {
-        Registration next = approved.change().next();
+    private OptionalInt applyChange(Change.Approved approved) {
+        Registration next = approved.change().registration();
         PublicKey before = registrations.activeKey(next.id());
-        history.remember(approved);
-        registrations.change(since(next, history.number()));
+        history.append(approved);
+        registrations.update(withConfiguration(next, history.currentNumber()));
         return Objects.equals(before, registrations.activeKey(next.id()))
                 ? OptionalInt.empty()
                 : OptionalInt.of(next.id());
     }
 
-    private AdminResult.Page page(long at, Iterable<Registration> registered, long bytes) {
+    private AdminResult.RegistrationPage page(long at, Iterable<Registration> registered, long bytes) {
         List<Registration> page = new ArrayList<>();
         WireWriter size = new WireWriter();
         for (Registration next : registered) {
             next.put(size);
-            if (!page.isEmpty() && (page.size() == AdminResult.Page.REGISTRATIONS_MAX || size.size() > bytes)) {
-                return new AdminResult.Page(at, needed, page, true);
+            if (!page.isEmpty()
+                    && (page.size() == AdminResult.RegistrationPage.REGISTRATIONS_MAX || size.size() > bytes)) {
+                return new AdminResult.RegistrationPage(at, requiredApprovals, page, true);
             }
             page.add(next);
         }
-        return new AdminResult.Page(at, needed, page, false);
+        return new AdminResult.RegistrationPage(at, requiredApprovals, page, false);
     }
 
     /** Returns enough registrations to fill a page, starting at ID {@code from}, as of configuration {@code then}. */
-    private List<Registration> registeredAt(long then, int from) {
+    private List<Registration> registrationsAt(long then, int from) {
         List<Registration> found = new ArrayList<>();
-        if (then < GenesisRegistry.FIRST_NUMBER || then > history.number()) {
+        if (then < GenesisRegistry.FIRST_CONFIGURATION || then > history.currentNumber()) {
             return found;
         }
-        for (Registration now : registrations.from(from)) {
+        for (Registration now : registrations.fromId(from)) {
             int id = now.id();
             Long last = history.lastChange(id, then);
             Registration founder = history.hasChanged(id) ? registrations.initial(id) : now;
             if (last != null) {
-                found.add(since(
-                        InvariantViolation.present(
-                                        history.change(last),
+                found.add(withConfiguration(
+                        InvariantViolation.checkNotNull(
+                                        history.changeAt(last),
                                         "an administrative change is missing from the registry's history")
-                                .next(),
+                                .registration(),
                         last));
             } else if (founder != null) {
                 found.add(founder);
             }
-            if (found.size() > AdminResult.Page.REGISTRATIONS_MAX) {
+            if (found.size() > AdminResult.RegistrationPage.REGISTRATIONS_MAX) {
                 return found;
             }
         }
         return found;
     }
 
-    private static Registration since(Registration next, long number) {
+    private static Registration withConfiguration(Registration next, long number) {
         return new Registration(next.id(), next.key(), next.name(), next.rights(), next.active(), number);
     }
 }

@@ -8,10 +8,10 @@ import java.util.OptionalInt;
 /**
  * The result of an administrative operation.
  *
- * @param changed the node that was registered, revoked or given a new key, if any; changes to {@link Learners} are
+ * @param changedNode the node that was registered, revoked or given a new key, if any; changes to {@link Learners} are
  *     not reported
  */
-public record AdminOutcome(Bytes result, OptionalInt changed) {
+public record AdminOutcome(Bytes result, OptionalInt changedNode) {
     AdminOutcome(AdminResult result) {
         this(result.encode(), OptionalInt.empty());
     }

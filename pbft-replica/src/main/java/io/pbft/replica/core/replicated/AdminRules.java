@@ -14,21 +14,25 @@ import org.jspecify.annotations.Nullable;
 /** Decides whether an administrative operation is approved and valid. It changes no state. */
 final class AdminRules {
     /** The number of administrators that must sign a change. */
-    private final int needed;
+    private final int requiredApprovals;
 
     private final Registrations registrations;
     private final ConfigurationHistory history;
     private final ReconfigurationState plans;
 
-    AdminRules(int needed, Registrations registrations, ConfigurationHistory history, ReconfigurationState plans) {
-        this.needed = needed;
+    AdminRules(
+            int requiredApprovals,
+            Registrations registrations,
+            ConfigurationHistory history,
+            ReconfigurationState plans) {
+        this.requiredApprovals = requiredApprovals;
         this.registrations = registrations;
         this.history = history;
         this.plans = plans;
     }
 
-    AdminResult.Verdict judge(Change.Approved approved, long timeMillis) {
-        Registration next = approved.change().next();
+    AdminResult.Verdict validate(Change.Approved approved, long timeMillis) {
+        Registration next = approved.change().registration();
         Registration before = registrations.get(next.id());
         if (!isApproved(approved.approvals())) {
             return AdminResult.Verdict.NOT_APPROVED;
@@ -36,12 +40,13 @@ final class AdminRules {
         if (timeMillis > approved.change().validUntilMillis()) {
             return AdminResult.Verdict.TOO_LATE;
         }
-        if ((before == null ? 0 : before.number()) != next.number() || (before != null && !before.active())) {
+        if ((before == null ? 0 : before.configuration()) != next.configuration()
+                || (before != null && !before.active())) {
             return AdminResult.Verdict.OUTDATED;
         }
         Integer owner = registrations.owner(next.key());
         boolean own = owner != null && owner == next.id();
-        if (next.active() && (plans.hasReplica(next.key()) || (owner != null && !own))) {
+        if (next.active() && (plans.isKeyReserved(next.key()) || (owner != null && !own))) {
             return AdminResult.Verdict.KEY_IN_USE;
         }
         if (before != null && !next.active() && !before.key().equals(next.key())) {
@@ -57,27 +62,27 @@ final class AdminRules {
         return possible ? AdminResult.Verdict.DONE : AdminResult.Verdict.NOT_POSSIBLE;
     }
 
-    AdminResult.Verdict judge(Plan.Approved approved, long timeMillis) {
+    AdminResult.Verdict validate(Plan.Approved approved, long timeMillis) {
         if (!isApproved(approved.approvals())) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
         if (timeMillis > approved.plan().validUntilMillis()) {
             return AdminResult.Verdict.TOO_LATE;
         }
-        if (history.wasMade(approved.plan())) {
+        if (history.wasExecuted(approved.plan())) {
             return AdminResult.Verdict.OUTDATED;
         }
-        return hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : plans.judge(approved.plan());
+        return hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : plans.validatePlan(approved.plan());
     }
 
-    AdminResult.Verdict judgeRenewal(int replica, Plan.Approved approved, long timeMillis) {
-        AdminResult.Verdict verdict = plans.judgeRenewal(replica, approved, timeMillis);
+    AdminResult.Verdict validateRenewal(int replica, Plan.Approved approved, long timeMillis) {
+        AdminResult.Verdict verdict = plans.validateRenewal(replica, approved, timeMillis);
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
         // A former key may have been rotated because it leaked.
         boolean reusesKey = approved.plan().replicas().stream()
-                .anyMatch(one -> one.id() == replica && registrations.isKeyOfChanged(one.publicKey()));
+                .anyMatch(one -> one.id() == replica && registrations.isHistoricalKey(one.publicKey()));
         return reusesKey || hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : verdict;
     }
 
@@ -87,23 +92,23 @@ final class AdminRules {
     }
 
     /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
-    AdminResult.@Nullable Verdict judgeForService(AdminOperation asked, long timeMillis) {
-        if (asked instanceof AdminOperation.Serve serve) {
-            return judge(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
+    AdminResult.@Nullable Verdict validateForService(AdminOperation asked, long timeMillis) {
+        if (asked instanceof AdminOperation.ActivateService serve) {
+            return validate(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
         }
         if (asked instanceof AdminOperation.CancelTimers cancel) {
             TimerCancellation.Approved approved = cancel.cancellation();
-            return judge(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
+            return validate(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
         }
         if (asked instanceof AdminOperation.ChangeSettings settings) {
-            return judge(
+            return validate(
                     settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
         }
         boolean reads = asked instanceof AdminOperation.ListTimers || asked instanceof AdminOperation.ReadSettings;
         return reads ? AdminResult.Verdict.DONE : null;
     }
 
-    private AdminResult.Verdict judge(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
+    private AdminResult.Verdict validate(List<Change.Approval> approvals, long validUntilMillis, long timeMillis) {
         if (!isApproved(approvals)) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
@@ -112,9 +117,9 @@ final class AdminRules {
 
     private boolean isApproved(List<Change.Approval> approvals) {
         return approvals.stream()
-                        .map(approval -> registrations.owner(approval.by()))
+                        .map(approval -> registrations.owner(approval.signerKey()))
                         .filter(id -> id != null && id >= Administrators.FIRST_ID)
                         .count()
-                >= needed;
+                >= requiredApprovals;
     }
 }

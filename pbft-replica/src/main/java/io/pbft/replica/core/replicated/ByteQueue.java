@@ -21,7 +21,7 @@ public final class ByteQueue {
      * Free chunks for reuse. Their number is limited to the chunks in use or the chunks added between the last two
      * removals, whichever is greater, because a similar number is likely to be needed again.
      */
-    private final ArrayDeque<byte[]> spares = new ArrayDeque<>();
+    private final ArrayDeque<byte[]> spareChunks = new ArrayDeque<>();
 
     private long end;
     private long endAtRemoval;
@@ -35,7 +35,7 @@ public final class ByteQueue {
         while (more.hasRemaining()) {
             int offset = (int) (end % CHUNK_BYTES);
             byte[] chunk = chunks.computeIfAbsent(
-                    end / CHUNK_BYTES, number -> spares.isEmpty() ? new byte[CHUNK_BYTES] : spares.pop());
+                    end / CHUNK_BYTES, number -> spareChunks.isEmpty() ? new byte[CHUNK_BYTES] : spareChunks.pop());
             int count = Math.min(more.remaining(), CHUNK_BYTES - offset);
             more.get(chunk, offset, count);
             end += count;
@@ -50,7 +50,7 @@ public final class ByteQueue {
             long at = from + copied;
             int offset = (int) (at % CHUNK_BYTES);
             int next = Math.min(count - copied, CHUNK_BYTES - offset);
-            byte[] chunk = InvariantViolation.present(
+            byte[] chunk = InvariantViolation.checkNotNull(
                     chunks.get(at / CHUNK_BYTES), "a read from a byte queue refers to discarded bytes");
             System.arraycopy(chunk, offset, copy, copied, next);
             copied += next;
@@ -61,17 +61,17 @@ public final class ByteQueue {
     /** Releases the bytes before {@code position}. */
     public void removeBefore(long position) {
         Map<Long, byte[]> gone = chunks.headMap(position / CHUNK_BYTES);
-        gone.values().forEach(spares::push);
+        gone.values().forEach(spareChunks::push);
         gone.clear();
         long came = (end - endAtRemoval) / CHUNK_BYTES;
         endAtRemoval = end;
-        while (spares.size() > Math.max(chunks.size(), came)) {
-            spares.pop();
+        while (spareChunks.size() > Math.max(chunks.size(), came)) {
+            spareChunks.pop();
         }
     }
 
     /** Returns the allocated memory in bytes. */
-    long allocated() {
-        return (long) CHUNK_BYTES * (chunks.size() + spares.size());
+    long allocatedBytes() {
+        return (long) CHUNK_BYTES * (chunks.size() + spareChunks.size());
     }
 }

@@ -5,7 +5,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
-import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.InvariantViolation;
@@ -61,32 +61,32 @@ public final class ClientTable {
     /** No client takes this long to collect an available result. */
     static final long LONG_IDLE_MILLIS = 60_000;
 
-    static final byte FLOOR = 'F';
-    private static final byte SESSION = 'S';
-    private static final byte REPLY = 'R';
+    static final byte FLOOR_PREFIX = 'F';
+    private static final byte SESSION_PREFIX = 'S';
+    private static final byte REPLY_PREFIX = 'R';
 
     /** The cached reply to an executed operation. */
-    public record Cached(long seq, long timeMillis, Digest operation, Outcome outcome, Bytes result) {}
+    public record CachedReply(long seq, long timeMillis, Digest operation, Outcome outcome, Bytes result) {}
 
-    /** An operation of an admitted request. It is executed unless {@code refused} already determines its outcome. */
-    public record Planned(
+    /** An operation of an admitted request. It is executed unless {@code rejection} already determines its outcome. */
+    public record PlannedOperation(
             Request request,
             long number,
             Bytes operation,
-            @Nullable Outcome refused) {}
+            @Nullable Outcome rejection) {}
 
     private static final class Session {
-        long low = 1;
+        long lowWaterMark = 1;
         long lastUsedSeq;
         long lastUsedMillis;
-        final TreeMap<Long, Cached> replies = new TreeMap<>();
+        final TreeMap<Long, CachedReply> replies = new TreeMap<>();
         final TreeSet<Long> executing = new TreeSet<>();
         /** The operation numbers whose replies are stored in the last checkpoint. */
         final TreeSet<Long> persisted = new TreeSet<>();
 
-        boolean holdsResults() {
-            for (Cached reply : replies.values()) {
-                if (ResultBudget.charge(reply.result().size()) > 0) {
+        boolean hasChargedResults() {
+            for (CachedReply reply : replies.values()) {
+                if (ResultBudget.chargedBytes(reply.result().size()) > 0) {
                     return true;
                 }
             }
@@ -94,12 +94,12 @@ public final class ClientTable {
         }
     }
 
-    private static final class Sessions {
+    private static final class ClientSessions {
         /** The highest epoch that can no longer open a session. */
-        long floor = -1;
+        long epochFloor = -1;
 
         /** The number of cached replies plus running operations. */
-        int answers;
+        int replyCount;
 
         final TreeMap<Long, Session> byEpoch = new TreeMap<>();
     }
@@ -112,14 +112,14 @@ public final class ClientTable {
         }
     }
 
-    private ExecutionParameters terms;
-    private final TreeMap<Integer, Sessions> clients = new TreeMap<>();
-    private final KeptResults results;
+    private ExecutionParameters executionParameters;
+    private final TreeMap<Integer, ClientSessions> clients = new TreeMap<>();
+    private final ResultUsage resultUsage;
 
     /** The changes since the last checkpoint: modified sessions, evicted sessions and clients whose floor rose. */
     private final TreeSet<SessionKey> changedSessions = new TreeSet<>();
 
-    private final TreeMap<SessionKey, TreeSet<Long>> forgotten = new TreeMap<>();
+    private final TreeMap<SessionKey, TreeSet<Long>> evictedSessions = new TreeMap<>();
     private final TreeSet<Integer> raisedFloors = new TreeSet<>();
 
     /** Creates an empty table for at most {@code registered} clients. */
@@ -127,16 +127,16 @@ public final class ClientTable {
         this(ExecutionParameters.of(0, registered, parameters));
     }
 
-    public ClientTable(ExecutionParameters terms) {
-        this.terms = terms;
-        this.results = new KeptResults(terms.resultBytesMax(), terms.clients());
+    public ClientTable(ExecutionParameters executionParameters) {
+        this.executionParameters = executionParameters;
+        this.resultUsage = new ResultUsage(executionParameters.resultBytesMax(), executionParameters.clients());
     }
 
     /** Sets the parameters for subsequent operations. */
-    public void under(ExecutionParameters next) {
-        if (!next.equals(terms)) {
-            terms = next;
-            results.bounds(next.resultBytesMax(), next.clients());
+    public void setParameters(ExecutionParameters next) {
+        if (!next.equals(executionParameters)) {
+            executionParameters = next;
+            resultUsage.setLimits(next.resultBytesMax(), next.clients());
         }
     }
 
@@ -144,25 +144,29 @@ public final class ClientTable {
      * Returns whether {@code request} is settled, which means that each of its operations was executed or never will
      * be.
      */
-    public boolean settled(Request request) {
-        return settled(request.client(), request.epoch(), request.first(), request.last());
+    public boolean isSettled(Request request) {
+        return isSettled(request.client(), request.epoch(), request.firstNumber(), request.lastNumber());
     }
 
-    public boolean settled(Notice notice) {
-        return settled(notice.client(), notice.epoch(), notice.first(), notice.first() + notice.operations() - 1);
+    public boolean isSettled(RequestNotice notice) {
+        return isSettled(
+                notice.client(),
+                notice.epoch(),
+                notice.firstNumber(),
+                notice.firstNumber() + notice.operationCount() - 1);
     }
 
-    private boolean settled(int client, long epoch, long first, long last) {
-        Sessions sessions = clients.get(client);
+    private boolean isSettled(int client, long epoch, long first, long last) {
+        ClientSessions sessions = clients.get(client);
         if (sessions == null) {
             return false;
         }
         Session session = sessions.byEpoch.get(epoch);
         if (session == null) {
-            return epoch <= sessions.floor;
+            return epoch <= sessions.epochFloor;
         }
         for (long number = first; number <= last; number++) {
-            if (number >= session.low && !session.replies.containsKey(number)) {
+            if (number >= session.lowWaterMark && !session.replies.containsKey(number)) {
                 return false;
             }
         }
@@ -170,21 +174,23 @@ public final class ClientTable {
     }
 
     /** Returns whether the request's session has expired permanently. */
-    public boolean expired(Request request) {
-        Sessions sessions = clients.get(request.client());
-        return sessions != null && request.epoch() <= sessions.floor && !sessions.byEpoch.containsKey(request.epoch());
+    public boolean isExpired(Request request) {
+        ClientSessions sessions = clients.get(request.client());
+        return sessions != null
+                && request.epoch() <= sessions.epochFloor
+                && !sessions.byEpoch.containsKey(request.epoch());
     }
 
     /**
      * Returns whether a cached reply shows that a different operation was executed under one of the request's numbers.
      */
-    public boolean contradicts(Request request) {
-        Session session = find(request.client(), request.epoch());
+    public boolean conflictsWithCached(Request request) {
+        Session session = findSession(request.client(), request.epoch());
         if (session == null) {
             return false;
         }
         for (int i = 0; i < request.operations().size(); i++) {
-            Cached reply = session.replies.get(request.first() + i);
+            CachedReply reply = session.replies.get(request.firstNumber() + i);
             if (reply != null && !reply.operation().equals(Digest.of(request.operation(i)))) {
                 return true;
             }
@@ -193,13 +199,13 @@ public final class ClientTable {
     }
 
     /** Returns the cached reply to an operation, or null if there is none. */
-    public @Nullable Cached cached(int client, long epoch, long number) {
-        Session session = find(client, epoch);
+    public @Nullable CachedReply cachedReply(int client, long epoch, long number) {
+        Session session = findSession(client, epoch);
         return session == null ? null : session.replies.get(number);
     }
 
-    private @Nullable Session find(int client, long epoch) {
-        Sessions sessions = clients.get(client);
+    private @Nullable Session findSession(int client, long epoch) {
+        ClientSessions sessions = clients.get(client);
         return sessions == null ? null : sessions.byEpoch.get(epoch);
     }
 
@@ -207,34 +213,37 @@ public final class ClientTable {
      * Determines which operations of {@code request} are executed or rejected at {@code seq}, and marks the former as
      * running.
      */
-    public List<Planned> admit(long seq, long timeMillis, Request request) {
-        List<Planned> planned = new ArrayList<>(request.operations().size());
-        Sessions sessions = clients.computeIfAbsent(request.client(), client -> new Sessions());
-        Outcome refusal = open(sessions, request, timeMillis);
+    public List<PlannedOperation> admit(long seq, long timeMillis, Request request) {
+        List<PlannedOperation> planned = new ArrayList<>(request.operations().size());
+        ClientSessions sessions = clients.computeIfAbsent(request.client(), client -> new ClientSessions());
+        Outcome refusal = openSession(sessions, request, timeMillis);
         if (refusal != null) {
             for (int i = 0; i < request.operations().size(); i++) {
-                planned.add(new Planned(request, request.first() + i, request.operation(i), refusal));
+                planned.add(new PlannedOperation(request, request.firstNumber() + i, request.operation(i), refusal));
             }
             return planned;
         }
-        Session session =
-                InvariantViolation.present(sessions.byEpoch.get(request.epoch()), "an admitted request has no session");
+        Session session = InvariantViolation.checkNotNull(
+                sessions.byEpoch.get(request.epoch()), "an admitted request has no session");
         session.lastUsedSeq = seq;
         session.lastUsedMillis = timeMillis;
         acknowledge(request, sessions, session);
-        makeRoom(request, sessions, timeMillis);
+        evictForRequest(request, sessions, timeMillis);
         changedSessions.add(new SessionKey(request.client(), request.epoch()));
         for (int i = 0; i < request.operations().size(); i++) {
-            long number = request.first() + i;
-            if (number < session.low || session.replies.containsKey(number) || session.executing.contains(number)) {
+            long number = request.firstNumber() + i;
+            if (number < session.lowWaterMark
+                    || session.replies.containsKey(number)
+                    || session.executing.contains(number)) {
                 continue;
             }
-            boolean within = number - session.low < terms.sessionWindow();
+            boolean within = number - session.lowWaterMark < executionParameters.sessionWindow();
             if (within) {
                 session.executing.add(number);
-                sessions.answers++;
+                sessions.replyCount++;
             }
-            planned.add(new Planned(request, number, request.operation(i), within ? null : Outcome.OUT_OF_WINDOW));
+            planned.add(
+                    new PlannedOperation(request, number, request.operation(i), within ? null : Outcome.OUT_OF_WINDOW));
         }
         return planned;
     }
@@ -242,99 +251,99 @@ public final class ClientTable {
     /**
      * Opens the request's session if necessary. Returns null on success, and otherwise the reason for the rejection.
      */
-    private @Nullable Outcome open(Sessions sessions, Request request, long timeMillis) {
+    private @Nullable Outcome openSession(ClientSessions sessions, Request request, long timeMillis) {
         long epoch = request.epoch();
         if (sessions.byEpoch.containsKey(epoch)) {
             return null;
         }
-        if (epoch <= sessions.floor) {
+        if (epoch <= sessions.epochFloor) {
             return Outcome.SESSION_EXPIRED;
         }
         // Allow twice the skew. The client's clock may be ahead by the skew, and a Byzantine primary may hold the
         // agreed time back by the same amount.
-        if (epoch >>> EPOCH_RANDOM_BITS > timeMillis + 2L * terms.clockSkewMillis()) {
+        if (epoch >>> EPOCH_RANDOM_BITS > timeMillis + 2L * executionParameters.clockSkewMillis()) {
             return Outcome.SESSION_IN_FUTURE;
         }
-        if (sessions.byEpoch.size() >= terms.sessionsPerClient()) {
+        if (sessions.byEpoch.size() >= executionParameters.sessionsPerClient()) {
             OptionalLong oldest = leastRecentlyUsed(sessions, session -> true);
             if (oldest.isEmpty() || oldest.getAsLong() > epoch) {
                 // The rejection must be permanent, because the client may resubmit the operation in a new session.
-                raiseFloor(request.client(), sessions, epoch);
+                raiseEpochFloor(request.client(), sessions, epoch);
                 return Outcome.SESSION_EXPIRED;
             }
-            forget(request.client(), sessions, oldest.getAsLong());
+            evictSession(request.client(), sessions, oldest.getAsLong());
         }
         sessions.byEpoch.put(epoch, new Session());
         return null;
     }
 
     /** Discards the results that the client has acknowledged. */
-    private void acknowledge(Request request, Sessions sessions, Session session) {
-        session.low = Math.max(session.low, request.lowest());
+    private void acknowledge(Request request, ClientSessions sessions, Session session) {
+        session.lowWaterMark = Math.max(session.lowWaterMark, request.lowestUnacked());
         // Usually all results are acknowledged, and clearing the whole map takes constant time.
-        boolean all = session.replies.ceilingKey(session.low) == null;
-        SortedMap<Long, Cached> below = all ? session.replies : session.replies.headMap(session.low);
-        release(request.client(), sessions, below.values());
+        boolean all = session.replies.ceilingKey(session.lowWaterMark) == null;
+        SortedMap<Long, CachedReply> below = all ? session.replies : session.replies.headMap(session.lowWaterMark);
+        releaseReplies(request.client(), sessions, below.values());
         below.clear();
     }
 
-    private void release(int client, Sessions sessions, Collection<Cached> replies) {
-        for (Cached reply : replies) {
-            results.remove(client, reply.result().size());
+    private void releaseReplies(int client, ClientSessions sessions, Collection<CachedReply> replies) {
+        for (CachedReply reply : replies) {
+            resultUsage.remove(client, reply.result().size());
         }
-        sessions.answers -= replies.size();
+        sessions.replyCount -= replies.size();
     }
 
     /** Evicts other sessions of the same client to make room for this request's replies. */
-    private void makeRoom(Request request, Sessions sessions, long timeMillis) {
+    private void evictForRequest(Request request, ClientSessions sessions, long timeMillis) {
         Session own = sessions.byEpoch.get(request.epoch());
-        int answersMax = 2 * terms.sessionWindow();
+        int answersMax = 2 * executionParameters.sessionWindow();
         boolean more = true;
-        while (more && sessions.answers + request.operations().size() > answersMax) {
-            more = forgetOne(request.client(), sessions, session -> session != own);
+        while (more && sessions.replyCount + request.operations().size() > answersMax) {
+            more = evictOneSession(request.client(), sessions, session -> session != own);
         }
         more = true;
-        while (more && results.isPressed(request.client())) {
-            more = forgetOne(
+        while (more && resultUsage.isUnderPressure(request.client())) {
+            more = evictOneSession(
                     request.client(),
                     sessions,
                     session -> session != own
                             && session.lastUsedMillis <= timeMillis - IDLE_MILLIS
-                            && session.holdsResults());
+                            && session.hasChargedResults());
         }
     }
 
     /** Permanently evicts all sessions of {@code client}, which must have no running operation. */
-    public void forgetClient(int client) {
-        Sessions sessions = clients.get(client);
+    public void evictClient(int client) {
+        ClientSessions sessions = clients.get(client);
         if (sessions != null) {
-            List.copyOf(sessions.byEpoch.keySet()).forEach(epoch -> forget(client, sessions, epoch));
+            List.copyOf(sessions.byEpoch.keySet()).forEach(epoch -> evictSession(client, sessions, epoch));
         }
     }
 
-    private boolean forgetOne(int client, Sessions sessions, Predicate<Session> which) {
+    private boolean evictOneSession(int client, ClientSessions sessions, Predicate<Session> which) {
         OptionalLong epoch = leastRecentlyUsed(sessions, which);
-        epoch.ifPresent(oldest -> forget(client, sessions, oldest));
+        epoch.ifPresent(oldest -> evictSession(client, sessions, oldest));
         return epoch.isPresent();
     }
 
-    private void forget(int client, Sessions sessions, long epoch) {
-        Session gone = InvariantViolation.present(
+    private void evictSession(int client, ClientSessions sessions, long epoch) {
+        Session gone = InvariantViolation.checkNotNull(
                 sessions.byEpoch.remove(epoch), "the session to evict is not in the client table");
-        release(client, sessions, gone.replies.values());
+        releaseReplies(client, sessions, gone.replies.values());
         SessionKey key = new SessionKey(client, epoch);
         changedSessions.remove(key);
-        forgotten.put(key, gone.persisted);
-        raiseFloor(client, sessions, epoch);
+        evictedSessions.put(key, gone.persisted);
+        raiseEpochFloor(client, sessions, epoch);
     }
 
-    private void raiseFloor(int client, Sessions sessions, long epoch) {
-        sessions.floor = Math.max(sessions.floor, epoch);
+    private void raiseEpochFloor(int client, ClientSessions sessions, long epoch) {
+        sessions.epochFloor = Math.max(sessions.epochFloor, epoch);
         raisedFloors.add(client);
     }
 
     /** Returns the epoch of the least recently used session that matches {@code which} and has no running operation. */
-    private static OptionalLong leastRecentlyUsed(Sessions sessions, Predicate<Session> which) {
+    private static OptionalLong leastRecentlyUsed(ClientSessions sessions, Predicate<Session> which) {
         OptionalLong epoch = OptionalLong.empty();
         long seq = Long.MAX_VALUE;
         for (Map.Entry<Long, Session> entry : sessions.byEpoch.entrySet()) {
@@ -348,18 +357,19 @@ public final class ClientTable {
     }
 
     /** Returns the result budget for the operations that were just admitted for these clients. */
-    public ResultBudget room(Set<Integer> clientsOfThem) {
-        return results.room(clientsOfThem);
+    public ResultBudget resultBudget(Set<Integer> clientsOfThem) {
+        return resultUsage.budget(clientsOfThem);
     }
 
     /** Caches the reply to an admitted operation. */
-    public void executed(Planned planned, Cached reply) {
-        Session session = InvariantViolation.present(
-                find(planned.request().client(), planned.request().epoch()), "an executed operation has no session");
+    public void cacheReply(PlannedOperation planned, CachedReply reply) {
+        Session session = InvariantViolation.checkNotNull(
+                findSession(planned.request().client(), planned.request().epoch()),
+                "an executed operation has no session");
         InvariantViolation.check(
                 session.executing.remove(planned.number()), "an executed operation was never admitted");
         session.replies.put(planned.number(), reply);
-        results.add(planned.request().client(), reply.result().size());
+        resultUsage.add(planned.request().client(), reply.result().size());
     }
 
     /**
@@ -367,14 +377,15 @@ public final class ClientTable {
      * checkpoint.
      */
     public Map<Bytes, Optional<Bytes>> checkpoint(long timeMillis) {
-        for (int client : results.pressing()) {
-            Sessions sessions = sessionsOf(client);
+        for (int client : resultUsage.evictionCandidates()) {
+            ClientSessions sessions = sessionsOf(client);
             boolean more = true;
             while (more) {
-                more = forgetOne(
+                more = evictOneSession(
                         client,
                         sessions,
-                        session -> session.lastUsedMillis <= timeMillis - LONG_IDLE_MILLIS && session.holdsResults());
+                        session ->
+                                session.lastUsedMillis <= timeMillis - LONG_IDLE_MILLIS && session.hasChargedResults());
             }
         }
         return drainChanges();
@@ -386,7 +397,7 @@ public final class ClientTable {
      */
     public Map<Bytes, Optional<Bytes>> drainChanges() {
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
-        for (Map.Entry<SessionKey, TreeSet<Long>> gone : forgotten.entrySet()) {
+        for (Map.Entry<SessionKey, TreeSet<Long>> gone : evictedSessions.entrySet()) {
             SessionKey key = gone.getKey();
             changes.put(sessionKey(key.client(), key.epoch()), Optional.empty());
             for (long number : gone.getValue()) {
@@ -394,29 +405,29 @@ public final class ClientTable {
             }
         }
         for (int client : raisedFloors) {
-            changes.put(floorKey(client), Optional.of(numbers(sessionsOf(client).floor)));
+            changes.put(floorKey(client), Optional.of(encodeLongs(sessionsOf(client).epochFloor)));
         }
         for (SessionKey key : changedSessions) {
             drainSession(key, changes);
         }
-        forgotten.clear();
+        evictedSessions.clear();
         raisedFloors.clear();
         changedSessions.clear();
         return changes;
     }
 
     private void drainSession(SessionKey key, Map<Bytes, Optional<Bytes>> changes) {
-        Session session = InvariantViolation.present(
-                find(key.client(), key.epoch()), "a modified session is missing from the client table");
+        Session session = InvariantViolation.checkNotNull(
+                findSession(key.client(), key.epoch()), "a modified session is missing from the client table");
         changes.put(
                 sessionKey(key.client(), key.epoch()),
-                Optional.of(numbers(session.low, session.lastUsedSeq, session.lastUsedMillis)));
+                Optional.of(encodeLongs(session.lowWaterMark, session.lastUsedSeq, session.lastUsedMillis)));
         for (long number : session.persisted) {
             if (!session.replies.containsKey(number)) {
                 changes.put(replyKey(key.client(), key.epoch(), number), Optional.empty());
             }
         }
-        for (Map.Entry<Long, Cached> reply : session.replies.entrySet()) {
+        for (Map.Entry<Long, CachedReply> reply : session.replies.entrySet()) {
             if (!session.persisted.contains(reply.getKey())) {
                 changes.put(replyKey(key.client(), key.epoch(), reply.getKey()), Optional.of(encode(reply.getValue())));
             }
@@ -428,36 +439,36 @@ public final class ClientTable {
     /** Replaces the table with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
         clients.clear();
-        results.clear();
+        resultUsage.clear();
         changedSessions.clear();
-        forgotten.clear();
+        evictedSessions.clear();
         raisedFloors.clear();
         for (StateView.Entry entry : entries) {
             ByteBuffer key = entry.key().asReadOnlyBuffer();
             ByteBuffer value = entry.value().asReadOnlyBuffer();
             byte kind = key.get();
-            if (kind == FLOOR && !entry.key().equals(StoredSettings.KEY)) {
-                sessionsOf(key.getInt()).floor = value.getLong();
-            } else if (kind == SESSION) {
+            if (kind == FLOOR_PREFIX && !entry.key().equals(StoredSettings.KEY)) {
+                sessionsOf(key.getInt()).epochFloor = value.getLong();
+            } else if (kind == SESSION_PREFIX) {
                 Session session = session(key.getInt(), key.getLong());
-                session.low = value.getLong();
+                session.lowWaterMark = value.getLong();
                 session.lastUsedSeq = value.getLong();
                 session.lastUsedMillis = value.getLong();
-            } else if (kind == REPLY) {
+            } else if (kind == REPLY_PREFIX) {
                 int client = key.getInt();
                 Session session = session(client, key.getLong());
                 long number = key.getLong();
-                Cached reply = decode(entry.value());
+                CachedReply reply = decode(entry.value());
                 session.replies.put(number, reply);
                 session.persisted.add(number);
-                sessionsOf(client).answers++;
-                results.addLoaded(client, reply.result().size());
+                sessionsOf(client).replyCount++;
+                resultUsage.addLoaded(client, reply.result().size());
             }
         }
     }
 
-    private Sessions sessionsOf(int client) {
-        return clients.computeIfAbsent(client, c -> new Sessions());
+    private ClientSessions sessionsOf(int client) {
+        return clients.computeIfAbsent(client, c -> new ClientSessions());
     }
 
     private Session session(int client, long epoch) {
@@ -465,12 +476,13 @@ public final class ClientTable {
     }
 
     private static Bytes floorKey(int client) {
-        return Bytes.wrap(ByteBuffer.allocate(5).put(FLOOR).putInt(client).array());
+        return Bytes.wrap(
+                ByteBuffer.allocate(5).put(FLOOR_PREFIX).putInt(client).array());
     }
 
     private static Bytes sessionKey(int client, long epoch) {
         return Bytes.wrap(ByteBuffer.allocate(13)
-                .put(SESSION)
+                .put(SESSION_PREFIX)
                 .putInt(client)
                 .putLong(epoch)
                 .array());
@@ -478,14 +490,14 @@ public final class ClientTable {
 
     private static Bytes replyKey(int client, long epoch, long number) {
         return Bytes.wrap(ByteBuffer.allocate(21)
-                .put(REPLY)
+                .put(REPLY_PREFIX)
                 .putInt(client)
                 .putLong(epoch)
                 .putLong(number)
                 .array());
     }
 
-    public static Bytes numbers(long... numbers) {
+    public static Bytes encodeLongs(long... numbers) {
         ByteBuffer buffer = ByteBuffer.allocate(Long.BYTES * numbers.length);
         for (long number : numbers) {
             buffer.putLong(number);
@@ -495,7 +507,7 @@ public final class ClientTable {
 
     private static final int CACHED_HEADER_BYTES = 8 + 8 + Digest.SIZE + 1;
 
-    private static Bytes encode(Cached reply) {
+    private static Bytes encode(CachedReply reply) {
         ByteBuffer buffer =
                 ByteBuffer.allocate(CACHED_HEADER_BYTES + reply.result().size());
         buffer.putLong(reply.seq()).putLong(reply.timeMillis());
@@ -506,7 +518,7 @@ public final class ClientTable {
         return Bytes.wrap(buffer.array());
     }
 
-    private static Cached decode(Bytes entry) {
+    private static CachedReply decode(Bytes entry) {
         ByteBuffer buffer = entry.asReadOnlyBuffer();
         long seq = buffer.getLong();
         long timeMillis = buffer.getLong();
@@ -515,7 +527,7 @@ public final class ClientTable {
         byte code = buffer.get();
         for (Outcome outcome : Outcome.values()) {
             if (outcome.code() == code) {
-                return new Cached(
+                return new CachedReply(
                         seq,
                         timeMillis,
                         Digest.copyOf(digest, 0, digest.length),
@@ -528,22 +540,22 @@ public final class ClientTable {
 
     /** Returns the bytes of all cached results, excluding small results that the budget does not count. */
     public long resultBytes() {
-        return results.total();
+        return resultUsage.totalBytes();
     }
 
     /** Returns the number of cached replies plus running operations, for all clients. */
-    public int answers() {
+    public int replyCount() {
         int count = 0;
-        for (Sessions sessions : clients.values()) {
-            count += sessions.answers;
+        for (ClientSessions sessions : clients.values()) {
+            count += sessions.replyCount;
         }
         return count;
     }
 
     /** Returns the number of sessions of all clients. */
-    int sessions() {
+    int sessionCount() {
         int count = 0;
-        for (Sessions sessions : clients.values()) {
+        for (ClientSessions sessions : clients.values()) {
             count += sessions.byEpoch.size();
         }
         return count;

@@ -21,67 +21,69 @@ import org.jspecify.annotations.Nullable;
 
 /** Numbers the configurations, and stores the signed change or plan that created each of them. Not thread-safe. */
 final class ConfigurationHistory {
-    private static final byte NUMBER = 'N';
-    private static final byte HISTORY = 'H';
+    private static final byte CONFIGURATION_KEY = 'N';
+    private static final byte HISTORY_PREFIX = 'H';
 
     private final TreeMap<Long, Bytes> history = new TreeMap<>();
 
     /** For each changed node, the numbers of the configurations that changed it. */
-    private final TreeMap<Integer, TreeSet<Long>> changesOf = new TreeMap<>();
+    private final TreeMap<Integer, TreeSet<Long>> changesByNode = new TreeMap<>();
 
     /** The numbers of the configurations that were added or removed since the last checkpoint. */
-    private final TreeSet<Long> made = new TreeSet<>();
+    private final TreeSet<Long> changedConfigurations = new TreeSet<>();
 
-    private long number;
+    private long currentNumber;
 
     /** Starts at the initial configuration. */
-    void begin() {
-        number = GenesisRegistry.FIRST_NUMBER;
+    void loadGenesis() {
+        currentNumber = GenesisRegistry.FIRST_CONFIGURATION;
     }
 
     /** Returns the number of the current configuration. */
-    long number() {
-        return number;
+    long currentNumber() {
+        return currentNumber;
     }
 
     /** Records {@code operation} in the history under the next configuration number. */
-    void remember(Bytes operation) {
-        number++;
-        history.put(number, operation);
-        made.add(number);
+    void append(Bytes operation) {
+        currentNumber++;
+        history.put(currentNumber, operation);
+        changedConfigurations.add(currentNumber);
     }
 
     /** Records a change of a registration under the next configuration number. */
-    void remember(Change.Approved approved) {
-        remember(new AdminOperation.Make(approved).encode());
-        index(approved.change(), number);
+    void append(Change.Approved approved) {
+        append(new AdminOperation.ChangeRegistration(approved).encode());
+        index(approved.change(), currentNumber);
     }
 
     private void index(Change change, long configuration) {
-        changesOf.computeIfAbsent(change.next().id(), id -> new TreeSet<>()).add(configuration);
+        changesByNode
+                .computeIfAbsent(change.registration().id(), id -> new TreeSet<>())
+                .add(configuration);
     }
 
     void remove(long configuration) {
         history.remove(configuration);
-        made.add(configuration);
+        changedConfigurations.add(configuration);
     }
 
     boolean hasChanged(int id) {
-        return changesOf.containsKey(id);
+        return changesByNode.containsKey(id);
     }
 
     /** Returns the number of the last configuration up to {@code then} that changed a node, or null. */
     @Nullable
     Long lastChange(int id, long then) {
-        TreeSet<Long> changes = changesOf.get(id);
+        TreeSet<Long> changes = changesByNode.get(id);
         return changes == null ? null : changes.floor(then);
     }
 
     /** Returns the change that created a configuration, or null if a plan created it or it does not exist. */
     @Nullable
-    Change change(long of) {
+    Change changeAt(long of) {
         Bytes found = history.get(of);
-        return found != null && AdminOperation.decode(found) instanceof AdminOperation.Make make
+        return found != null && AdminOperation.decode(found) instanceof AdminOperation.ChangeRegistration make
                 ? make.change().change()
                 : null;
     }
@@ -89,15 +91,15 @@ final class ConfigurationHistory {
     AdminResult proof(long of) {
         Bytes found = history.get(of);
         if (found == null) {
-            return new AdminResult.Proof(Optional.empty());
+            return new AdminResult.ChangeProof(Optional.empty());
         }
         AdminOperation made = AdminOperation.decode(found);
-        if (made instanceof AdminOperation.Adopt adopt) {
+        if (made instanceof AdminOperation.AdoptPlan adopt) {
             return new AdminResult.PlanProof(adopt.plan());
         }
-        return made instanceof AdminOperation.Await await
+        return made instanceof AdminOperation.AwaitLearners await
                 ? new AdminResult.PlanProof(await.plan())
-                : new AdminResult.Proof(Optional.of(((AdminOperation.Make) made).change()));
+                : new AdminResult.ChangeProof(Optional.of(((AdminOperation.ChangeRegistration) made).change()));
     }
 
     /**
@@ -105,12 +107,12 @@ final class ConfigurationHistory {
      * If it could be replayed, a single administrator could bring back a replica that the administrators jointly
      * removed.
      */
-    boolean wasMade(Plan plan) {
+    boolean wasExecuted(Plan plan) {
         for (Bytes made : history.descendingMap().values()) {
             AdminOperation operation = AdminOperation.decode(made);
-            Plan before = operation instanceof AdminOperation.Await await
+            Plan before = operation instanceof AdminOperation.AwaitLearners await
                     ? await.plan().plan()
-                    : operation instanceof AdminOperation.Adopt adopt
+                    : operation instanceof AdminOperation.AdoptPlan adopt
                             ? adopt.plan().plan()
                             : null;
             if (before != null && (before.era() < plan.era() || before.equals(plan))) {
@@ -124,11 +126,11 @@ final class ConfigurationHistory {
     List<Succession> successions() {
         TreeMap<Long, Succession> found = new TreeMap<>();
         for (TreeSet<Long> numbers :
-                changesOf.tailMap(Administrators.FIRST_ID, true).values()) {
+                changesByNode.tailMap(Administrators.FIRST_ID, true).values()) {
             for (long made : numbers) {
-                if (AdminOperation.decode(InvariantViolation.present(
+                if (AdminOperation.decode(InvariantViolation.checkNotNull(
                                 history.get(made), "an administrative change is missing from the registry's history"))
-                        instanceof AdminOperation.Make make) {
+                        instanceof AdminOperation.ChangeRegistration make) {
                     found.put(made, new Succession(made, make.change()));
                 }
             }
@@ -137,29 +139,31 @@ final class ConfigurationHistory {
     }
 
     boolean changedSinceCheckpoint() {
-        return !made.isEmpty();
+        return !changedConfigurations.isEmpty();
     }
 
     /** @param needed the number of administrators that must sign a change, which is stored in the same entry */
     void drainNumber(int needed, Map<Bytes, Optional<Bytes>> changes) {
         changes.put(
-                Bytes.wrap(new byte[] {NUMBER}),
+                Bytes.wrap(new byte[] {CONFIGURATION_KEY}),
                 Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
-                        .putLong(number)
+                        .putLong(currentNumber)
                         .putInt(needed)
                         .array())));
     }
 
-    void drain(Map<Bytes, Optional<Bytes>> changes) {
-        for (long one : made) {
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        for (long one : changedConfigurations) {
             changes.put(historyKey(one), Optional.ofNullable(history.get(one)));
         }
-        made.clear();
+        changedConfigurations.clear();
     }
 
     static Bytes historyKey(long number) {
-        return Bytes.wrap(
-                ByteBuffer.allocate(1 + Long.BYTES).put(HISTORY).putLong(number).array());
+        return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES)
+                .put(HISTORY_PREFIX)
+                .putLong(number)
+                .array());
     }
 
     /**
@@ -170,21 +174,21 @@ final class ConfigurationHistory {
      */
     boolean load(List<StateView.Entry> entries, ObjLongConsumer<AdminOperation> loaded) {
         history.clear();
-        changesOf.clear();
-        made.clear();
-        number = 0;
+        changesByNode.clear();
+        changedConfigurations.clear();
+        currentNumber = 0;
         boolean found = false;
         for (StateView.Entry entry : entries) {
             ByteBuffer key = entry.key().asReadOnlyBuffer();
             byte kind = key.get();
-            if (kind == NUMBER) {
+            if (kind == CONFIGURATION_KEY) {
                 found = true;
-                number = entry.value().asReadOnlyBuffer().getLong();
-            } else if (kind == HISTORY) {
+                currentNumber = entry.value().asReadOnlyBuffer().getLong();
+            } else if (kind == HISTORY_PREFIX) {
                 long configuration = key.getLong();
                 history.put(configuration, entry.value());
                 AdminOperation operation = AdminOperation.decode(entry.value());
-                if (operation instanceof AdminOperation.Make make) {
+                if (operation instanceof AdminOperation.ChangeRegistration make) {
                     index(make.change().change(), configuration);
                 }
                 loaded.accept(operation, configuration);

@@ -31,42 +31,42 @@ import java.util.TreeSet;
  * <p>If the execution parameters disable events, the state contains neither key. Not thread-safe.
  */
 public final class EventLog {
-    private static final byte BLOCK = 'E';
-    private static final Bytes GONE_KEY = Bytes.utf8("G");
+    private static final byte BLOCK_PREFIX = 'E';
+    private static final Bytes EVICTED_SEQ_KEY = Bytes.utf8("G");
 
     /** The maximum size of one part, which leaves room for its key within the size limit of a state entry. */
     private static final int PART_BYTES_MAX = 240 << 10;
 
     /** The approximate overhead of a block in the state and in memory. */
-    static final int BLOCK_BYTES = 256;
+    static final int BLOCK_OVERHEAD_BYTES = 256;
 
-    /** The value of {@link #gone} if events are disabled and the state contains no log entries. */
-    private static final long NOT_KEPT = -1;
+    /** The value of {@link #lastEvictedSeq} if events are disabled and the state contains no log entries. */
+    private static final long DISABLED = -1;
 
     private static final class Block {
         long bytes;
         int parts;
     }
 
-    /** The position of a batch's link in {@link #links}. */
-    private record Batch(long from, int bytes) {
+    /** The position of a batch's link in {@link #encodedBatches}. */
+    private record BatchRange(long from, int bytes) {
         long to() {
             return from + bytes;
         }
     }
 
     /** The number of sequence numbers that one block covers. */
-    private static final int NUMBERS = 16;
+    private static final int SEQS_PER_BLOCK = 16;
 
-    private final int numbers;
+    private final int seqsPerBlock;
     /** The batches by sequence number. */
-    private final TreeMap<Long, Batch> batches = new TreeMap<>();
+    private final TreeMap<Long, BatchRange> batches = new TreeMap<>();
 
     /** All batches in encoded form. Events are decoded only for subscribers. */
-    private final ByteQueue links = new ByteQueue();
+    private final ByteQueue encodedBatches = new ByteQueue();
 
     /** The encoded events of the current batch, until it is added to {@link #batches}. */
-    private final WireWriter open = new WireWriter();
+    private final WireWriter openBatch = new WireWriter();
 
     private long openSeq;
     private long openMillis;
@@ -79,68 +79,68 @@ public final class EventLog {
     private final TreeMap<Long, Block> blocks = new TreeMap<>();
 
     /** The blocks that changed since the last checkpoint. */
-    private final TreeSet<Long> changed = new TreeSet<>();
+    private final TreeSet<Long> changedBlocks = new TreeSet<>();
 
     /** The keys that the next checkpoint deletes. */
-    private final TreeSet<Bytes> removed = new TreeSet<>();
+    private final TreeSet<Bytes> removedKeys = new TreeSet<>();
 
-    /** The total size of all blocks, excluding {@link #BLOCK_BYTES} per block. */
+    /** The total size of all blocks, excluding {@link #BLOCK_OVERHEAD_BYTES} per block. */
     private long bytes;
 
     private int bytesMax;
-    private long gone = NOT_KEPT;
-    private boolean goneChanged;
+    private long lastEvictedSeq = DISABLED;
+    private boolean evictedSeqChanged;
 
     /** How many times the log was loaded from a checkpoint. */
-    private long loads;
+    private long loadCount;
 
     private long decodedBytes;
 
     public EventLog() {
-        this(NUMBERS);
+        this(SEQS_PER_BLOCK);
     }
 
     /** Creates a log whose blocks cover {@code numbers} sequence numbers. The value is part of the stored format. */
-    EventLog(int numbers) {
-        this.numbers = numbers;
+    EventLog(int seqsPerBlock) {
+        this.seqsPerBlock = seqsPerBlock;
     }
 
     /** Sets the retention limit in bytes, effective from {@code seq}. */
-    public void under(int eventBytesMax, long seq) {
+    public void setRetention(int eventBytesMax, long seq) {
         bytesMax = eventBytesMax;
-        if (isKept() && gone == NOT_KEPT) {
-            gone = seq - 1;
-            goneChanged = true;
+        if (isEnabled() && lastEvictedSeq == DISABLED) {
+            lastEvictedSeq = seq - 1;
+            evictedSeqChanged = true;
         }
     }
 
     /** Returns whether events are currently retained. */
-    public boolean isKept() {
+    public boolean isEnabled() {
         return bytesMax > 0;
     }
 
     /** Returns the last sequence number whose events are unavailable. */
-    public long gone() {
-        return gone;
+    public long lastEvictedSeq() {
+        return lastEvictedSeq;
     }
 
-    public long loads() {
-        return loads;
+    public long loadCount() {
+        return loadCount;
     }
 
-    /** The total bytes that {@link #from} has decoded. A batch that is read twice in a row counts once. */
+    /** The total bytes that {@link #batchesFrom} has decoded. A batch that is read twice in a row counts once. */
     public long decodedBytes() {
         return decodedBytes;
     }
 
     /** Appends the events of one operation in the batch at {@code seq}. */
     public void add(long seq, long timeMillis, int client, List<Input.Event> events) {
-        if (events.isEmpty() || !isKept()) {
+        if (events.isEmpty() || !isEnabled()) {
             return;
         }
-        long start = (seq - 1) / numbers * numbers;
+        long start = (seq - 1) / seqsPerBlock * seqsPerBlock;
         if (openCount == 0 || openSeq != seq) {
-            end();
+            closeBatch();
             InvariantViolation.check(
                     batches.isEmpty() || batches.lastKey() < seq, "the event log received a batch out of order");
             if (!blocks.containsKey(start)) {
@@ -149,70 +149,74 @@ public final class EventLog {
             }
             openSeq = seq;
             openMillis = timeMillis;
-            count(blocks.computeIfAbsent(start, number -> new Block()), EventChain.LINK_BYTES);
-            changed.add(start);
+            addBytes(blocks.computeIfAbsent(start, number -> new Block()), EventChain.LINK_HEADER_BYTES);
+            changedBlocks.add(start);
         }
-        int before = open.size();
+        int before = openBatch.size();
         for (Input.Event event : events) {
-            EventChain.putEvent(open, openCount, client, event.key(), event.body());
+            EventChain.putEvent(openBatch, openCount, client, event.key(), event.body());
             openCount++;
         }
-        count(
-                InvariantViolation.present(blocks.get(start), "the event log has no block for the current batch"),
-                open.size() - before);
+        addBytes(
+                InvariantViolation.checkNotNull(blocks.get(start), "the event log has no block for the current batch"),
+                openBatch.size() - before);
     }
 
     /** Closes the current batch. */
-    private void end() {
+    private void closeBatch() {
         if (openCount == 0) {
             return;
         }
         WireWriter head = new WireWriter();
         EventChain.putHead(head, openSeq, openMillis, openCount);
-        long from = links.end();
-        links.add(head.written());
-        links.add(open.written());
-        batches.put(openSeq, new Batch(from, (int) (links.end() - from)));
-        open.clear();
+        long from = encodedBatches.end();
+        encodedBatches.add(head.asByteBuffer());
+        encodedBatches.add(openBatch.asByteBuffer());
+        batches.put(openSeq, new BatchRange(from, (int) (encodedBatches.end() - from)));
+        openBatch.clear();
         openCount = 0;
     }
 
-    private void count(Block block, long more) {
+    private void addBytes(Block block, long more) {
         block.bytes += more;
         bytes += more;
     }
 
     /** Returns the events from {@code seq} onward in order, grouped by batch. Batches without events are omitted. */
-    public Iterable<List<Emitted>> from(long seq) {
-        end();
+    public Iterable<List<Emitted>> batchesFrom(long seq) {
+        closeBatch();
         return () ->
                 batches.tailMap(seq, true).entrySet().stream().map(this::read).iterator();
     }
 
-    private List<Emitted> read(Map.Entry<Long, Batch> batch) {
+    private List<Emitted> read(Map.Entry<Long, BatchRange> batch) {
         boolean known = !lastRead.isEmpty() && lastRead.get(0).place().seq() == batch.getKey();
         decodedBytes += known ? 0 : batch.getValue().bytes();
         lastRead = known
                 ? lastRead
-                : EventChain.get(new WireReader(
-                        links.copy(batch.getValue().from(), batch.getValue().bytes())));
+                : EventChain.readLink(new WireReader(encodedBatches.copy(
+                        batch.getValue().from(), batch.getValue().bytes())));
         return lastRead;
     }
 
     // Checkpoints
 
     /** Adds the entries that changed since the last checkpoint to {@code changes}. */
-    public void drain(Map<Bytes, Optional<Bytes>> changes) {
-        end();
-        removed.forEach(key -> changes.put(key, Optional.empty()));
-        removed.clear();
-        for (long start : changed) {
-            write(start, changes);
+    public void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        closeBatch();
+        removedKeys.forEach(key -> changes.put(key, Optional.empty()));
+        removedKeys.clear();
+        for (long start : changedBlocks) {
+            writeBlock(start, changes);
         }
-        changed.clear();
-        if (goneChanged) {
-            changes.put(GONE_KEY, gone == NOT_KEPT ? Optional.empty() : Optional.of(ClientTable.numbers(gone)));
-            goneChanged = false;
+        changedBlocks.clear();
+        if (evictedSeqChanged) {
+            changes.put(
+                    EVICTED_SEQ_KEY,
+                    lastEvictedSeq == DISABLED
+                            ? Optional.empty()
+                            : Optional.of(ClientTable.encodeLongs(lastEvictedSeq)));
+            evictedSeqChanged = false;
         }
     }
 
@@ -222,45 +226,47 @@ public final class EventLog {
      * can keep up.
      */
     public void trim() {
-        end();
-        while (bytes + (long) BLOCK_BYTES * blocks.size() > bytesMax && blocks.size() > (isKept() ? 1 : 0)) {
+        closeBatch();
+        while (bytes + (long) BLOCK_OVERHEAD_BYTES * blocks.size() > bytesMax
+                && blocks.size() > (isEnabled() ? 1 : 0)) {
             long start = blocks.firstKey();
-            Block block =
-                    InvariantViolation.present(blocks.remove(start), "the oldest block of the event log is missing");
+            Block block = InvariantViolation.checkNotNull(
+                    blocks.remove(start), "the oldest block of the event log is missing");
             for (int part = 0; part < block.parts; part++) {
-                removed.add(key(start, part));
+                removedKeys.add(key(start, part));
             }
-            batches.headMap(start + numbers, true).clear();
-            links.removeBefore(
+            batches.headMap(start + seqsPerBlock, true).clear();
+            encodedBatches.removeBefore(
                     batches.isEmpty()
-                            ? links.end()
+                            ? encodedBatches.end()
                             : batches.firstEntry().getValue().from());
-            changed.remove(start);
+            changedBlocks.remove(start);
             bytes -= block.bytes;
-            gone = start + numbers;
-            goneChanged = true;
+            lastEvictedSeq = start + seqsPerBlock;
+            evictedSeqChanged = true;
         }
-        if (!isKept() && gone != NOT_KEPT) {
-            gone = NOT_KEPT;
-            goneChanged = true;
+        if (!isEnabled() && lastEvictedSeq != DISABLED) {
+            lastEvictedSeq = DISABLED;
+            evictedSeqChanged = true;
         }
     }
 
-    private void write(long start, Map<Bytes, Optional<Bytes>> changes) {
-        NavigableMap<Long, Batch> written = batches.subMap(start, false, start + numbers, true);
+    private void writeBlock(long start, Map<Bytes, Optional<Bytes>> changes) {
+        NavigableMap<Long, BatchRange> written = batches.subMap(start, false, start + seqsPerBlock, true);
         long to = written.lastEntry().getValue().to();
         int part = 0;
         for (long from = written.firstEntry().getValue().from(); from < to; from += PART_BYTES_MAX) {
-            byte[] content = links.copy(from, (int) Math.min(PART_BYTES_MAX, to - from));
+            byte[] content = encodedBatches.copy(from, (int) Math.min(PART_BYTES_MAX, to - from));
             changes.put(key(start, part), Optional.of(Bytes.wrap(content)));
             part++;
         }
-        InvariantViolation.present(blocks.get(start), "the block to write is missing from the event log").parts = part;
+        InvariantViolation.checkNotNull(blocks.get(start), "the block to write is missing from the event log").parts =
+                part;
     }
 
     private static Bytes key(long start, int part) {
         return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES + Short.BYTES)
-                .put(BLOCK)
+                .put(BLOCK_PREFIX)
                 .putLong(start)
                 .putShort((short) part)
                 .array());
@@ -271,46 +277,47 @@ public final class EventLog {
         batches.clear();
         lastRead = List.of();
         blocks.clear();
-        changed.clear();
-        removed.clear();
+        changedBlocks.clear();
+        removedKeys.clear();
         bytes = 0;
-        gone = NOT_KEPT;
-        goneChanged = false;
-        loads++;
-        open.clear();
+        lastEvictedSeq = DISABLED;
+        evictedSeqChanged = false;
+        loadCount++;
+        openBatch.clear();
         openCount = 0;
-        links.removeBefore(links.end());
-        long from = links.end();
-        for (StateView.Entry entry : ofLog(entries)) {
-            if (entry.key().equals(GONE_KEY)) {
-                gone = entry.value().asReadOnlyBuffer().getLong();
+        encodedBatches.removeBefore(encodedBatches.end());
+        long from = encodedBatches.end();
+        for (StateView.Entry entry : logEntries(entries)) {
+            if (entry.key().equals(EVICTED_SEQ_KEY)) {
+                lastEvictedSeq = entry.value().asReadOnlyBuffer().getLong();
             } else {
                 long start = entry.key().asReadOnlyBuffer().getLong(1);
                 Block block = blocks.computeIfAbsent(start, number -> new Block());
                 block.parts++;
-                count(block, entry.value().size());
-                links.add(entry.value().asReadOnlyBuffer());
+                addBytes(block, entry.value().size());
+                encodedBatches.add(entry.value().asReadOnlyBuffer());
             }
         }
         for (Block block : blocks.values()) {
-            findBatches(from, (int) block.bytes);
+            indexBatches(from, (int) block.bytes);
             from += block.bytes;
         }
     }
 
     /** Indexes the batches of the block that starts at position {@code from} and has the given size. */
-    private void findBatches(long from, int bytes) {
-        WireReader in = new WireReader(links.copy(from, bytes));
+    private void indexBatches(long from, int bytes) {
+        WireReader in = new WireReader(encodedBatches.copy(from, bytes));
         while (in.remaining() > 0) {
             int start = in.position();
-            long seq = EventChain.get(in).get(0).place().seq();
-            batches.put(seq, new Batch(from + start, in.position() - start));
+            long seq = EventChain.readLink(in).get(0).place().seq();
+            batches.put(seq, new BatchRange(from + start, in.position() - start));
         }
     }
 
-    private static List<StateView.Entry> ofLog(List<StateView.Entry> entries) {
+    private static List<StateView.Entry> logEntries(List<StateView.Entry> entries) {
         return entries.stream()
-                .filter(entry -> entry.key().get(0) == BLOCK || entry.key().equals(GONE_KEY))
+                .filter(entry ->
+                        entry.key().get(0) == BLOCK_PREFIX || entry.key().equals(EVICTED_SEQ_KEY))
                 .sorted(Comparator.comparing(StateView.Entry::key))
                 .toList();
     }

@@ -8,7 +8,7 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Renewal;
-import io.pbft.protocol.message.Checkpoint.Border;
+import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
 import java.nio.ByteBuffer;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Era boundary.</b> A plan that is adopted at sequence number s takes effect after B, the first checkpoint at or
  * above s + L. No replica votes more than one window (L) above a stable checkpoint. To vote above B, a replica would
- * therefore need a stable checkpoint above s, and every such CHECKPOINT names the boundary ({@link #borderAt}). As a
+ * therefore need a stable checkpoint above s, and every such CHECKPOINT names the boundary ({@link #boundaryAt}). As a
  * result, nothing above B is ever prepared in this era, and nothing needs to be rolled back.
  *
  * <pre>
@@ -46,95 +46,96 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 public final class ReconfigurationState {
-    static final byte PLAN = 'P';
+    static final byte PLAN_PREFIX = 'P';
 
-    private static final byte AWAITED = 'W';
+    private static final byte WAITING_PLAN_KEY = 'W';
 
-    private record Adopted(long at, long border, Plan.Approved approved) {
+    private record AdoptedPlan(long adoptedSeq, long boundary, Plan.Approved approved) {
         List<ReplicaInfo> replicas() {
             return approved.plan().replicas();
         }
     }
 
     /** A plan that is waiting for its new replicas, and the IDs of the replicas that are ready. */
-    private record Awaited(Plan.Approved approved, TreeSet<Integer> ready) {
+    private record WaitingPlan(Plan.Approved approved, TreeSet<Integer> readyLearners) {
         Optional<PublicKey> key(int replica) {
             return keyOf(approved, replica);
         }
     }
 
     private final Config config;
-    private final TreeMap<Long, Adopted> byEra = new TreeMap<>();
+    private final TreeMap<Long, AdoptedPlan> plansByEra = new TreeMap<>();
 
-    private @Nullable Awaited awaited;
+    private @Nullable WaitingPlan waitingPlan;
 
     /** Whether the waiting plan changed since the last checkpoint, and whether that checkpoint contains one. */
-    private boolean awaitedChanged;
+    private boolean waitingPlanChanged;
 
-    private boolean awaitedKept;
+    private boolean waitingPlanStored;
 
     /**
      * The sequence number at which the learners last changed. The other requests in that batch were admitted under the
      * previous learners' keys.
      */
-    private long awaitedAt;
+    private long learnersChangedSeq;
 
     /** The keys of the cluster's initial replicas. Replicas that join later read them from the state. */
-    private List<PublicKey> first;
+    private List<PublicKey> initialReplicaKeys;
 
     /** The eras whose plans were adopted or removed since the last checkpoint. */
-    private final TreeSet<Long> made = new TreeSet<>();
+    private final TreeSet<Long> changedEras = new TreeSet<>();
 
     /** The first era of the unbroken series that has the same members and keys as the current era. */
-    private long sameSince;
+    private long sameMembersSinceEra;
 
     public ReconfigurationState(Config config) {
         this.config = config;
-        this.first = config.founders().replicas();
-        findSame();
+        this.initialReplicaKeys = config.founders().replicaKeys();
+        findSameMembersEra();
     }
 
     private long era() {
         return config.era().number();
     }
 
-    private @Nullable Adopted next() {
-        return byEra.get(era() + 1);
+    private @Nullable AdoptedPlan nextAdopted() {
+        return plansByEra.get(era() + 1);
     }
 
     /** Returns the adopted plan for the next era, or null. */
-    public Plan.@Nullable Approved following() {
-        Adopted next = next();
+    public Plan.@Nullable Approved nextPlan() {
+        AdoptedPlan next = nextAdopted();
         return next == null ? null : next.approved();
     }
 
     /** Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no plan is adopted. */
-    public long border() {
-        Adopted next = next();
-        return next == null ? Long.MAX_VALUE : next.border();
+    public long boundary() {
+        AdoptedPlan next = nextAdopted();
+        return next == null ? Long.MAX_VALUE : next.boundary();
     }
 
     /** Returns the era boundary as recorded in the state after {@code seq}, which must belong to this era. */
-    public Optional<Border> borderAt(long seq) {
-        Adopted next = next();
-        return next == null || seq < next.at()
+    public Optional<Boundary> boundaryAt(long seq) {
+        AdoptedPlan next = nextAdopted();
+        return next == null || seq < next.adoptedSeq()
                 ? Optional.empty()
-                : Optional.of(new Border(next.border(), next.approved().plan().digest()));
+                : Optional.of(
+                        new Boundary(next.boundary(), next.approved().plan().digest()));
     }
 
     /**
      * Checks whether {@code plan} can follow this era. The verdict depends only on the replicated state and the active
      * era, so it is the same on all replicas.
      */
-    AdminResult.Verdict judge(Plan plan) {
-        if (next() != null) {
+    AdminResult.Verdict validatePlan(Plan plan) {
+        if (nextAdopted() != null) {
             return AdminResult.Verdict.BORDER_AHEAD;
         }
         if (plan.era() != era() + 1) {
             return AdminResult.Verdict.OUTDATED;
         }
         // New replicas have no state and may never start, so the retained replicas must form a quorum by themselves.
-        Map<Integer, PublicKey> members = members(era());
+        Map<Integer, PublicKey> members = memberKeys(era());
         long staying = plan.replicas().stream()
                 .filter(replica -> replica.publicKey().equals(members.get(replica.id())))
                 .count();
@@ -143,27 +144,27 @@ public final class ReconfigurationState {
 
     /** Returns the settings of proactive recovery in this era. */
     RecoveryPolicy recovery() {
-        Adopted current = byEra.get(era());
+        AdoptedPlan current = plansByEra.get(era());
         return current == null ? RecoveryPolicy.NONE : current.approved().plan().recovery();
     }
 
     /** Checks a plan from the recovery agent of {@code replica} at the agreed time (rule: recovery keys). */
-    AdminResult.Verdict judgeRenewal(int replica, Plan.Approved approved, long timeMillis) {
+    AdminResult.Verdict validateRenewal(int replica, Plan.Approved approved, long timeMillis) {
         Plan plan = approved.plan();
-        Adopted current = byEra.get(era());
-        RecoveryPolicy.Agent agent = Renewal.signer(recovery(), approved).orElse(null);
+        AdoptedPlan current = plansByEra.get(era());
+        RecoveryPolicy.Agent agent = Renewal.signingAgent(recovery(), approved).orElse(null);
         if (current == null || agent == null || agent.replica() != replica) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
         // Adopting a plan drops a waiting one, and only administrators may cancel a membership change.
-        AdminResult.Verdict verdict = awaited == null ? judge(plan) : AdminResult.Verdict.BORDER_AHEAD;
+        AdminResult.Verdict verdict = waitingPlan == null ? validatePlan(plan) : AdminResult.Verdict.BORDER_AHEAD;
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
-        if (!Renewal.follows(current.approved().plan(), agent, plan)) {
+        if (!Renewal.isRenewalOf(current.approved().plan(), agent, plan)) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
-        long renewedMillis = Renewal.timeMillis(plan, agent);
+        long renewedMillis = Renewal.renewedMillis(plan, agent);
         // A faulty primary can shift the agreed time by one clock skew, which must not be enough to block a renewal.
         long slackMillis = 2L * config.parameters().clockSkewMillis();
         if (timeMillis > plan.validUntilMillis() + slackMillis || renewedMillis > timeMillis + slackMillis) {
@@ -173,20 +174,20 @@ public final class ReconfigurationState {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
         // An attacker may have any earlier key.
-        return keyOf(approved, replica).filter(this::hasReplica).isPresent()
+        return keyOf(approved, replica).filter(this::isKeyReserved).isPresent()
                 ? AdminResult.Verdict.KEY_IN_USE
                 : AdminResult.Verdict.DONE;
     }
 
     /** Returns the keys of an era's members. The first era has no plan, so its keys are stored separately. */
-    private Map<Integer, PublicKey> members(long era) {
+    private Map<Integer, PublicKey> memberKeys(long era) {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
-        Adopted adopted = byEra.get(era);
+        AdoptedPlan adopted = plansByEra.get(era);
         if (adopted != null) {
             adopted.replicas().forEach(replica -> keys.put(replica.id(), replica.publicKey()));
         } else {
-            for (int replica = 0; replica < first.size(); replica++) {
-                keys.put(replica, first.get(replica));
+            for (int replica = 0; replica < initialReplicaKeys.size(); replica++) {
+                keys.put(replica, initialReplicaKeys.get(replica));
             }
         }
         return keys;
@@ -200,7 +201,7 @@ public final class ReconfigurationState {
     }
 
     /** Returns the replicas of a plan whose IDs are not members of the current era. */
-    private List<ReplicaInfo> newIn(Plan.Approved approved) {
+    private List<ReplicaInfo> newReplicas(Plan.Approved approved) {
         return approved.plan().replicas().stream()
                 .filter(replica -> !config.era().members().has(replica.id()))
                 .toList();
@@ -208,29 +209,29 @@ public final class ReconfigurationState {
 
     /** Returns the replicas that are about to join and may copy the state in the meantime. */
     List<ReplicaInfo> learners() {
-        Awaited waiting = awaited;
-        Plan.Approved following = waiting == null ? following() : waiting.approved();
-        return following == null ? List.of() : newIn(following);
+        WaitingPlan waiting = waitingPlan;
+        Plan.Approved following = waiting == null ? nextPlan() : waiting.approved();
+        return following == null ? List.of() : newReplicas(following);
     }
 
     /**
-     * Stores a plan that passed {@link #judge}, and adopts it once all of its new replicas are ready. A plan without
+     * Stores a plan that passed {@link #validatePlan}, and adopts it once all of its new replicas are ready. A plan without
      * new replicas only cancels the waiting plan.
      */
-    public void await(long seq, Plan.Approved approved) {
-        Awaited before = awaited;
+    public void awaitLearners(long seq, Plan.Approved approved) {
+        WaitingPlan before = waitingPlan;
         TreeSet<Integer> ready = new TreeSet<>();
-        for (ReplicaInfo replica : newIn(approved)) {
+        for (ReplicaInfo replica : newReplicas(approved)) {
             boolean isReady = before != null
-                    && before.ready().contains(replica.id())
+                    && before.readyLearners().contains(replica.id())
                     && before.key(replica.id()).equals(Optional.of(replica.publicKey()));
             if (isReady) {
                 ready.add(replica.id());
             }
         }
-        awaitedAt = seq;
-        awaitedChanged = true;
-        awaited = newIn(approved).isEmpty() ? null : new Awaited(approved, ready);
+        learnersChangedSeq = seq;
+        waitingPlanChanged = true;
+        waitingPlan = newReplicas(approved).isEmpty() ? null : new WaitingPlan(approved, ready);
         adoptWhenLearnersReady(seq);
     }
 
@@ -238,9 +239,9 @@ public final class ReconfigurationState {
      * Records that a learner has the state. The report is rejected in a batch that changes the learners, because it may
      * come from a replaced learner. A current learner repeats its report.
      */
-    public AdminResult.Verdict ready(long seq, int replica) {
-        Awaited waiting = awaited;
-        if (seq == awaitedAt) {
+    public AdminResult.Verdict markLearnerReady(long seq, int replica) {
+        WaitingPlan waiting = waitingPlan;
+        if (seq == learnersChangedSeq) {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
         if (waiting == null) {
@@ -248,26 +249,27 @@ public final class ReconfigurationState {
                     ? AdminResult.Verdict.DONE
                     : AdminResult.Verdict.NOT_POSSIBLE;
         }
-        awaitedChanged |= waiting.ready().add(replica);
+        waitingPlanChanged |= waiting.readyLearners().add(replica);
         adoptWhenLearnersReady(seq);
         return AdminResult.Verdict.DONE;
     }
 
     private void adoptWhenLearnersReady(long seq) {
-        Awaited waiting = awaited;
+        WaitingPlan waiting = waitingPlan;
         if (waiting != null
-                && waiting.ready().size() == newIn(waiting.approved()).size()) {
+                && waiting.readyLearners().size()
+                        == newReplicas(waiting.approved()).size()) {
             adopt(seq, waiting.approved());
         }
     }
 
     /** Returns a concern for each learner that is not ready. */
     public List<Concern> concerns() {
-        Awaited waiting = awaited;
+        WaitingPlan waiting = waitingPlan;
         return waiting == null
                 ? List.of()
-                : newIn(waiting.approved()).stream()
-                        .filter(replica -> !waiting.ready().contains(replica.id()))
+                : newReplicas(waiting.approved()).stream()
+                        .filter(replica -> !waiting.readyLearners().contains(replica.id()))
                         .map(replica -> new Concern(Concern.Kind.AWAITED, replica.id(), 0))
                         .toList();
     }
@@ -278,31 +280,31 @@ public final class ReconfigurationState {
      */
     public long awaitedCheckpoint(long lastExecuted, long stable) {
         long base = config.era().base().seq();
-        return awaited != null && stable <= base ? config.checkpointFrom(Math.max(lastExecuted, base + 1)) : 0;
+        return waitingPlan != null && stable <= base ? config.checkpointFrom(Math.max(lastExecuted, base + 1)) : 0;
     }
 
-    /** Adopts a plan that passed {@link #judge}. */
+    /** Adopts a plan that passed {@link #validatePlan}. */
     void adopt(long seq, Plan.Approved approved) {
-        awaitedChanged |= awaited != null;
-        awaited = null;
-        long border = config.checkpointFrom(seq + config.parameters().window());
-        byEra.put(approved.plan().era(), new Adopted(seq, border, approved));
-        made.add(approved.plan().era());
+        waitingPlanChanged |= waitingPlan != null;
+        waitingPlan = null;
+        long boundary = config.checkpointFrom(seq + config.parameters().window());
+        plansByEra.put(approved.plan().era(), new AdoptedPlan(seq, boundary, approved));
+        changedEras.add(approved.plan().era());
     }
 
     /** Removes the plan of a past era; see {@link RenewalHistory}. */
     void remove(long era) {
-        byEra.remove(era);
-        made.add(era);
+        plansByEra.remove(era);
+        changedEras.add(era);
     }
 
     /** Returns whether a replica or recovery agent has this key in a stored or waiting plan, which reserves it. */
-    boolean hasReplica(PublicKey key) {
-        return first.contains(key)
-                || byEra.values().stream()
+    boolean isKeyReserved(PublicKey key) {
+        return initialReplicaKeys.contains(key)
+                || plansByEra.values().stream()
                         .anyMatch(adopted -> adopted.approved().plan().keys().contains(key))
                 || learners().stream().anyMatch(replica -> replica.publicKey().equals(key))
-                || Optional.ofNullable(awaited).stream()
+                || Optional.ofNullable(waitingPlan).stream()
                         .flatMap(waiting -> waiting.approved().plan().recovery().agents().stream())
                         .anyMatch(agent -> agent.key().equals(key));
     }
@@ -312,73 +314,75 @@ public final class ReconfigurationState {
      * a quorum of those members has seen every earlier write, which is true only if they are still the current members.
      */
     public boolean mayRead(long era) {
-        return era >= sameSince && era <= era();
+        return era >= sameMembersSinceEra && era <= era();
     }
 
-    private void findSame() {
-        sameSince = era();
-        while (byEra.containsKey(sameSince) && members(sameSince).equals(members(sameSince - 1))) {
-            sameSince--;
+    private void findSameMembersEra() {
+        sameMembersSinceEra = era();
+        while (plansByEra.containsKey(sameMembersSinceEra)
+                && memberKeys(sameMembersSinceEra).equals(memberKeys(sameMembersSinceEra - 1))) {
+            sameMembersSinceEra--;
         }
     }
 
-    public AdminResult.Standing standing() {
-        Adopted adopted = byEra.get(era());
-        Awaited waiting = awaited;
-        long border = border();
-        return new AdminResult.Standing(
+    public AdminResult.EraStatus eraStatus() {
+        AdoptedPlan adopted = plansByEra.get(era());
+        WaitingPlan waiting = waitingPlan;
+        long boundary = boundary();
+        return new AdminResult.EraStatus(
                 era(),
                 config.era().id(),
                 config.era().base().seq(),
                 config.era().base().state(),
                 config.era().leader(),
-                Optional.ofNullable(adopted).map(Adopted::approved),
-                border == Long.MAX_VALUE ? 0 : border,
-                Optional.ofNullable(waiting).map(Awaited::approved),
-                waiting == null ? List.of() : List.copyOf(waiting.ready()));
+                Optional.ofNullable(adopted).map(AdoptedPlan::approved),
+                boundary == Long.MAX_VALUE ? 0 : boundary,
+                Optional.ofNullable(waiting).map(WaitingPlan::approved),
+                waiting == null ? List.of() : List.copyOf(waiting.readyLearners()));
     }
 
     // Checkpoints
 
     /** Adds the entries that changed since the last checkpoint to {@code changes}. */
-    void drain(Map<Bytes, Optional<Bytes>> changes) {
-        if (made.contains(1L)) {
-            Bytes keys = first.stream().map(PublicKey::encoded).reduce(Bytes.EMPTY, Bytes::concat);
-            changes.put(key(0), Optional.of(keys));
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        if (changedEras.contains(1L)) {
+            Bytes keys = initialReplicaKeys.stream().map(PublicKey::encoded).reduce(Bytes.EMPTY, Bytes::concat);
+            changes.put(planKey(0), Optional.of(keys));
         }
-        for (long era : made) {
-            Adopted adopted = byEra.get(era);
+        for (long era : changedEras) {
+            AdoptedPlan adopted = plansByEra.get(era);
             if (adopted == null) {
-                changes.put(key(era), Optional.empty());
+                changes.put(planKey(era), Optional.empty());
                 continue;
             }
             Bytes plan = adopted.approved().encode();
             ByteBuffer value = ByteBuffer.allocate(2 * Long.BYTES + plan.size())
-                    .putLong(adopted.at())
-                    .putLong(adopted.border())
+                    .putLong(adopted.adoptedSeq())
+                    .putLong(adopted.boundary())
                     .put(plan.asReadOnlyBuffer());
-            changes.put(key(era), Optional.of(Bytes.wrap(value.array())));
+            changes.put(planKey(era), Optional.of(Bytes.wrap(value.array())));
         }
-        made.clear();
-        drainAwaited(changes);
+        changedEras.clear();
+        drainWaitingPlan(changes);
     }
 
-    private void drainAwaited(Map<Bytes, Optional<Bytes>> changes) {
-        Awaited waiting = awaited;
-        if (awaitedChanged && waiting != null) {
+    private void drainWaitingPlan(Map<Bytes, Optional<Bytes>> changes) {
+        WaitingPlan waiting = waitingPlan;
+        if (waitingPlanChanged && waiting != null) {
             Bytes plan = waiting.approved().encode();
-            long mask = waiting.ready().stream().mapToLong(id -> 1L << id).sum();
+            long mask =
+                    waiting.readyLearners().stream().mapToLong(id -> 1L << id).sum();
             ByteBuffer value =
                     ByteBuffer.allocate(Long.BYTES + plan.size()).putLong(mask).put(plan.asReadOnlyBuffer());
-            changes.put(Bytes.wrap(new byte[] {AWAITED}), Optional.of(Bytes.wrap(value.array())));
-        } else if (awaitedChanged && awaitedKept) {
-            changes.put(Bytes.wrap(new byte[] {AWAITED}), Optional.empty());
+            changes.put(Bytes.wrap(new byte[] {WAITING_PLAN_KEY}), Optional.of(Bytes.wrap(value.array())));
+        } else if (waitingPlanChanged && waitingPlanStored) {
+            changes.put(Bytes.wrap(new byte[] {WAITING_PLAN_KEY}), Optional.empty());
         }
-        awaitedKept = waiting != null;
-        awaitedChanged = false;
+        waitingPlanStored = waiting != null;
+        waitingPlanChanged = false;
     }
 
-    private static Awaited awaited(Bytes value) {
+    private static WaitingPlan decodeWaitingPlan(Bytes value) {
         long mask = value.asReadOnlyBuffer().getLong();
         TreeSet<Integer> ready = new TreeSet<>();
         for (int id = 0; id < Long.SIZE; id++) {
@@ -386,40 +390,42 @@ public final class ReconfigurationState {
                 ready.add(id);
             }
         }
-        return new Awaited(Plan.Approved.decode(value.slice(Long.BYTES, value.size())), ready);
+        return new WaitingPlan(Plan.Approved.decode(value.slice(Long.BYTES, value.size())), ready);
     }
 
-    private static Bytes key(long era) {
-        return Bytes.wrap(
-                ByteBuffer.allocate(1 + Long.BYTES).put(PLAN).putLong(era).array());
+    private static Bytes planKey(long era) {
+        return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES)
+                .put(PLAN_PREFIX)
+                .putLong(era)
+                .array());
     }
 
     /** Replaces all plans with the contents of a checkpoint. Unrelated entries are skipped. */
     void load(List<StateView.Entry> entries) {
-        byEra.clear();
-        made.clear();
-        awaited = null;
-        awaitedChanged = false;
+        plansByEra.clear();
+        changedEras.clear();
+        waitingPlan = null;
+        waitingPlanChanged = false;
         for (StateView.Entry entry : entries) {
-            if (entry.key().equals(key(0))) {
-                first = keys(entry.value());
-            } else if (entry.key().get(0) == AWAITED) {
-                awaited = awaited(entry.value());
-            } else if (entry.key().get(0) == PLAN) {
+            if (entry.key().equals(planKey(0))) {
+                initialReplicaKeys = decodeKeys(entry.value());
+            } else if (entry.key().get(0) == WAITING_PLAN_KEY) {
+                waitingPlan = decodeWaitingPlan(entry.value());
+            } else if (entry.key().get(0) == PLAN_PREFIX) {
                 ByteBuffer value = entry.value().asReadOnlyBuffer();
-                Adopted adopted = new Adopted(
+                AdoptedPlan adopted = new AdoptedPlan(
                         value.getLong(),
                         value.getLong(),
                         Plan.Approved.decode(entry.value()
                                 .slice(2 * Long.BYTES, entry.value().size())));
-                byEra.put(adopted.approved().plan().era(), adopted);
+                plansByEra.put(adopted.approved().plan().era(), adopted);
             }
         }
-        awaitedKept = awaited != null;
-        findSame();
+        waitingPlanStored = waitingPlan != null;
+        findSameMembersEra();
     }
 
-    private static List<PublicKey> keys(Bytes encoded) {
+    private static List<PublicKey> decodeKeys(Bytes encoded) {
         List<PublicKey> keys = new ArrayList<>();
         for (int at = 0; at < encoded.size(); at += PublicKey.SIZE) {
             keys.add(new PublicKey(encoded.slice(at, at + PublicKey.SIZE)));

@@ -20,63 +20,63 @@ import org.jspecify.annotations.Nullable;
 
 /** Stores the current registration of each client and administrator, indexed by ID and by key. Not thread-safe. */
 final class Registrations {
-    private static final byte REGISTRATION = 'C';
-    private static final byte FOUNDER = 'B';
+    private static final byte REGISTRATION_PREFIX = 'C';
+    private static final byte GENESIS_PREFIX = 'B';
 
     private final TreeMap<Integer, Registration> byId = new TreeMap<>();
     private final TreeMap<Bytes, Integer> byKey = new TreeMap<>();
 
     /** The initial values of the registrations that have changed since. */
-    private final TreeMap<Integer, Registration> first = new TreeMap<>();
+    private final TreeMap<Integer, Registration> initialRegistrations = new TreeMap<>();
 
     /** Every key that a changed registration has ever had, including those that {@link #byKey} has dropped. */
-    private final TreeSet<Bytes> keysOfChanged = new TreeSet<>();
+    private final TreeSet<Bytes> historicalKeys = new TreeSet<>();
 
     /** The IDs whose registrations changed since the last checkpoint. */
-    private final TreeSet<Integer> changed = new TreeSet<>();
+    private final TreeSet<Integer> changedIds = new TreeSet<>();
 
-    private int clients;
+    private int activeClientCount;
 
     /** Loads the initial registrations. They are first stored with the next checkpoint. */
-    void begin(GenesisRegistry founders) {
-        founders.registered().forEach(this::put);
-        changed.addAll(byId.keySet());
+    void loadGenesis(GenesisRegistry founders) {
+        founders.registrations().forEach(this::put);
+        changedIds.addAll(byId.keySet());
     }
 
     /** Adds or replaces a registration. */
-    void change(Registration next) {
+    void update(Registration next) {
         Registration founder = byId.get(next.id());
-        if (founder != null && founder.number() == GenesisRegistry.FIRST_NUMBER) {
-            first.put(next.id(), founder);
-            addKeyOfChanged(founder.key());
+        if (founder != null && founder.configuration() == GenesisRegistry.FIRST_CONFIGURATION) {
+            initialRegistrations.put(next.id(), founder);
+            addHistoricalKey(founder.key());
         }
-        addKeyOfChanged(next.key());
+        addHistoricalKey(next.key());
         put(next);
-        changed.add(next.id());
+        changedIds.add(next.id());
     }
 
     private void put(Registration next) {
         Registration before = byId.put(next.id(), next);
         if (before != null) {
             byKey.remove(before.key().encoded());
-            clients -= isServedClient(before) ? 1 : 0;
+            activeClientCount -= isActiveClient(before) ? 1 : 0;
         }
         // Index revoked keys too. A key may have been revoked because it leaked, so it must not return under a new ID.
         byKey.put(next.key().encoded(), next.id());
-        clients += isServedClient(next) ? 1 : 0;
+        activeClientCount += isActiveClient(next) ? 1 : 0;
     }
 
-    private static boolean isServedClient(Registration one) {
+    private static boolean isActiveClient(Registration one) {
         return one.active() && !one.isAdministrator();
     }
 
-    void addKeyOfChanged(PublicKey key) {
-        keysOfChanged.add(key.encoded());
+    void addHistoricalKey(PublicKey key) {
+        historicalKeys.add(key.encoded());
     }
 
     /** Returns whether a registration that has changed ever had this key. */
-    boolean isKeyOfChanged(PublicKey key) {
-        return keysOfChanged.contains(key.encoded());
+    boolean isHistoricalKey(PublicKey key) {
+        return historicalKeys.contains(key.encoded());
     }
 
     @Nullable
@@ -87,7 +87,7 @@ final class Registrations {
     /** Returns the initial value of a registration that has changed since, or null. */
     @Nullable
     Registration initial(int id) {
-        return first.get(id);
+        return initialRegistrations.get(id);
     }
 
     /** Returns the key of an active client or administrator, or null. */
@@ -108,12 +108,12 @@ final class Registrations {
     }
 
     /** Returns the registrations in the order of their IDs, starting at {@code id}. */
-    Collection<Registration> from(int id) {
+    Collection<Registration> fromId(int id) {
         return byId.tailMap(id, true).values();
     }
 
-    int activeClients() {
-        return clients;
+    int activeClientCount() {
+        return activeClientCount;
     }
 
     int nextClientId() {
@@ -121,30 +121,30 @@ final class Registrations {
     }
 
     boolean changedSinceCheckpoint() {
-        return !changed.isEmpty();
+        return !changedIds.isEmpty();
     }
 
-    void drain(Map<Bytes, Optional<Bytes>> changes) {
-        for (int id : changed) {
-            Registration now =
-                    InvariantViolation.present(byId.get(id), "a modified registration is missing from the registry");
-            changes.put(registrationKey(id), Optional.of(encoded(now)));
-            Registration founder = first.get(id);
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        for (int id : changedIds) {
+            Registration now = InvariantViolation.checkNotNull(
+                    byId.get(id), "a modified registration is missing from the registry");
+            changes.put(registrationKey(id), Optional.of(encode(now)));
+            Registration founder = initialRegistrations.get(id);
             if (founder != null) {
-                changes.put(key(FOUNDER, id), Optional.of(encoded(founder)));
+                changes.put(key(GENESIS_PREFIX, id), Optional.of(encode(founder)));
             }
         }
-        changed.clear();
+        changedIds.clear();
     }
 
-    private static Bytes encoded(Registration one) {
+    private static Bytes encode(Registration one) {
         WireWriter content = new WireWriter();
         one.put(content);
         return content.toBytes();
     }
 
     static Bytes registrationKey(int id) {
-        return key(REGISTRATION, id);
+        return key(REGISTRATION_PREFIX, id);
     }
 
     private static Bytes key(byte kind, int id) {
@@ -152,23 +152,25 @@ final class Registrations {
                 ByteBuffer.allocate(1 + Integer.BYTES).put(kind).putInt(id).array());
     }
 
-    /** Resets the registrations to a checkpoint. The caller must then pass the keys of its changes to {@link #addKeyOfChanged}. */
+    /**
+     * Resets the registrations to a checkpoint. The caller must then pass the keys of its changes to {@link #addHistoricalKey}.
+     */
     void load(List<StateView.Entry> entries) {
         byId.clear();
         byKey.clear();
-        first.clear();
-        keysOfChanged.clear();
-        changed.clear();
-        clients = 0;
+        initialRegistrations.clear();
+        historicalKeys.clear();
+        changedIds.clear();
+        activeClientCount = 0;
         for (StateView.Entry entry : entries) {
             ByteBuffer key = entry.key().asReadOnlyBuffer();
             byte kind = key.get();
-            if (kind == REGISTRATION) {
+            if (kind == REGISTRATION_PREFIX) {
                 put(Registration.read(new WireReader(entry.value())));
-            } else if (kind == FOUNDER) {
-                first.put(key.getInt(), Registration.read(new WireReader(entry.value())));
+            } else if (kind == GENESIS_PREFIX) {
+                initialRegistrations.put(key.getInt(), Registration.read(new WireReader(entry.value())));
             }
         }
-        first.values().forEach(founder -> addKeyOfChanged(founder.key()));
+        initialRegistrations.values().forEach(founder -> addHistoricalKey(founder.key()));
     }
 }

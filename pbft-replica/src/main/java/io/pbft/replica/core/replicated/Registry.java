@@ -35,17 +35,17 @@ import org.jspecify.annotations.Nullable;
  * <p>A cluster without administrators has no registry and reads its clients from {@code cluster.json}.
  *
  * <p><b>Upgrade from version 1.</b> The replicas restart one at a time with a {@link GenesisRegistry} that is marked
- * {@link GenesisRegistry#NOT_YET}, and behave as before. An administrator's {@code Begin} is then executed at some
- * sequence number s, and the registry is active after s + L, where L is the window. A replica that proposes or accepts
- * a higher sequence number knows a stable checkpoint at or above s, so it has executed s or installed a later state. No
- * replica therefore mistakes such a batch for one without keys.
+ * {@link GenesisRegistry#NOT_ACTIVATED}, and behave as before. An administrator's {@code ActivateRegistry} is then executed
+ * at some sequence number s, and the registry is active after s + L, where L is the window. A replica that proposes or
+ * accepts a higher sequence number knows a stable checkpoint at or above s, so it has executed s or installed a later state.
+ * No replica therefore mistakes such a batch for one without keys.
  *
  * <pre>
  * 'C' | id (4)       -&gt; a {@link Registration}
  * 'B' | id (4)       -&gt; the initial registration, if it has changed since
  * 'N'                -&gt; configuration number (8) | number of administrators that must sign a change (4)
  * 'H' | number (8)   -&gt; the signed change or plan that created this configuration, unless it is an old renewal
- * 'A'                -&gt; sequence number after which the registry is active (8), if {@code Begin} was executed
+ * 'A'                -&gt; sequence number after which the registry is active (8), if {@code ActivateRegistry} was executed
  * 'K'                -&gt; see {@link RenewalHistory}
  * 'P', 'W'           -&gt; see {@link ReconfigurationState}
  * </pre>
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 public final class Registry {
-    private final GenesisRegistry founders;
+    private final GenesisRegistry genesis;
     private final RegistryActivation activation;
     private final Registrations registrations = new Registrations();
     private final ConfigurationHistory history = new ConfigurationHistory();
@@ -65,17 +65,18 @@ public final class Registry {
     private final AdminExecutor executor;
 
     public Registry(Config config) {
-        this.founders = config.founders();
-        this.activation = new RegistryActivation(founders, config.parameters().window());
+        this.genesis = config.founders();
+        this.activation = new RegistryActivation(genesis, config.parameters().window());
         this.plans = new ReconfigurationState(config);
-        this.renewals = new RenewalHistory(founders.prunesRenewals());
-        this.executor = new AdminExecutor(founders.needed(), activation, registrations, history, plans, renewals);
-        begin();
+        this.renewals = new RenewalHistory(genesis.prunesRenewals());
+        this.executor =
+                new AdminExecutor(genesis.requiredApprovals(), activation, registrations, history, plans, renewals);
+        loadGenesis();
     }
 
-    private void begin() {
-        history.begin();
-        registrations.begin(founders);
+    private void loadGenesis() {
+        history.loadGenesis();
+        registrations.loadGenesis(genesis);
     }
 
     /** Returns the state of membership changes. */
@@ -85,39 +86,39 @@ public final class Registry {
 
     /** Returns whether the cluster has a registry, which may not be active yet. */
     public boolean exists() {
-        return founders.exist();
+        return genesis.hasAdministrators();
     }
 
     /** Returns whether the registry is active when {@code seq} is executed. */
-    public boolean isInForce(long seq) {
-        return activation.isInForce(seq);
+    public boolean isActiveAt(long seq) {
+        return activation.isActiveAt(seq);
     }
 
     /** Returns the sequence number after which the registry becomes active, or 0 if no activation is pending. */
-    public long awaited(long lastExecuted) {
-        return activation.awaited(lastExecuted);
+    public long pendingActivationSeq(long lastExecuted) {
+        return activation.pendingActivationSeq(lastExecuted);
     }
 
-    /** Returns true once, on the first call after an administrator's {@code Begin} has taken effect. */
-    public boolean hasBegun(long lastExecuted) {
-        return activation.hasBegun(lastExecuted);
+    /** Returns true once, on the first call after an administrator's {@code ActivateRegistry} has taken effect. */
+    public boolean pollActivated(long lastExecuted) {
+        return activation.pollActivated(lastExecuted);
     }
 
     /**
      * Returns whether the next batch may contain administrators' requests. Before activation they can request only
-     * {@code Begin}.
+     * {@code ActivateRegistry}.
      */
     public boolean acceptsAdminRequests(long lastExecuted) {
         return activation.acceptsAdminRequests(lastExecuted);
     }
 
     /** Returns the number of active clients. */
-    public int clients() {
-        return registrations.activeClients();
+    public int activeClientCount() {
+        return registrations.activeClientCount();
     }
 
     /** Returns whether a node may send requests, without checking its key. */
-    public boolean serves(int id) {
+    public boolean maySendRequests(int id) {
         return !exists() || key(id) != null;
     }
 
@@ -130,12 +131,12 @@ public final class Registry {
     /** Returns the key of an active node, learner or recovery agent, or null. */
     @Nullable
     PublicKey key(int id) {
-        if (Learners.has(id)) {
-            return learners().get(id);
+        if (Learners.isLearner(id)) {
+            return learnerKeys().get(id);
         }
-        if (RecoveryAgents.has(id)) {
+        if (RecoveryAgents.isAgent(id)) {
             return plans.recovery()
-                    .agent(RecoveryAgents.replica(id))
+                    .agent(RecoveryAgents.replicaId(id))
                     .map(RecoveryPolicy.Agent::key)
                     .orElse(null);
         }
@@ -143,11 +144,11 @@ public final class Registry {
     }
 
     /** Returns whether {@code key} is still the client's key. */
-    public boolean isCurrent(int id, @Nullable PublicKey key) {
+    public boolean isCurrentKey(int id, @Nullable PublicKey key) {
         return !exists() || (key != null && key.equals(key(id)));
     }
 
-    public Rights rights(int id) {
+    public Rights permissions(int id) {
         Registration found = registrations.get(id);
         return found == null ? Rights.ALL : found.rights();
     }
@@ -156,15 +157,15 @@ public final class Registry {
     public Map<Integer, PublicKey> keys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
         registrations.all().stream().filter(Registration::active).forEach(one -> keys.put(one.id(), one.key()));
-        keys.putAll(learners());
-        plans.recovery().agents().forEach(agent -> keys.put(RecoveryAgents.client(agent.replica()), agent.key()));
+        keys.putAll(learnerKeys());
+        plans.recovery().agents().forEach(agent -> keys.put(RecoveryAgents.clientId(agent.replica()), agent.key()));
         return keys;
     }
 
     /** Returns the learners' keys by the client IDs under which they send requests. */
-    public Map<Integer, PublicKey> learners() {
+    public Map<Integer, PublicKey> learnerKeys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
-        plans.learners().forEach(replica -> keys.put(Learners.client(replica.id()), replica.publicKey()));
+        plans.learners().forEach(replica -> keys.put(Learners.clientId(replica.id()), replica.publicKey()));
         return keys;
     }
 
@@ -177,13 +178,13 @@ public final class Registry {
      * Builds a batch that carries the clients' keys if the registry is active. Each request must have been verified
      * with its client's current key.
      */
-    public Batch batch(long seq, long timeMillis, List<Signed<Request>> requests) {
-        if (!isInForce(seq)) {
+    public Batch buildBatch(long seq, long timeMillis, List<Signed<Request>> requests) {
+        if (!isActiveAt(seq)) {
             return new Batch(timeMillis, requests);
         }
         List<PublicKey> keys = new ArrayList<>(requests.size());
         for (Signed<Request> request : requests) {
-            keys.add(InvariantViolation.present(
+            keys.add(InvariantViolation.checkNotNull(
                     key(request.statement().client()),
                     "a queued request is from a client that has no key in the registry"));
         }
@@ -194,8 +195,8 @@ public final class Registry {
      * Returns whether request {@code index} of the batch at {@code seq} is signed with its client's current key and may
      * be executed.
      */
-    public boolean admits(long seq, Batch batch, int index) {
-        if (!isInForce(seq)) {
+    public boolean isSignedWithCurrentKey(long seq, Batch batch, int index) {
+        if (!isActiveAt(seq)) {
             // A batch without keys was verified against the configured keys. Keys in the batch would have bypassed
             // them.
             return batch.keys().isEmpty();
@@ -224,18 +225,18 @@ public final class Registry {
     /**
      * Adds the entries that changed since the last checkpoint to {@code changes}, for the checkpoint at {@code seq}.
      */
-    public void drain(long seq, Map<Bytes, Optional<Bytes>> changes) {
-        activation.drain(changes);
-        if (!isInForce(seq)) {
+    public void drainChanges(long seq, Map<Bytes, Optional<Bytes>> changes) {
+        activation.drainChanges(changes);
+        if (!isActiveAt(seq)) {
             return;
         }
         if (registrations.changedSinceCheckpoint() || history.changedSinceCheckpoint()) {
-            history.drainNumber(founders.needed(), changes);
+            history.drainNumber(genesis.requiredApprovals(), changes);
         }
-        registrations.drain(changes);
-        history.drain(changes);
-        plans.drain(changes);
-        renewals.drain(changes);
+        registrations.drainChanges(changes);
+        history.drainChanges(changes);
+        plans.drainChanges(changes);
+        renewals.drainChanges(changes);
     }
 
     /** Replaces the registry with the contents of a checkpoint. Unrelated entries are skipped. */
@@ -244,15 +245,16 @@ public final class Registry {
         registrations.load(entries);
         renewals.load(entries);
         boolean found = history.load(entries, (operation, number) -> {
-            if (operation instanceof AdminOperation.Adopt adopt) {
+            if (operation instanceof AdminOperation.AdoptPlan adopt) {
                 renewals.add(number, adopt.plan());
-            } else if (operation instanceof AdminOperation.Make make) {
-                registrations.addKeyOfChanged(make.change().change().next().key());
+            } else if (operation instanceof AdminOperation.ChangeRegistration make) {
+                registrations.addHistoricalKey(
+                        make.change().change().registration().key());
             }
         });
         plans.load(entries);
         if (!found) {
-            begin();
+            loadGenesis();
         }
     }
 }

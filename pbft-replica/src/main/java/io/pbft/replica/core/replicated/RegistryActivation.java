@@ -10,70 +10,74 @@ import java.util.Optional;
 
 /** Tracks the sequence number after which the {@link Registry} is active. Not thread-safe. */
 final class RegistryActivation {
-    private static final byte AFTER = 'A';
+    private static final byte ACTIVATION_KEY = 'A';
 
-    private final GenesisRegistry founders;
+    private final GenesisRegistry genesis;
     private final int window;
 
     /** The sequence number after which the registry is active. */
-    private long after;
+    private long activeAfterSeq;
 
-    /** Whether {@code Begin} was executed since the last checkpoint. */
-    private boolean begun;
+    /** Whether {@code ActivateRegistry} was executed since the last checkpoint. */
+    private boolean activationChanged;
 
-    private boolean noticed;
+    private boolean activationReported;
 
-    RegistryActivation(GenesisRegistry founders, int window) {
-        this.founders = founders;
+    RegistryActivation(GenesisRegistry genesis, int window) {
+        this.genesis = genesis;
         this.window = window;
-        this.after = founders.after();
+        this.activeAfterSeq = genesis.activeAfterSeq();
     }
 
-    long after() {
-        return after;
+    long activeAfterSeq() {
+        return activeAfterSeq;
     }
 
-    boolean isInForce(long seq) {
-        return founders.exist() && seq > after;
+    boolean isActiveAt(long seq) {
+        return genesis.hasAdministrators() && seq > activeAfterSeq;
     }
 
-    long awaited(long lastExecuted) {
-        return lastExecuted < after && after != GenesisRegistry.NOT_YET ? after : 0;
+    long pendingActivationSeq(long lastExecuted) {
+        return lastExecuted < activeAfterSeq && activeAfterSeq != GenesisRegistry.NOT_ACTIVATED ? activeAfterSeq : 0;
     }
 
-    boolean hasBegun(long lastExecuted) {
-        boolean has = !noticed && founders.after() == GenesisRegistry.NOT_YET && isInForce(lastExecuted + 1);
-        noticed |= has;
+    boolean pollActivated(long lastExecuted) {
+        boolean has = !activationReported
+                && genesis.activeAfterSeq() == GenesisRegistry.NOT_ACTIVATED
+                && isActiveAt(lastExecuted + 1);
+        activationReported |= has;
         return has;
     }
 
     boolean acceptsAdminRequests(long lastExecuted) {
-        return isInForce(lastExecuted + 1) || (founders.exist() && after == GenesisRegistry.NOT_YET);
+        return isActiveAt(lastExecuted + 1)
+                || (genesis.hasAdministrators() && activeAfterSeq == GenesisRegistry.NOT_ACTIVATED);
     }
 
-    void begin(long seq) {
-        if (after == GenesisRegistry.NOT_YET) {
-            after = seq + window;
-            begun = true;
+    void schedule(long seq) {
+        if (activeAfterSeq == GenesisRegistry.NOT_ACTIVATED) {
+            activeAfterSeq = seq + window;
+            activationChanged = true;
         }
     }
 
-    void drain(Map<Bytes, Optional<Bytes>> changes) {
-        if (begun) {
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
+        if (activationChanged) {
             changes.put(
-                    Bytes.wrap(new byte[] {AFTER}),
-                    Optional.of(Bytes.wrap(
-                            ByteBuffer.allocate(Long.BYTES).putLong(after).array())));
-            begun = false;
+                    Bytes.wrap(new byte[] {ACTIVATION_KEY}),
+                    Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES)
+                            .putLong(activeAfterSeq)
+                            .array())));
+            activationChanged = false;
         }
     }
 
     void load(List<StateView.Entry> entries) {
-        begun = false;
-        after = founders.after();
+        activationChanged = false;
+        activeAfterSeq = genesis.activeAfterSeq();
         for (StateView.Entry entry : entries) {
-            if (entry.key().get(0) == AFTER) {
-                after = entry.value().asReadOnlyBuffer().getLong();
+            if (entry.key().get(0) == ACTIVATION_KEY) {
+                activeAfterSeq = entry.value().asReadOnlyBuffer().getLong();
             }
         }
     }

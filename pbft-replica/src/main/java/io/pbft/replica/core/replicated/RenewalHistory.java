@@ -24,60 +24,62 @@ import java.util.TreeMap;
  * <p>Not thread-safe.
  */
 final class RenewalHistory {
-    static final int RETAINED = 128;
+    static final int RETAINED_RENEWALS = 128;
 
     /** Bounds the work of one renewal in a cluster that has a long history when pruning is activated. */
-    private static final int STEP_MAX = 4_096;
+    private static final int PRUNED_PER_STEP_MAX = 4_096;
 
-    private static final Bytes ACTIVATED = Bytes.utf8("K");
+    private static final Bytes ACTIVATED_KEY = Bytes.utf8("K");
 
     private final boolean prunesFromStart;
 
     /** The era of each stored renewal, by configuration number. */
-    private final TreeMap<Long, Long> eras = new TreeMap<>();
+    private final TreeMap<Long, Long> eraByConfiguration = new TreeMap<>();
 
-    private boolean prunes;
+    private boolean pruningEnabled;
     private boolean changed;
 
     RenewalHistory(boolean prunesFromStart) {
         this.prunesFromStart = prunesFromStart;
-        this.prunes = prunesFromStart;
+        this.pruningEnabled = prunesFromStart;
     }
 
-    void activate() {
-        changed |= !prunes;
-        prunes = true;
+    void activatePruning() {
+        changed |= !pruningEnabled;
+        pruningEnabled = true;
     }
 
     /** Records an adopted plan if it is a renewal. A recovery key can never be an administrator's key. */
     void add(long number, Plan.Approved approved) {
-        if (Renewal.signer(approved.plan().recovery(), approved).isPresent()) {
-            eras.put(number, approved.plan().era());
+        if (Renewal.signingAgent(approved.plan().recovery(), approved).isPresent()) {
+            eraByConfiguration.put(number, approved.plan().era());
         }
     }
 
     /** Returns the eras of the renewals to remove now, by configuration number. */
-    SortedMap<Long, Long> takeExpired() {
+    SortedMap<Long, Long> removeExpired() {
         TreeMap<Long, Long> expired = new TreeMap<>();
-        while (prunes && eras.size() > RETAINED && expired.size() < STEP_MAX) {
-            Map.Entry<Long, Long> oldest = eras.pollFirstEntry();
+        while (pruningEnabled
+                && eraByConfiguration.size() > RETAINED_RENEWALS
+                && expired.size() < PRUNED_PER_STEP_MAX) {
+            Map.Entry<Long, Long> oldest = eraByConfiguration.pollFirstEntry();
             expired.put(oldest.getKey(), oldest.getValue());
         }
         return expired;
     }
 
-    void drain(Map<Bytes, Optional<Bytes>> changes) {
+    void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
         if (changed) {
-            changes.put(ACTIVATED, Optional.of(Bytes.wrap(new byte[] {1})));
+            changes.put(ACTIVATED_KEY, Optional.of(Bytes.wrap(new byte[] {1})));
             changed = false;
         }
     }
 
     /** Resets this history to a checkpoint. The caller must then {@link #add} its plans. */
     void load(List<StateView.Entry> entries) {
-        eras.clear();
+        eraByConfiguration.clear();
         changed = false;
-        prunes = prunesFromStart
-                || entries.stream().anyMatch(entry -> entry.key().equals(ACTIVATED));
+        pruningEnabled = prunesFromStart
+                || entries.stream().anyMatch(entry -> entry.key().equals(ACTIVATED_KEY));
     }
 }

@@ -16,17 +16,17 @@ public record StoredSettings(ClusterSettings settings, Bytes cursor) {
      * The key of the entry. Releases before 0.4.0 skip unknown entries, so they would fetch this state and then ignore
      * the settings. They cannot parse this key, which is a truncated key of the client table, so they halt instead.
      */
-    public static final Bytes KEY = Bytes.wrap(new byte[] {ClientTable.FLOOR});
+    public static final Bytes KEY = Bytes.wrap(new byte[] {ClientTable.FLOOR_PREFIX});
 
     public static StoredSettings decode(Bytes value) {
         WireReader in = new WireReader(value);
         StoredSettings stored = new StoredSettings(ClusterSettings.read(in), in.bytes("cursor", Limits.KEY_BYTES_MAX));
-        in.end();
+        in.requireEnd();
         return stored;
     }
 
     /** Returns these settings without a size, which the replicas then measure again if there is a limit. */
-    public StoredSettings unmeasured() {
+    public StoredSettings withoutSize() {
         return withSize(0, settings.limitBytes() > 0, Bytes.EMPTY);
     }
 
@@ -38,7 +38,7 @@ public record StoredSettings(ClusterSettings settings, Bytes cursor) {
     }
 
     /** Returns whether the size includes this key. */
-    public boolean covers(Bytes key) {
+    public boolean sizeIncludes(Bytes key) {
         return !settings.measuring() || key.compareTo(cursor) < 0;
     }
 

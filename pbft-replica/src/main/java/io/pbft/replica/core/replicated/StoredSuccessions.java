@@ -28,14 +28,14 @@ public final class StoredSuccessions {
                 return List.copyOf(found.values());
             }
             // Each change names the configuration of the registration that it replaced.
-            long number = Registration.read(new WireReader(registered.get())).number();
+            long number = Registration.read(new WireReader(registered.get())).configuration();
             while (systemEntry
                             .apply(ConfigurationHistory.historyKey(number))
                             .map(AdminOperation::decode)
                             .orElse(null)
-                    instanceof AdminOperation.Make make) {
+                    instanceof AdminOperation.ChangeRegistration make) {
                 found.put(number, new Succession(number, make.change()));
-                number = make.change().change().next().number();
+                number = make.change().change().registration().configuration();
             }
         }
     }

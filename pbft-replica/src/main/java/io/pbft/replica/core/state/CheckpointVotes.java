@@ -23,17 +23,17 @@ public final class CheckpointVotes {
     /** The maximum number of votes per sender, applied separately to regular and extra checkpoints. */
     public static final int PER_SENDER_MAX = 8;
 
-    private final LongPredicate isUsual;
+    private final LongPredicate isRegular;
 
     private final TreeMap<Integer, TreeMap<Long, Signed<Checkpoint>>> bySender = new TreeMap<>();
 
     /**
      * Creates an empty table.
      *
-     * @param isUsual tests whether a sequence number has a regular checkpoint
+     * @param isRegular tests whether a sequence number has a regular checkpoint
      */
-    public CheckpointVotes(LongPredicate isUsual) {
-        this.isUsual = isUsual;
+    public CheckpointVotes(LongPredicate isRegular) {
+        this.isRegular = isRegular;
     }
 
     /** Adds a vote. Returns the sender's earlier vote if the two conflict, and otherwise null. */
@@ -43,33 +43,33 @@ public final class CheckpointVotes {
                 bySender.computeIfAbsent(checkpoint.replica(), sender -> new TreeMap<>());
         Signed<Checkpoint> earlier = votes.putIfAbsent(checkpoint.seq(), vote);
         if (earlier != null) {
-            return earlier.statement().agrees(checkpoint) ? null : earlier;
+            return earlier.statement().matches(checkpoint) ? null : earlier;
         }
-        boolean usual = isUsual(checkpoint.seq());
+        boolean usual = isRegular(checkpoint.seq());
         List<Long> alike =
-                votes.keySet().stream().filter(seq -> isUsual(seq) == usual).toList();
+                votes.keySet().stream().filter(seq -> isRegular(seq) == usual).toList();
         if (alike.size() > PER_SENDER_MAX) {
             votes.remove(alike.get(0));
         }
         return null;
     }
 
-    private boolean isUsual(long seq) {
-        return isUsual.test(seq);
+    private boolean isRegular(long seq) {
+        return isRegular.test(seq);
     }
 
     /** Returns a certificate for {@code seq} if {@code quorum} senders agree, and otherwise null. */
     public @Nullable CheckpointCertificate certificate(long seq, int quorum) {
-        return vouchedFor(seq, quorum, -1).stream().findFirst().orElse(null);
+        return certificatesAt(seq, quorum, -1).stream().findFirst().orElse(null);
     }
 
     /**
      * Returns one certificate for each group of at least {@code votesMin} matching votes at {@code seq}. There can be
      * several only if {@code votesMin} is less than a quorum.
      */
-    private List<CheckpointCertificate> vouchedFor(long seq, int votesMin, int except) {
+    private List<CheckpointCertificate> certificatesAt(long seq, int votesMin, int except) {
         List<CheckpointCertificate> found = new ArrayList<>();
-        for (List<Signed<Checkpoint>> equal : groups(seq, except)) {
+        for (List<Signed<Checkpoint>> equal : groupMatchingVotes(seq, except)) {
             if (equal.size() >= votesMin) {
                 Digest root = equal.get(0).statement().state();
                 found.add(new CheckpointCertificate(seq, root, equal.subList(0, votesMin)));
@@ -79,21 +79,22 @@ public final class CheckpointVotes {
     }
 
     /** Groups the matching votes at {@code seq}, omitting the vote of replica {@code except}. */
-    private List<List<Signed<Checkpoint>>> groups(long seq, int except) {
+    private List<List<Signed<Checkpoint>>> groupMatchingVotes(long seq, int except) {
         List<List<Signed<Checkpoint>>> groups = new ArrayList<>();
         for (TreeMap<Long, Signed<Checkpoint>> votes : bySender.values()) {
             Signed<Checkpoint> vote = votes.get(seq);
             if (vote != null && vote.statement().replica() != except) {
-                group(groups, vote.statement()).add(vote);
+                findOrAddGroup(groups, vote.statement()).add(vote);
             }
         }
         return groups;
     }
 
     /** Returns the group that matches {@code checkpoint}, adding an empty group if there is none. */
-    private static List<Signed<Checkpoint>> group(List<List<Signed<Checkpoint>>> groups, Checkpoint checkpoint) {
+    private static List<Signed<Checkpoint>> findOrAddGroup(
+            List<List<Signed<Checkpoint>>> groups, Checkpoint checkpoint) {
         for (List<Signed<Checkpoint>> group : groups) {
-            if (group.get(0).statement().agrees(checkpoint)) {
+            if (group.get(0).statement().matches(checkpoint)) {
                 return group;
             }
         }
@@ -103,13 +104,13 @@ public final class CheckpointVotes {
     }
 
     /** The signers of each state at a sequence number. */
-    public record Split(long seq, Map<Digest, List<Integer>> states) {}
+    public record Divergence(long seq, Map<Digest, List<Integer>> signersByState) {}
 
     /**
      * Finds the highest sequence number up to {@code end} that a quorum has signed. Returns its votes if no single
      * state has a quorum, and otherwise null.
      */
-    public @Nullable Split split(int quorum, long end) {
+    public @Nullable Divergence findDivergence(int quorum, long end) {
         TreeMap<Long, TreeMap<Digest, List<Integer>>> bySeq = new TreeMap<>(Comparator.reverseOrder());
         bySender.forEach((sender, votes) -> votes.headMap(end, true)
                 .forEach((seq, vote) -> bySeq.computeIfAbsent(seq, number -> new TreeMap<>())
@@ -120,7 +121,7 @@ public final class CheckpointVotes {
             int most =
                     at.getValue().values().stream().mapToInt(List::size).max().orElse(0);
             if (all >= quorum) {
-                return most < quorum ? new Split(at.getKey(), at.getValue()) : null;
+                return most < quorum ? new Divergence(at.getKey(), at.getValue()) : null;
             }
         }
         return null;
@@ -131,13 +132,13 @@ public final class CheckpointVotes {
      * signed. Returns null if there is none, or if two states have f + 1 votes at that sequence number. The result does
      * not prove stability and must not be stored or sent as a certificate.
      */
-    public @Nullable CheckpointCertificate unproven(int self, int weak, long above, long end) {
+    public @Nullable CheckpointCertificate highestWeakCertificate(int self, int weak, long above, long end) {
         TreeSet<Long> numbers = new TreeSet<>(Comparator.reverseOrder());
         bySender.values()
                 .forEach(votes ->
                         numbers.addAll(votes.subMap(above, false, end, true).keySet()));
         for (long seq : numbers) {
-            List<CheckpointCertificate> found = vouchedFor(seq, weak, self);
+            List<CheckpointCertificate> found = certificatesAt(seq, weak, self);
             if (!found.isEmpty()) {
                 return found.size() == 1 ? found.get(0) : null;
             }
@@ -146,7 +147,7 @@ public final class CheckpointVotes {
     }
 
     /** Returns whether a replica other than {@code self} has signed a checkpoint in ({@code above}, {@code end}]. */
-    public boolean othersVouched(int self, long above, long end) {
+    public boolean hasPeerVoteIn(int self, long above, long end) {
         for (Map.Entry<Integer, TreeMap<Long, Signed<Checkpoint>>> sender : bySender.entrySet()) {
             Long next = sender.getValue().higherKey(above);
             if (sender.getKey() != self && next != null && next <= end) {

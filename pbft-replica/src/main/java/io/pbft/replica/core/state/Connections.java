@@ -8,7 +8,7 @@ public final class Connections {
     private final ReplicaState state;
 
     /** The peers whose connections have never opened since this replica started. */
-    private final TreeSet<Integer> absent = new TreeSet<>();
+    private final TreeSet<Integer> neverOpened = new TreeSet<>();
 
     /** The tick at which each closed connection closed, by peer. */
     private final TreeMap<Integer, Long> closedTicks = new TreeMap<>();
@@ -17,12 +17,12 @@ public final class Connections {
         this.state = state;
     }
 
-    public void markAbsent(int replica) {
-        absent.add(replica);
+    public void markNeverOpened(int replica) {
+        neverOpened.add(replica);
     }
 
     public void markOpen(int replica) {
-        absent.remove(replica);
+        neverOpened.remove(replica);
         closedTicks.remove(replica);
     }
 
@@ -32,7 +32,7 @@ public final class Connections {
     }
 
     public boolean isOpen(int replica) {
-        return !absent.contains(replica) && !closedTicks.containsKey(replica);
+        return !neverOpened.contains(replica) && !closedTicks.containsKey(replica);
     }
 
     /** Returns whether the connection has been closed long enough to shorten a timeout. */

@@ -71,7 +71,7 @@ public final class DecisionArchive {
     }
 
     /** Removes the digests of all archived batches from {@code digests}. */
-    void removeAvailable(Set<Digest> digests) {
+    void removeAvailableFrom(Set<Digest> digests) {
         entries.values().forEach(entry -> digests.remove(entry.batch()));
     }
 

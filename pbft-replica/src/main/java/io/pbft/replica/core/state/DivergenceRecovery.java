@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DivergenceRecovery {
     /** The number of status intervals without execution after which recovery starts. */
-    static final int PATIENCE_INTERVALS = 3;
+    static final int TIMEOUT_INTERVALS = 3;
 
     private final ReplicaState state;
     private final CheckpointVotes votes;
@@ -37,9 +37,9 @@ public final class DivergenceRecovery {
      */
     private boolean mayRollBack;
 
-    private long notedSeq;
+    private long reportedSeq;
     private long idleIntervals;
-    private long awaited;
+    private long awaitedSeq;
 
     public DivergenceRecovery(ReplicaState state, CheckpointVotes votes) {
         this.state = state;
@@ -49,15 +49,15 @@ public final class DivergenceRecovery {
     /**
      * Returns the last sequence number for ordinary proposals. The last checkpoint interval of the window stays free.
      */
-    public static long usualEnd(ReplicaState state) {
-        return usualEnd(state, state.lowWaterMark());
+    public static long proposalLimit(ReplicaState state) {
+        return proposalLimit(state, state.lowWaterMark());
     }
 
     /**
      * Returns that limit for a window that starts at {@code stable}. A full interval also stays free before an era
      * boundary.
      */
-    public static long usualEnd(ReplicaState state, long stable) {
+    public static long proposalLimit(ReplicaState state, long stable) {
         return Math.min(stable + state.parameters.window(), state.eraBoundary())
                 - state.parameters.checkpointInterval();
     }
@@ -68,7 +68,7 @@ public final class DivergenceRecovery {
      * the boundary. The replicas must agree before the boundary, because none may sign it twice and no later sequence
      * number is available.
      */
-    public static boolean leadsToBorder(ReplicaState state, long stable) {
+    public static boolean isLastIntervalOfEra(ReplicaState state, long stable) {
         return state.hasEraBoundary() && stable >= state.eraBoundary() - state.parameters.checkpointInterval();
     }
 
@@ -77,7 +77,7 @@ public final class DivergenceRecovery {
      * the window.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
-        return state.config.isCheckpoint(seq) || seq > usualEnd(state);
+        return state.config.isCheckpoint(seq) || seq > proposalLimit(state);
     }
 
     /**
@@ -85,13 +85,13 @@ public final class DivergenceRecovery {
      * window does.
      */
     public static boolean isExtraCheckpoint(ReplicaState state, long seq, Batch batch) {
-        return seq > usualEnd(state) && batch.requests().isEmpty();
+        return seq > proposalLimit(state) && batch.requests().isEmpty();
     }
 
     private long nextCheckpoint() {
         long next = state.lastExecuted() + 1;
         long usual = state.config.checkpointFrom(next);
-        return usual <= usualEnd(state) ? usual : next;
+        return usual <= proposalLimit(state) ? usual : next;
     }
 
     /**
@@ -110,28 +110,28 @@ public final class DivergenceRecovery {
      * @return whether to roll back to the last stable checkpoint now
      */
     public boolean shouldRollBack(boolean idle, boolean peersLackOwnCheckpoint, Effects out) {
-        CheckpointVotes.@Nullable Split split = votes.split(state.quorum.quorum(), state.lastExecuted());
+        CheckpointVotes.@Nullable Divergence split = votes.findDivergence(state.quorum.quorum(), state.lastExecuted());
         if (split == null) {
             idleIntervals = 0;
-            awaited = 0;
+            awaitedSeq = 0;
             return false;
         }
         idleIntervals = idle ? idleIntervals + 1 : 0;
-        if (idleIntervals < PATIENCE_INTERVALS) {
+        if (idleIntervals < TIMEOUT_INTERVALS) {
             return false;
         }
-        if (notedSeq < split.seq()) {
-            notedSeq = split.seq();
-            state.note(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.states()));
+        if (reportedSeq < split.seq()) {
+            reportedSeq = split.seq();
+            state.reportEvent(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.signersByState()));
         }
         if (mayRollBack) {
             mayRollBack = false;
             idleIntervals = 0;
             return true;
         }
-        if (peersLackOwnCheckpoint && awaited <= state.lastExecuted()) {
+        if (peersLackOwnCheckpoint && awaitedSeq <= state.lastExecuted()) {
             idleIntervals = 0;
-            awaited = nextCheckpoint();
+            awaitedSeq = nextCheckpoint();
         }
         return false;
     }
@@ -146,7 +146,7 @@ public final class DivergenceRecovery {
     }
 
     /** Returns the checkpoint at which this replica wants to test whether the states agree again, or 0 for none. */
-    public long awaited() {
-        return awaited > state.lastExecuted() ? awaited : 0;
+    public long awaitedSeq() {
+        return awaitedSeq > state.lastExecuted() ? awaitedSeq : 0;
     }
 }

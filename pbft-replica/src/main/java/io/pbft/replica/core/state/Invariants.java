@@ -42,7 +42,7 @@ public final class Invariants {
             viewsEntered = state.viewsEntered();
             checkWholeLog();
         } else {
-            state.log.unexecuted().forEach(this::checkSlot);
+            state.log.unexecutedSlots().forEach(this::checkSlot);
         }
     }
 
@@ -77,7 +77,8 @@ public final class Invariants {
             checkSlot(slot);
             bytes += slot.bytes();
         }
-        InvariantViolation.check(bytes == state.log.size().total(), "the log size differs from the sum of its slots");
+        InvariantViolation.check(
+                bytes == state.log.size().totalBytes(), "the log size differs from the sum of its slots");
     }
 
     private void checkSlot(Slot slot) {
@@ -86,7 +87,7 @@ public final class Invariants {
                 "the log contains a slot outside the water marks");
         Signed<PrePrepare> accepted = slot.accepted();
         InvariantViolation.check(
-                accepted == null || slot.has(accepted.statement().digest()),
+                accepted == null || slot.hasBatch(accepted.statement().digest()),
                 "an accepted batch is missing from the log");
         // The journal of a rejoining replica may have lost the NEW-VIEW of a view in which it voted.
         if (!state.isRejoining()) {
@@ -102,7 +103,7 @@ public final class Invariants {
             InvariantViolation.check(
                     prepared.prepares().size() >= state.quorum.prepares(),
                     "a prepared certificate has too few PREPAREs");
-            InvariantViolation.check(slot.has(prepared.digest()), "a prepared batch is missing from the log");
+            InvariantViolation.check(slot.hasBatch(prepared.digest()), "a prepared batch is missing from the log");
         }
         if (slot.commitView() != Slot.NEVER) {
             InvariantViolation.check(

@@ -15,7 +15,7 @@ import io.pbft.protocol.message.client.Request;
  */
 public final class LogSize {
     /** Estimated bytes of a request besides its operations: digest, signature and objects. */
-    static final int REQUEST_BYTES = 256;
+    static final int REQUEST_OVERHEAD_BYTES = 256;
 
     private long bytes;
 
@@ -23,18 +23,18 @@ public final class LogSize {
      * An upper bound on the bytes left over from earlier views or from before a restart. They do not count against the
      * current primary, and are released when their sequence numbers are proposed again.
      */
-    private long inherited;
+    private long inheritedBytes;
 
     /** Estimates the size of a batch in the log. The null request has size 0. */
     public static long bytes(Batch batch) {
         long bytes = 0;
         for (Signed<Request> request : batch.requests()) {
-            bytes += REQUEST_BYTES + request.statement().operationBytes();
+            bytes += REQUEST_OVERHEAD_BYTES + request.statement().operationBytes();
         }
         return bytes;
     }
 
-    long total() {
+    long totalBytes() {
         return bytes;
     }
 
@@ -44,18 +44,18 @@ public final class LogSize {
 
     void remove(long batchBytes) {
         bytes -= batchBytes;
-        inherited = Math.min(inherited, bytes);
+        inheritedBytes = Math.min(inheritedBytes, bytes);
     }
 
-    void viewBegins() {
-        inherited = bytes;
+    void onViewStarted() {
+        inheritedBytes = bytes;
     }
 
     /**
      * Marks the batches recovered from the journal as inherited. They were within the limit when they were accepted.
      */
-    void recovered() {
-        inherited = bytes;
+    void onRecovered() {
+        inheritedBytes = bytes;
     }
 
     /**
@@ -67,7 +67,7 @@ public final class LogSize {
     }
 
     /** Returns whether the primary's log may be full. Its size can differ from that of the local log. */
-    public boolean fillsUp() {
+    public boolean mayBeFullOnPrimary() {
         return 2 * bytes >= Limits.LOG_BYTES_MAX;
     }
 
@@ -75,8 +75,8 @@ public final class LogSize {
      * Returns whether a backup may accept {@code batch}. A null request always fits, because it is needed to free the
      * log.
      */
-    public boolean hasRoom(Batch batch) {
+    public boolean hasCapacity(Batch batch) {
         long more = bytes(batch);
-        return more == 0 || bytes - inherited + more <= 2 * Limits.LOG_BYTES_MAX;
+        return more == 0 || bytes - inheritedBytes + more <= 2 * Limits.LOG_BYTES_MAX;
     }
 }

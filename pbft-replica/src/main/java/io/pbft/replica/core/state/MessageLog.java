@@ -23,15 +23,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MessageLog {
     private final ReplicaState state;
-    private final Reservation reserved;
+    private final Reservation reservation;
     private final TreeMap<Long, Slot> slots = new TreeMap<>();
     private final LogSize size = new LogSize();
     private final DecisionArchive archive = new DecisionArchive();
     private long highestCommitSent;
 
-    MessageLog(ReplicaState state, Reservation reserved) {
+    MessageLog(ReplicaState state, Reservation reservation) {
         this.state = state;
-        this.reserved = reserved;
+        this.reservation = reservation;
     }
 
     /** Returns the slot for a sequence number in the window, creating it if necessary. */
@@ -39,8 +39,8 @@ public final class MessageLog {
         InvariantViolation.check(state.inWindow(seq), "a slot outside the log window was requested");
         return slots.computeIfAbsent(seq, number -> {
             Slot slot = new Slot(number, size, archive);
-            if (number <= reserved.upTo()) {
-                slot.restorePrepareView(reserved.view());
+            if (number <= reservation.upTo()) {
+                slot.restorePrepareView(reservation.view());
             }
             return slot;
         });
@@ -57,7 +57,7 @@ public final class MessageLog {
     }
 
     /** Returns the slots above the last executed sequence number, in ascending order. */
-    public Collection<Slot> unexecuted() {
+    public Collection<Slot> unexecutedSlots() {
         return Collections.unmodifiableCollection(
                 slots.tailMap(state.lastExecuted(), false).values());
     }
@@ -74,9 +74,9 @@ public final class MessageLog {
      * Finds a batch by its digest in any slot or in the archive. A Byzantine primary may propose one batch at several
      * sequence numbers.
      */
-    public @Nullable Batch batch(Digest digest) {
+    public @Nullable Batch findBatch(Digest digest) {
         for (Slot slot : slots.values()) {
-            if (slot.has(digest)) {
+            if (slot.hasBatch(digest)) {
                 return slot.batch(digest);
             }
         }
@@ -84,9 +84,9 @@ public final class MessageLog {
     }
 
     /** Removes the digests of all locally available batches from {@code digests}, in one pass over the log. */
-    public void removeAvailable(Set<Digest> digests) {
-        slots.values().forEach(slot -> slot.removeAvailable(digests));
-        archive.removeAvailable(digests);
+    public void removeAvailableFrom(Set<Digest> digests) {
+        slots.values().forEach(slot -> slot.removeAvailableFrom(digests));
+        archive.removeAvailableFrom(digests);
     }
 
     /** Returns the highest sequence number for which this replica may have sent a COMMIT, even before a restart. */
@@ -150,7 +150,7 @@ public final class MessageLog {
         for (Proposal proposal : recovered.proposals()) {
             if (state.inWindow(proposal.prePrepare().statement().seq())) {
                 slot(proposal.prePrepare().statement().seq())
-                        .offer(proposal.prePrepare().statement().digest(), proposal.batch());
+                        .offerBatch(proposal.prePrepare().statement().digest(), proposal.batch());
             }
         }
         for (Signed<Prepare> vote : recovered.prepares()) {
@@ -174,6 +174,6 @@ public final class MessageLog {
         if (state.isNormal()) {
             discardEarlierProposals();
         }
-        size.recovered();
+        size.onRecovered();
     }
 }

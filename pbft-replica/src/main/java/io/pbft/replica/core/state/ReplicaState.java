@@ -6,7 +6,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.membership.Members;
-import io.pbft.protocol.message.Checkpoint.Border;
+import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
@@ -53,22 +53,22 @@ public final class ReplicaState {
     public final ProtocolParameters parameters;
 
     public final Registry registry;
-    public final ClientTable clients;
+    public final ClientTable clientTable;
     public final EventLog events;
     public final RequestQueue queue = new RequestQueue();
-    public final HeldRequests held = new HeldRequests(this);
-    public final Holders holders = new Holders();
+    public final BroadcastRequests broadcastRequests = new BroadcastRequests(this);
+    public final BroadcastAcks broadcastAcks = new BroadcastAcks();
     public final MessageLog log;
     public final LocalCheckpoints localCheckpoints = new LocalCheckpoints();
     public final ViewProgress progress = new ViewProgress(this);
     public final Connections connections = new Connections(this);
-    public final Arrivals arrivals;
+    public final PeerArrivals arrivals;
 
     /** Whether the replica started without a complete journal. */
     private final boolean lostDisk;
 
     /** The range in which an earlier process may have sent votes that are not in the journal. */
-    private final Reservation reserved;
+    private final Reservation reservation;
 
     private ReplicaReport.Status status;
     private long view;
@@ -87,7 +87,7 @@ public final class ReplicaState {
     private long tick;
     private long wallMillis;
 
-    private final TreeMap<String, Long> ignored = new TreeMap<>();
+    private final TreeMap<String, Long> ignoredMessages = new TreeMap<>();
 
     /** The view in which evidence was last recorded, for each replica and type of statement. */
     private final TreeMap<NodeId, EnumMap<MessageType, Long>> evidenceViews = new TreeMap<>();
@@ -101,7 +101,7 @@ public final class ReplicaState {
         this.members = config.era().members();
         this.parameters = config.parameters();
         this.registry = new Registry(config);
-        this.clients = new ClientTable(ExecutionParameters.at(config.terms(), recovered.stateSeq() + 1));
+        this.clientTable = new ClientTable(ExecutionParameters.activeAt(config.terms(), recovered.stateSeq() + 1));
         this.events = new EventLog();
         this.lostDisk = recovered.rejoining();
         this.status = lostDisk || lacksInitialState(config, recovered)
@@ -112,12 +112,12 @@ public final class ReplicaState {
             this.rejoinBound = config.era().base().seq();
         }
         this.view = config.era().firstView();
-        this.reserved = recovered.reserved();
+        this.reservation = recovered.reserved();
         this.stable = recovered.stable();
         this.highestKnownStable = stable.seq();
         this.lastExecuted = recovered.stateSeq();
-        this.log = new MessageLog(this, reserved);
-        this.arrivals = new Arrivals(members.end(), quorum);
+        this.log = new MessageLog(this, reservation);
+        this.arrivals = new PeerArrivals(members.idLimit(), quorum);
     }
 
     /**
@@ -210,12 +210,12 @@ public final class ReplicaState {
         InvariantViolation.check(nextView >= view, "the replica tried to move to an earlier view");
         if (nextView > view) {
             progress.onViewChanged();
-            log.size().viewBegins();
+            log.size().onViewStarted();
         }
         status = next;
         view = nextView;
         progress.restartTimer();
-        note(out, CoreEvent.STATUS_CHANGED, lastExecuted, next + ": " + reason);
+        reportEvent(out, CoreEvent.STATUS_CHANGED, lastExecuted, next + ": " + reason);
     }
 
     // Rejoining after the loss of the journal, and restarting within a reserved range
@@ -255,12 +255,12 @@ public final class ReplicaState {
      * range.
      */
     public long abstainsUpTo() {
-        return reserved.covers(view, lastExecuted + 1) ? reserved.upTo() : 0;
+        return reservation.covers(view, lastExecuted + 1) ? reservation.upTo() : 0;
     }
 
     /** Returns whether this primary may have proposed batches above {@code last} in this view that a crash erased. */
     public boolean mayHaveProposedBeyond(long last) {
-        return isPrimary() && reserved.covers(view, last + 1);
+        return isPrimary() && reservation.covers(view, last + 1);
     }
 
     // Checkpoints and the window
@@ -316,8 +316,8 @@ public final class ReplicaState {
      * io.pbft.replica.core.replicated.ReconfigurationState}.
      */
     public long eraBoundary() {
-        Optional<Border> named = stable.border();
-        return named.isPresent() ? named.get().seq() : registry.plans().border();
+        Optional<Boundary> named = stable.boundary();
+        return named.isPresent() ? named.get().seq() : registry.plans().boundary();
     }
 
     /** Returns whether the era boundary is fixed. */
@@ -330,7 +330,7 @@ public final class ReplicaState {
      * era boundary or the activation of the registry, before which administrators' requests are ignored.
      */
     public boolean needsNullRequests() {
-        return hasEraBoundary() || registry.awaited(lastExecuted) > 0;
+        return hasEraBoundary() || registry.pendingActivationSeq(lastExecuted) > 0;
     }
 
     /** Returns whether every sequence number of this era is executed. */
@@ -398,7 +398,7 @@ public final class ReplicaState {
 
     /** Returns whether all correct replicas understand the messages that were added after version 1. */
     public boolean isPastVersion1() {
-        return registry.isInForce(lastExecuted + 1);
+        return registry.isActiveAt(lastExecuted + 1);
     }
 
     // Time
@@ -427,20 +427,20 @@ public final class ReplicaState {
 
     // Reports
 
-    public void ignore(IgnoreReason reason) {
-        ignored.merge(reason.label(), 1L, Long::sum);
+    public void countIgnored(IgnoreReason reason) {
+        ignoredMessages.merge(reason.label(), 1L, Long::sum);
     }
 
-    public void ignore(IgnoreReason reason, MessageType type) {
-        ignored.merge(reason.label(type), 1L, Long::sum);
+    public void countIgnored(IgnoreReason reason, MessageType type) {
+        ignoredMessages.merge(reason.label(type), 1L, Long::sum);
     }
 
-    public Map<String, Long> ignored() {
-        return new TreeMap<>(ignored);
+    public Map<String, Long> ignoredMessages() {
+        return new TreeMap<>(ignoredMessages);
     }
 
-    public void note(Effects out, CoreEvent event, long seq, String detail) {
-        out.add(new Effect.Note(event, view, seq, detail));
+    public void reportEvent(Effects out, CoreEvent event, long seq, String detail) {
+        out.add(new Effect.ReportEvent(event, view, seq, detail));
     }
 
     /**
@@ -448,15 +448,16 @@ public final class ReplicaState {
      * statement type and view, so that continuous equivocation cannot overload this replica.
      */
     public void reportEquivocation(Signed<? extends Statement> first, Signed<? extends Statement> second, Effects out) {
-        ignore(IgnoreReason.EQUIVOCATION);
+        countIgnored(IgnoreReason.EQUIVOCATION);
         Long before = evidenceViews
                 .computeIfAbsent(second.statement().signer(), node -> new EnumMap<>(MessageType.class))
                 .put(second.type(), view);
         if (before != null && before == view) {
             return;
         }
-        out.add(new Effect.Accuse(first, second));
-        note(out, CoreEvent.EQUIVOCATION, lastExecuted, second.statement().signer() + ": " + second.type());
+        out.add(new Effect.StoreEvidence(first, second));
+        reportEvent(
+                out, CoreEvent.EQUIVOCATION, lastExecuted, second.statement().signer() + ": " + second.type());
     }
 
     /**
@@ -465,11 +466,11 @@ public final class ReplicaState {
      * (rule: one request for a number).
      */
     public void reportConflictingRequest(Request request, Effects out) {
-        ignore(IgnoreReason.REQUEST_CONFLICT);
-        out.add(new Effect.Contradicts(request.client()));
+        countIgnored(IgnoreReason.REQUEST_CONFLICT);
+        out.add(new Effect.ReportClientConflict(request.client()));
     }
 
-    public static NodeId to(int replica) {
+    public static NodeId replicaNode(int replica) {
         return NodeId.replica(replica);
     }
 }

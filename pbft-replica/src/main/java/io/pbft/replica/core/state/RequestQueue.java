@@ -1,7 +1,7 @@
 package io.pbft.replica.core.state;
 
 import io.pbft.protocol.Limits;
-import io.pbft.protocol.message.Notice;
+import io.pbft.protocol.message.RequestNotice;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.InvariantViolation;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each client's requests are kept in arrival order, and clients are served round-robin, so a greedy client delays
  * the rest by at most one request per round. While other clients are active, a client has at most {@link
- * #UNDER_WAY_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and neither fill nor trigger a
+ * #IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and neither fill nor trigger a
  * batch.
  *
  * <p>Each client has a quota, and requests beyond it are rejected. If the queue as a whole is full, the newest request
@@ -33,7 +33,7 @@ public final class RequestQueue {
      * costs the same signatures regardless of its size, so a correct client keeps half as many in flight and batches
      * its operations.
      */
-    static final int UNDER_WAY_MAX = 8;
+    static final int IN_FLIGHT_MAX = 8;
 
     /**
      * A client counts as active for this many ticks after its last request, because it is likely to send another soon.
@@ -49,12 +49,12 @@ public final class RequestQueue {
     static final long BYTES_MAX = 96L << 20;
 
     /** The result of offering a request. */
-    public enum Offer {
-        TAKEN,
-        KNOWN,
+    public enum OfferResult {
+        ADDED,
+        DUPLICATE,
         /** A different request from the same client with the same number is already queued. */
-        CONTRADICTS,
-        REFUSED
+        CONFLICT,
+        REJECTED
     }
 
     /** The progress of a queued request. */
@@ -62,12 +62,12 @@ public final class RequestQueue {
         UNPROPOSED,
         PROPOSED,
         /** The request was executed or evicted. */
-        GONE
+        REMOVED
     }
 
     private record Key(int client, long epoch, long first) implements Comparable<Key> {
         static Key of(Request request) {
-            return new Key(request.client(), request.epoch(), request.first());
+            return new Key(request.client(), request.epoch(), request.firstNumber());
         }
 
         @Override
@@ -80,9 +80,9 @@ public final class RequestQueue {
         }
     }
 
-    private static final class Pending {
+    private static final class QueuedRequest {
         final Signed<Request> request;
-        /** The ID of the replica that forwarded the request, or {@link #CLIENT}. */
+        /** The ID of the replica that forwarded the request, or {@link #FROM_CLIENT}. */
         final int source;
 
         final long arrival;
@@ -90,13 +90,13 @@ public final class RequestQueue {
         long sinceTick;
         /**
          * When the request was first forwarded to the primary, on the clock of {@link
-         * io.pbft.replica.core.monitor.PrimaryPace}, or -1 if it was not.
+         * io.pbft.replica.core.monitor.SlowPrimaryDetector}, or -1 if it was not.
          */
-        long toldAt = NEVER_TOLD;
+        long forwardedTick = NOT_FORWARDED;
 
         boolean proposed;
 
-        Pending(Signed<Request> request, int source, long arrival, long bytes, long tick) {
+        QueuedRequest(Signed<Request> request, int source, long arrival, long bytes, long tick) {
             this.request = request;
             this.source = source;
             this.arrival = arrival;
@@ -105,131 +105,131 @@ public final class RequestQueue {
         }
 
         /** Compares digests, because a different request may have the same number. */
-        boolean isFor(Request other) {
+        boolean matches(Request other) {
             return request.statement().digest().equals(other.digest());
         }
 
-        int operations() {
+        int operationCount() {
             return request.statement().operations().size();
         }
     }
 
     private static final class ClientQueue {
-        final TreeMap<Long, Pending> byArrival = new TreeMap<>();
+        final TreeMap<Long, QueuedRequest> byArrival = new TreeMap<>();
         /** The number of queued requests from each source. */
-        final TreeMap<Integer, Integer> bySource = new TreeMap<>();
+        final TreeMap<Integer, Integer> countBySource = new TreeMap<>();
 
         long bytes;
         /** When an operation of this client was last executed. A client that is being served is not starved. */
         long servedTick;
 
         /** The number of proposed requests, followed by the operations and bytes of the unproposed ones. */
-        int underWay;
+        int inFlightCount;
 
         long unproposedOperations;
         long unproposedBytes;
     }
 
     /** The work that is eligible for the next batch, before the batch limits are applied. */
-    public record Ready(long operations, long bytes) {}
+    public record EligibleWork(long operations, long bytes) {}
 
-    static final long NEVER_TOLD = -1;
+    static final long NOT_FORWARDED = -1;
 
-    private static final int NOBODY = -1;
+    private static final int NO_CLIENT = -1;
 
     /** The source of a request that came directly from its client. */
-    public static final int CLIENT = -1;
+    public static final int FROM_CLIENT = -1;
 
-    private final TreeMap<Key, Pending> byKey = new TreeMap<>();
+    private final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
     private final TreeMap<Integer, ClientQueue> clients = new TreeMap<>();
-    private long arrivals;
+    private long nextArrival;
     private long bytes;
 
     // The number of unproposed requests, and their operations and bytes.
-    private int unproposed;
+    private int unproposedCount;
     private long unproposedOperations;
     private long unproposedBytes;
 
     /** The client ID at which the next round-robin scan starts. */
-    private int turn;
+    private int nextClient;
 
-    /** The clients with more than {@link #UNDER_WAY_MAX} queued requests. */
-    private final TreeSet<Integer> greedy = new TreeSet<>();
+    /** The clients with more than {@link #IN_FLIGHT_MAX} queued requests. */
+    private final TreeSet<Integer> backloggedClients = new TreeSet<>();
 
     /** The client of the latest request, its arrival tick, and the latest arrival tick of any other client. */
-    private int lastClient = NOBODY;
+    private int lastClient = NO_CLIENT;
 
-    private long lastTick = Long.MIN_VALUE / 2;
-    private long otherTick = Long.MIN_VALUE / 2;
+    private long lastArrivalTick = Long.MIN_VALUE / 2;
+    private long otherArrivalTick = Long.MIN_VALUE / 2;
 
     /**
      * The highest arrival number executed in this view. A request that was executed without being queued here counts as
      * later than all queued requests.
      */
-    private long executedArrival = -1;
+    private long highestExecutedArrival = -1;
 
-    public Offer offer(Signed<Request> request, long tick) {
-        return offer(request, CLIENT, tick);
+    public OfferResult offer(Signed<Request> request, long tick) {
+        return offer(request, FROM_CLIENT, tick);
     }
 
     /**
      * Offers a request to the queue.
      *
-     * @param source the replica that forwarded the request, or {@link #CLIENT}
+     * @param source the replica that forwarded the request, or {@link #FROM_CLIENT}
      */
-    public Offer offer(Signed<Request> request, int source, long tick) {
+    public OfferResult offer(Signed<Request> request, int source, long tick) {
         Key key = Key.of(request.statement());
-        Pending known = byKey.get(key);
+        QueuedRequest known = byKey.get(key);
         if (known != null) {
-            return known.isFor(request.statement()) ? Offer.KNOWN : Offer.CONTRADICTS;
+            return known.matches(request.statement()) ? OfferResult.DUPLICATE : OfferResult.CONFLICT;
         }
         long size = size(request.statement());
-        while (!fits(key.client(), size)) {
+        while (!ensureCapacity(key.client(), size)) {
             if (!evictFromLargestSource(key.client(), source)) {
-                return Offer.REFUSED;
+                return OfferResult.REJECTED;
             }
         }
         // Create the client's queue only once the request is accepted, so that no client queue is ever empty.
         ClientQueue queue = clients.computeIfAbsent(key.client(), client -> new ClientQueue());
-        Pending pending = new Pending(request, source, arrivals++, size, tick);
+        QueuedRequest pending = new QueuedRequest(request, source, nextArrival++, size, tick);
         byKey.put(key, pending);
         queue.byArrival.put(pending.arrival, pending);
-        queue.bySource.merge(source, 1, Integer::sum);
+        queue.countBySource.merge(source, 1, Integer::sum);
         queue.bytes += size;
         bytes += size;
-        count(pending, queue, 1);
-        if (queue.byArrival.size() > UNDER_WAY_MAX) {
-            greedy.add(key.client());
+        adjustUnproposed(pending, queue, 1);
+        if (queue.byArrival.size() > IN_FLIGHT_MAX) {
+            backloggedClients.add(key.client());
         }
-        asked(key.client(), tick);
-        return Offer.TAKEN;
+        recordArrival(key.client(), tick);
+        return OfferResult.ADDED;
     }
 
-    private void asked(int client, long tick) {
+    private void recordArrival(int client, long tick) {
         if (client != lastClient) {
-            otherTick = lastTick;
+            otherArrivalTick = lastArrivalTick;
             lastClient = client;
         }
-        lastTick = tick;
+        lastArrivalTick = tick;
     }
 
     /** Returns whether a different client has queued requests or was recently active. */
-    private boolean hasOthers(int client) {
-        long tick = client == lastClient ? otherTick : lastTick;
-        return clients.size() > 1 || lastTick - tick < ACTIVE_TICKS;
+    private boolean hasOtherActiveClients(int client) {
+        long tick = client == lastClient ? otherArrivalTick : lastArrivalTick;
+        return clients.size() > 1 || lastArrivalTick - tick < ACTIVE_TICKS;
     }
 
     /** Returns how many more requests of {@code client} may be proposed now. */
-    private int room(int client, ClientQueue queue) {
-        return hasOthers(client) ? Math.max(0, UNDER_WAY_MAX - queue.underWay) : Integer.MAX_VALUE;
+    private int inFlightCapacity(int client, ClientQueue queue) {
+        return hasOtherActiveClients(client) ? Math.max(0, IN_FLIGHT_MAX - queue.inFlightCount) : Integer.MAX_VALUE;
     }
 
-    private boolean fits(int client, long size) {
+    private boolean ensureCapacity(int client, long size) {
         ClientQueue known = clients.get(client);
         long own = known == null ? 0 : known.bytes;
         return own + size <= CLIENT_BYTES_MAX
                 && (known == null || known.byArrival.size() < CLIENT_REQUESTS_MAX)
-                && makeRoom(size, own + size);
+                && evictToFit(size, own + size);
     }
 
     /**
@@ -242,20 +242,20 @@ public final class RequestQueue {
         if (queue == null) {
             return false;
         }
-        int most = queue.bySource.getOrDefault(source, 0) + 1;
+        int most = queue.countBySource.getOrDefault(source, 0) + 1;
         // Reject a flood without scanning the queue, because this runs on the core thread.
-        if (Collections.max(queue.bySource.values()) <= most) {
+        if (Collections.max(queue.countBySource.values()) <= most) {
             return false;
         }
-        TreeMap<Integer, Pending> newest = new TreeMap<>();
-        for (Pending pending : queue.byArrival.values()) {
+        TreeMap<Integer, QueuedRequest> newest = new TreeMap<>();
+        for (QueuedRequest pending : queue.byArrival.values()) {
             if (!pending.proposed) {
                 newest.put(pending.source, pending);
             }
         }
-        Pending victim = null;
-        for (Map.Entry<Integer, Pending> candidate : newest.entrySet()) {
-            int count = queue.bySource.getOrDefault(candidate.getKey(), 0);
+        QueuedRequest victim = null;
+        for (Map.Entry<Integer, QueuedRequest> candidate : newest.entrySet()) {
+            int count = queue.countBySource.getOrDefault(candidate.getKey(), 0);
             if (count > most) {
                 most = count;
                 victim = candidate.getValue();
@@ -272,12 +272,12 @@ public final class RequestQueue {
      * Evicts the newest unproposed requests of the largest clients until {@code size} more bytes fit. Only clients with
      * more than {@code own} bytes are considered.
      */
-    private boolean makeRoom(long size, long own) {
+    private boolean evictToFit(long size, long own) {
         while (bytes + size > BYTES_MAX) {
-            Pending victim = null;
+            QueuedRequest victim = null;
             long most = own;
             for (ClientQueue queue : clients.values()) {
-                Pending newest = queue.byArrival.lastEntry().getValue();
+                QueuedRequest newest = queue.byArrival.lastEntry().getValue();
                 if (queue.bytes > most && !newest.proposed) {
                     most = queue.bytes;
                     victim = newest;
@@ -304,9 +304,9 @@ public final class RequestQueue {
     }
 
     /** Returns the number of queued requests that came directly from {@code client}. */
-    public int broughtBy(int client) {
+    public int directRequestCount(int client) {
         ClientQueue queue = clients.get(client);
-        return queue == null ? 0 : queue.bySource.getOrDefault(CLIENT, 0);
+        return queue == null ? 0 : queue.countBySource.getOrDefault(FROM_CLIENT, 0);
     }
 
     public boolean isEmpty() {
@@ -322,61 +322,61 @@ public final class RequestQueue {
     }
 
     public boolean hasUnproposed() {
-        return unproposed > 0;
+        return unproposedCount > 0;
     }
 
     /**
      * Returns the size of the unproposed requests that may be proposed now. It can include requests that are already
      * settled.
      */
-    public Ready ready() {
+    public EligibleWork eligibleWork() {
         long operations = unproposedOperations;
         long size = unproposedBytes;
-        for (int client : greedy) {
-            ClientQueue queue = queue(client);
-            int room = room(client, queue);
+        for (int client : backloggedClients) {
+            ClientQueue queue = clientQueue(client);
+            int room = inFlightCapacity(client, queue);
             if (room == Integer.MAX_VALUE) {
                 continue;
             }
             operations -= queue.unproposedOperations;
             size -= queue.unproposedBytes;
-            Iterator<Pending> each = queue.byArrival.values().iterator();
+            Iterator<QueuedRequest> each = queue.byArrival.values().iterator();
             while (room > 0 && each.hasNext()) {
-                Pending pending = each.next();
+                QueuedRequest pending = each.next();
                 if (!pending.proposed) {
                     room--;
-                    operations += pending.operations();
+                    operations += pending.operationCount();
                     size += pending.bytes;
                 }
             }
         }
-        return new Ready(operations, size);
+        return new EligibleWork(operations, size);
     }
 
-    private ClientQueue queue(int client) {
-        return InvariantViolation.present(clients.get(client), "the client of a queued request has no queue");
+    private ClientQueue clientQueue(int client) {
+        return InvariantViolation.checkNotNull(clients.get(client), "the client of a queued request has no queue");
     }
 
     /**
      * Selects the requests for the next batch round-robin and marks them as proposed. The result is never empty if an
      * unsettled, unproposed request exists and nothing is in flight.
      */
-    public List<Signed<Request>> take(int operationsMax, int bytesMax, ClientTable table) {
+    public List<Signed<Request>> takeBatch(int operationsMax, int bytesMax, ClientTable table) {
         List<Signed<Request>> taken = new ArrayList<>();
         long operations = 0;
         long size = 0;
-        while (unproposed > 0 && taken.size() < Limits.BATCH_REQUESTS_MAX) {
-            Pending next = nextInTurn(table);
+        while (unproposedCount > 0 && taken.size() < Limits.BATCH_REQUESTS_MAX) {
+            QueuedRequest next = nextRoundRobin(table);
             if (next == null) {
                 break;
             }
-            int count = next.operations();
+            int count = next.operationCount();
             boolean fits = operations + count <= operationsMax && size + next.bytes <= bytesMax;
             if (!fits && !taken.isEmpty()) {
                 break;
             }
-            propose(next);
-            turn = next.request.statement().client() + 1;
+            markProposed(next);
+            nextClient = next.request.statement().client() + 1;
             operations += count;
             size += next.bytes;
             taken.add(next.request);
@@ -384,28 +384,28 @@ public final class RequestQueue {
         return taken;
     }
 
-    private @Nullable Pending nextInTurn(ClientTable table) {
-        Pending next = firstUnproposed(clients.tailMap(turn, true), table);
-        return next != null ? next : firstUnproposed(clients.headMap(turn, false), table);
+    private @Nullable QueuedRequest nextRoundRobin(ClientTable table) {
+        QueuedRequest next = firstUnproposed(clients.tailMap(nextClient, true), table);
+        return next != null ? next : firstUnproposed(clients.headMap(nextClient, false), table);
     }
 
-    private boolean hasNoRoom(ClientQueue queue) {
+    private boolean isAtInFlightLimit(ClientQueue queue) {
         int client = queue.byArrival.firstEntry().getValue().request.statement().client();
-        return room(client, queue) == 0;
+        return inFlightCapacity(client, queue) == 0;
     }
 
-    private @Nullable Pending firstUnproposed(Map<Integer, ClientQueue> queues, ClientTable table) {
+    private @Nullable QueuedRequest firstUnproposed(Map<Integer, ClientQueue> queues, ClientTable table) {
         List<Request> settled = new ArrayList<>();
-        Pending found = null;
+        QueuedRequest found = null;
         for (ClientQueue queue : queues.values()) {
-            if (hasNoRoom(queue)) {
+            if (isAtInFlightLimit(queue)) {
                 continue;
             }
-            for (Pending pending : queue.byArrival.values()) {
+            for (QueuedRequest pending : queue.byArrival.values()) {
                 if (pending.proposed) {
                     continue;
                 }
-                if (table.settled(pending.request.statement())) {
+                if (table.isSettled(pending.request.statement())) {
                     settled.add(pending.request.statement());
                     continue;
                 }
@@ -422,50 +422,50 @@ public final class RequestQueue {
 
     /**
      * Marks {@code request} as proposed in the current view. Returns when it was forwarded to the primary, or {@link
-     * #NEVER_TOLD} if it was not forwarded, is not queued or was already proposed.
+     * #NOT_FORWARDED} if it was not forwarded, is not queued or was already proposed.
      */
-    public long proposed(Request request) {
-        Pending pending = byKey.get(Key.of(request));
-        if (pending == null || pending.proposed || !pending.isFor(request)) {
-            return NEVER_TOLD;
+    public long onProposed(Request request) {
+        QueuedRequest pending = byKey.get(Key.of(request));
+        if (pending == null || pending.proposed || !pending.matches(request)) {
+            return NOT_FORWARDED;
         }
-        propose(pending);
-        return pending.toldAt;
+        markProposed(pending);
+        return pending.forwardedTick;
     }
 
     /** Returns the queued request with the number that {@code notice} names, or null. */
-    public @Nullable Signed<Request> at(Notice notice) {
-        Pending pending = byKey.get(new Key(notice.client(), notice.epoch(), notice.first()));
+    public @Nullable Signed<Request> find(RequestNotice notice) {
+        QueuedRequest pending = byKey.get(new Key(notice.client(), notice.epoch(), notice.firstNumber()));
         return pending == null ? null : pending.request;
     }
 
     public Stage stage(Request request) {
-        Pending pending = byKey.get(Key.of(request));
-        if (pending == null || !pending.isFor(request)) {
-            return Stage.GONE;
+        QueuedRequest pending = byKey.get(Key.of(request));
+        if (pending == null || !pending.matches(request)) {
+            return Stage.REMOVED;
         }
         return pending.proposed ? Stage.PROPOSED : Stage.UNPROPOSED;
     }
 
     /** Records that {@code request} was forwarded to the primary. Only the first time is kept. */
     public void onForwarded(Request request, long now) {
-        Pending pending = byKey.get(Key.of(request));
-        if (pending != null && pending.toldAt == NEVER_TOLD) {
-            pending.toldAt = now;
+        QueuedRequest pending = byKey.get(Key.of(request));
+        if (pending != null && pending.forwardedTick == NOT_FORWARDED) {
+            pending.forwardedTick = now;
         }
     }
 
-    private void propose(Pending pending) {
-        ClientQueue queue = queue(pending.request.statement().client());
+    private void markProposed(QueuedRequest pending) {
+        ClientQueue queue = clientQueue(pending.request.statement().client());
         pending.proposed = true;
-        queue.underWay++;
-        count(pending, queue, -1);
+        queue.inFlightCount++;
+        adjustUnproposed(pending, queue, -1);
     }
 
-    private void count(Pending pending, ClientQueue queue, int sign) {
-        long operations = (long) sign * pending.operations();
+    private void adjustUnproposed(QueuedRequest pending, ClientQueue queue, int sign) {
+        long operations = (long) sign * pending.operationCount();
         long size = sign * pending.bytes;
-        unproposed += sign;
+        unproposedCount += sign;
         unproposedOperations += operations;
         unproposedBytes += size;
         queue.unproposedOperations += operations;
@@ -473,13 +473,13 @@ public final class RequestQueue {
     }
 
     /** Returns whether a different request with the same number is queued. */
-    public boolean contradicts(Request request) {
-        Pending pending = byKey.get(Key.of(request));
-        return pending != null && !pending.isFor(request);
+    public boolean conflictsWithQueued(Request request) {
+        QueuedRequest pending = byKey.get(Key.of(request));
+        return pending != null && !pending.matches(request);
     }
 
     /** Records that an operation of {@code client} was executed, whether or not its request was queued here. */
-    public void served(int client, long tick) {
+    public void markServed(int client, long tick) {
         ClientQueue queue = clients.get(client);
         if (queue != null) {
             queue.servedTick = tick;
@@ -490,34 +490,34 @@ public final class RequestQueue {
      * Removes an executed request, even if it was already settled, and returns whether it was queued. If it was, its
      * client counts as served, even if the outcome was a rejection.
      */
-    public boolean executed(Request request, long tick) {
-        Pending pending = byKey.get(Key.of(request));
-        executedArrival = Math.max(executedArrival, pending == null ? arrivals : pending.arrival);
+    public boolean onExecuted(Request request, long tick) {
+        QueuedRequest pending = byKey.get(Key.of(request));
+        highestExecutedArrival = Math.max(highestExecutedArrival, pending == null ? nextArrival : pending.arrival);
         if (pending == null) {
             return false;
         }
-        served(request.client(), tick);
+        markServed(request.client(), tick);
         remove(request);
         return true;
     }
 
     private void remove(Request request) {
-        Pending pending = byKey.remove(Key.of(request));
+        QueuedRequest pending = byKey.remove(Key.of(request));
         if (pending == null) {
             return;
         }
-        ClientQueue queue = queue(request.client());
+        ClientQueue queue = clientQueue(request.client());
         if (pending.proposed) {
-            queue.underWay--;
+            queue.inFlightCount--;
         } else {
-            count(pending, queue, -1);
+            adjustUnproposed(pending, queue, -1);
         }
         bytes -= pending.bytes;
         queue.byArrival.remove(pending.arrival);
-        queue.bySource.computeIfPresent(pending.source, (who, count) -> count == 1 ? null : count - 1);
+        queue.countBySource.computeIfPresent(pending.source, (who, count) -> count == 1 ? null : count - 1);
         queue.bytes -= pending.bytes;
-        if (queue.byArrival.size() <= UNDER_WAY_MAX) {
-            greedy.remove(request.client());
+        if (queue.byArrival.size() <= IN_FLIGHT_MAX) {
+            backloggedClients.remove(request.client());
         }
         if (queue.byArrival.isEmpty()) {
             clients.remove(request.client());
@@ -525,7 +525,7 @@ public final class RequestQueue {
     }
 
     /** Drops the requests of a client whose key was changed or revoked. */
-    public void forget(int client) {
+    public void removeClient(int client) {
         ClientQueue queue = clients.get(client);
         if (queue != null) {
             List.copyOf(queue.byArrival.values()).forEach(pending -> remove(pending.request.statement()));
@@ -533,26 +533,26 @@ public final class RequestQueue {
     }
 
     /** Marks all requests as unproposed and restarts their waiting times for a new view. */
-    public void viewBegins(long tick) {
-        executedArrival = -1;
-        for (Pending pending : byKey.values()) {
+    public void onViewStarted(long tick) {
+        highestExecutedArrival = -1;
+        for (QueuedRequest pending : byKey.values()) {
             if (pending.proposed) {
-                ClientQueue queue = queue(pending.request.statement().client());
+                ClientQueue queue = clientQueue(pending.request.statement().client());
                 pending.proposed = false;
-                queue.underWay--;
-                count(pending, queue, 1);
+                queue.inFlightCount--;
+                adjustUnproposed(pending, queue, 1);
             }
-            pending.toldAt = NEVER_TOLD;
+            pending.forwardedTick = NOT_FORWARDED;
             pending.sinceTick = tick;
         }
     }
 
     /** Drops the settled requests at the head of each client's queue. */
-    public void dropSettledFirsts(ClientTable table) {
+    public void dropSettledHeads(ClientTable table) {
         for (ClientQueue queue : List.copyOf(clients.values())) {
             while (!queue.byArrival.isEmpty()) {
                 Request first = queue.byArrival.firstEntry().getValue().request.statement();
-                if (!table.settled(first)) {
+                if (!table.isSettled(first)) {
                     break;
                 }
                 remove(first);
@@ -563,8 +563,8 @@ public final class RequestQueue {
     /** Drops all settled requests, for example after a state transfer. */
     public void dropSettled(ClientTable table) {
         List<Request> settled = new ArrayList<>();
-        for (Pending pending : byKey.values()) {
-            if (table.settled(pending.request.statement())) {
+        for (QueuedRequest pending : byKey.values()) {
+            if (table.isSettled(pending.request.statement())) {
                 settled.add(pending.request.statement());
             }
         }
@@ -576,16 +576,16 @@ public final class RequestQueue {
      * starved if it has waited {@code ticksMax} without being served, although a request that arrived after its oldest
      * one was executed.
      */
-    public boolean passedOver(long tick, long ticksMax, ClientTable table) {
+    public boolean hasStarvedClient(long tick, long ticksMax, ClientTable table) {
         List<Request> settled = new ArrayList<>();
         boolean passedOver = false;
         for (ClientQueue queue : clients.values()) {
-            Pending first = queue.byArrival.firstEntry().getValue();
+            QueuedRequest first = queue.byArrival.firstEntry().getValue();
             long since = Math.max(first.sinceTick, queue.servedTick);
-            if (tick - since < ticksMax || first.arrival >= executedArrival) {
+            if (tick - since < ticksMax || first.arrival >= highestExecutedArrival) {
                 continue;
             }
-            if (table.settled(first.request.statement())) {
+            if (table.isSettled(first.request.statement())) {
                 settled.add(first.request.statement());
             } else {
                 passedOver = true;
@@ -599,10 +599,10 @@ public final class RequestQueue {
      * Returns each client's oldest request if it is still unproposed after {@code ticks}, up to {@code max} requests in
      * total.
      */
-    public List<Signed<Request>> overdue(long tick, long ticks, int max) {
+    public List<Signed<Request>> overdueRequests(long tick, long ticks, int max) {
         List<Signed<Request>> overdue = new ArrayList<>();
         for (ClientQueue queue : clients.values()) {
-            Pending first = queue.byArrival.firstEntry().getValue();
+            QueuedRequest first = queue.byArrival.firstEntry().getValue();
             if (!first.proposed && tick - first.sinceTick >= ticks && overdue.size() < max) {
                 overdue.add(first.request);
             }
@@ -611,9 +611,9 @@ public final class RequestQueue {
     }
 
     /** Returns the unproposed requests ordered by client, for forwarding to a new primary. */
-    public List<Signed<Request>> unproposed() {
-        List<Signed<Request>> waiting = new ArrayList<>(unproposed);
-        for (Pending pending : byKey.values()) {
+    public List<Signed<Request>> unproposedRequests() {
+        List<Signed<Request>> waiting = new ArrayList<>(unproposedCount);
+        for (QueuedRequest pending : byKey.values()) {
             if (!pending.proposed) {
                 waiting.add(pending.request);
             }

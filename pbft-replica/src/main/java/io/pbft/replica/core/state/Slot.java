@@ -39,7 +39,7 @@ public final class Slot {
      * The digest of a batch that was proposed but not accepted. It can still be executed if a commit certificate
      * arrives.
      */
-    private @Nullable Digest unaccepted;
+    private @Nullable Digest unacceptedDigest;
 
     private @Nullable PreparedCertificate prepared;
     private @Nullable CommitCertificate committed;
@@ -63,7 +63,7 @@ public final class Slot {
 
     private long commitView = NEVER;
     private boolean abstained;
-    private int settledRequests;
+    private int settledRequestCount;
 
     private final LogSize logSize;
     private final DecisionArchive archive;
@@ -86,7 +86,8 @@ public final class Slot {
     /** Combines an accepted PRE-PREPARE with its batch. */
     public Proposal proposal(Signed<PrePrepare> prePrepare) {
         Batch batch = batch(prePrepare.statement().digest());
-        return new Proposal(prePrepare, InvariantViolation.present(batch, "an accepted batch is missing from the log"));
+        return new Proposal(
+                prePrepare, InvariantViolation.checkNotNull(batch, "an accepted batch is missing from the log"));
     }
 
     /** Returns the PRE-PREPARE of {@code view} that was accepted or is in the prepared certificate, or null. */
@@ -101,8 +102,8 @@ public final class Slot {
     /** Returns the PREPAREs and then the COMMITs of {@code view}, each in ascending order of sender. */
     public List<Vote> votesIn(long view) {
         List<Vote> votes = new ArrayList<>();
-        prepares.in(view).forEach(vote -> votes.add(vote.statement()));
-        commits.in(view).forEach(vote -> votes.add(vote.statement()));
+        prepares.inView(view).forEach(vote -> votes.add(vote.statement()));
+        commits.inView(view).forEach(vote -> votes.add(vote.statement()));
         return votes;
     }
 
@@ -186,28 +187,28 @@ public final class Slot {
     }
 
     /** Returns the number of leading requests in the accepted batch that are known to need no execution. */
-    public int settledRequests() {
-        return settledRequests;
+    public int settledRequestCount() {
+        return settledRequestCount;
     }
 
     public void markNextRequestSettled() {
         InvariantViolation.check(accepted != null, "a request was counted in a slot without an accepted batch");
-        settledRequests++;
+        settledRequestCount++;
     }
 
     public void accept(Proposal proposal) {
         checkSeq(proposal.prePrepare().statement().seq());
         accepted = proposal.prePrepare();
         abstained = false;
-        settledRequests = 0;
-        put(proposal.prePrepare().statement().digest(), proposal.batch());
+        settledRequestCount = 0;
+        storeBatch(proposal.prePrepare().statement().digest(), proposal.batch());
         dropUnreferencedBatches();
     }
 
     /** Stores the batch of a proposal that this replica did not accept, to avoid fetching it if the peers commit it. */
     public void storeUnaccepted(Digest digest, Batch batch) {
-        unaccepted = digest;
-        put(digest, batch);
+        unacceptedDigest = digest;
+        storeBatch(digest, batch);
         dropUnreferencedBatches();
     }
 
@@ -235,42 +236,42 @@ public final class Slot {
         dropUnreferencedBatches();
     }
 
-    /** Returns a batch, or null. An archived batch must be decoded, so prefer {@link #has} to test for presence. */
+    /** Returns a batch, or null. An archived batch must be decoded, so prefer {@link #hasBatch} to test for presence. */
     public @Nullable Batch batch(Digest digest) {
         if (isArchived(digest)) {
-            return InvariantViolation.present(
+            return InvariantViolation.checkNotNull(
                             archive.decision(seq), "a decision above the low water mark is missing from the archive")
                     .batch();
         }
         return batches.get(digest);
     }
 
-    public boolean has(Digest digest) {
+    public boolean hasBatch(Digest digest) {
         return isArchived(digest) || batches.containsKey(digest);
     }
 
     /** Removes the digests of this slot's batches from {@code digests}. */
-    void removeAvailable(Set<Digest> digests) {
-        digests.removeIf(this::has);
+    void removeAvailableFrom(Set<Digest> digests) {
+        digests.removeIf(this::hasBatch);
     }
 
     /** Stores a batch if a proposal or certificate in this slot refers to it, and returns whether one does. */
-    public boolean offer(Digest digest, Batch batch) {
+    public boolean offerBatch(Digest digest, Batch batch) {
         if (!isReferenced(digest)) {
             return false;
         }
-        put(digest, batch);
+        storeBatch(digest, batch);
         return true;
     }
 
     /** Returns the committed batch if both its certificate and its contents are available, and otherwise null. */
-    public @Nullable Batch executable() {
+    public @Nullable Batch executableBatch() {
         return committed == null ? null : batch(committed.digest());
     }
 
-    /** Returns whether {@link #executable} would return a batch. */
+    /** Returns whether {@link #executableBatch} would return a batch. */
     public boolean isExecutable() {
-        return committed != null && has(committed.digest());
+        return committed != null && hasBatch(committed.digest());
     }
 
     /**
@@ -292,14 +293,14 @@ public final class Slot {
     }
 
     private boolean isReferenced(Digest digest) {
-        return (unaccepted != null && unaccepted.equals(digest))
+        return (unacceptedDigest != null && unacceptedDigest.equals(digest))
                 || (accepted != null && accepted.statement().digest().equals(digest))
                 || (prepared != null && prepared.digest().equals(digest))
                 || (committed != null && committed.digest().equals(digest));
     }
 
-    private void put(Digest digest, Batch batch) {
-        if (!has(digest)) {
+    private void storeBatch(Digest digest, Batch batch) {
+        if (!hasBatch(digest)) {
             batches.put(digest, batch);
             logSize.add(batch);
         }
@@ -322,9 +323,9 @@ public final class Slot {
     void discardProposalsBefore(long view) {
         if (accepted != null && accepted.statement().view() < view) {
             accepted = null;
-            settledRequests = 0;
+            settledRequestCount = 0;
         }
-        unaccepted = null;
+        unacceptedDigest = null;
         dropUnreferencedBatches();
     }
 

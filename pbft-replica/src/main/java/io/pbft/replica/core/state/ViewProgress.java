@@ -6,7 +6,7 @@ package io.pbft.replica.core.state;
  */
 public final class ViewProgress {
     private final ReplicaState state;
-    private long lastTick;
+    private long lastProgressTick;
 
     /** Whether execution made progress in this view. A view that ends without progress has failed. */
     private boolean progressed = true;
@@ -19,8 +19,8 @@ public final class ViewProgress {
     }
 
     /** Returns the tick of the last progress in execution or the last view change. The request timer starts there. */
-    public long lastTick() {
-        return lastTick;
+    public long lastProgressTick() {
+        return lastProgressTick;
     }
 
     /** Records that a batch did useful work. It counts for the view only if the replica votes in that view. */
@@ -33,7 +33,7 @@ public final class ViewProgress {
     }
 
     void restartTimer() {
-        lastTick = state.tick();
+        lastProgressTick = state.tick();
     }
 
     void onViewChanged() {

@@ -60,7 +60,7 @@ public final class VoteTable<V extends Vote> {
     }
 
     /** Returns the votes of one view, in ascending order of sender. */
-    List<Signed<V>> in(long view) {
+    List<Signed<V>> inView(long view) {
         List<Signed<V>> votes = new ArrayList<>();
         for (TreeMap<Long, Signed<V>> ofSender : bySender.values()) {
             Signed<V> vote = ofSender.get(view);
@@ -71,7 +71,7 @@ public final class VoteTable<V extends Vote> {
         return votes;
     }
 
-    public @Nullable Signed<V> of(int sender, long view) {
+    public @Nullable Signed<V> voteOf(int sender, long view) {
         TreeMap<Long, Signed<V>> votes = bySender.get(sender);
         return votes == null ? null : votes.get(view);
     }

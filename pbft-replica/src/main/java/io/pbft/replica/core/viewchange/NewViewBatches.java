@@ -8,10 +8,10 @@ import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.NewViewPlan;
-import io.pbft.replica.core.state.AnswerQuota;
-import io.pbft.replica.core.state.BatchQuestions;
+import io.pbft.replica.core.state.BatchFetchRound;
 import io.pbft.replica.core.state.LogSize;
 import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.ResponseQuota;
 import io.pbft.replica.core.state.Slot;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,9 +32,9 @@ final class NewViewBatches {
     private final TreeMap<Digest, Batch> fetched = new TreeMap<>();
 
     /** The batches that were requested but have not arrived, and the bytes received since that request. */
-    private final TreeSet<Digest> asked = new TreeSet<>();
+    private final TreeSet<Digest> requested = new TreeSet<>();
 
-    private long bytesSinceAsked;
+    private long bytesSinceRequest;
     private int rounds;
 
     NewViewBatches(ReplicaState state) {
@@ -43,65 +43,65 @@ final class NewViewBatches {
 
     /** Returns a batch that was fetched for a pending view, or null. */
     @Nullable
-    Batch fetched(Digest digest) {
+    Batch fetchedBatch(Digest digest) {
         return fetched.get(digest);
     }
 
     /** Returns the batch if it was fetched or is in the slot for {@code seq}, without searching the rest of the log. */
-    private @Nullable Batch near(long seq, Digest digest) {
+    private @Nullable Batch findInSlotOrFetched(long seq, Digest digest) {
         if (digest.equals(NewViewPlan.NULL_DIGEST)) {
             return Batch.NULL;
         }
         Slot slot = state.log.find(seq);
-        return slot != null && slot.has(digest) ? slot.batch(digest) : fetched.get(digest);
+        return slot != null && slot.hasBatch(digest) ? slot.batch(digest) : fetched.get(digest);
     }
 
-    private boolean isNear(long seq, Digest digest) {
+    private boolean isInSlotOrFetched(long seq, Digest digest) {
         Slot slot = state.log.find(seq);
         return digest.equals(NewViewPlan.NULL_DIGEST)
-                || (slot != null && slot.has(digest))
+                || (slot != null && slot.hasBatch(digest))
                 || fetched.containsKey(digest);
     }
 
-    /** Returns a batch that must not be {@link #missing}. */
-    Batch held(long seq, Digest digest) {
-        Batch near = near(seq, digest);
-        Batch batch = near != null ? near : state.log.batch(digest);
-        return InvariantViolation.present(batch, "a batch of the new view is missing");
+    /** Returns a batch that must not be {@link #missingBatches}. */
+    Batch requireBatch(long seq, Digest digest) {
+        Batch near = findInSlotOrFetched(seq, digest);
+        Batch batch = near != null ? near : state.log.findBatch(digest);
+        return InvariantViolation.checkNotNull(batch, "a batch of the new view is missing");
     }
 
     /**
      * Returns the digests of the missing batches that {@code plan} re-proposes above {@code floor}. A backup needs no
      * batch below its own stable checkpoint. The new primary needs all of them, because it proposes them itself.
      */
-    Map<Digest, Long> missing(NewViewPlan plan, long floor) {
+    Map<Digest, Long> missingBatches(NewViewPlan plan, long floor) {
         TreeMap<Digest, Long> missing = new TreeMap<>();
         for (long seq = Math.max(plan.minSeq(), floor) + 1; seq <= plan.maxSeq(); seq++) {
-            if (!isNear(seq, plan.digest(seq))) {
+            if (!isInSlotOrFetched(seq, plan.digest(seq))) {
                 missing.put(plan.digest(seq), seq);
             }
         }
         if (!missing.isEmpty()) {
             // Search the log once for all digests, because this method runs again for every batch that arrives.
-            state.log.removeAvailable(missing.keySet());
+            state.log.removeAvailableFrom(missing.keySet());
         }
         return missing;
     }
 
     /** Requests each missing batch from the replicas that prepared it. Later rounds choose among all peers. */
     void fetch(Map<Digest, Long> missing, List<Signed<ViewChange>> viewChanges, Effects out) {
-        BatchQuestions questions = new BatchQuestions(state, rounds);
+        BatchFetchRound questions = new BatchFetchRound(state, rounds);
         for (Digest digest : missing.keySet()) {
-            List<Integer> holders = holders(digest, viewChanges);
-            questions.ask(digest, holders.isEmpty() || rounds > 0 ? others() : holders);
+            List<Integer> holders = peersThatPrepared(digest, viewChanges);
+            questions.add(digest, holders.isEmpty() || rounds > 0 ? allPeers() : holders);
         }
-        asked.clear();
-        bytesSinceAsked = 0;
+        requested.clear();
+        bytesSinceRequest = 0;
         // Each round starts where the previous one ended, so that unavailable batches do not block the rest.
-        asked.addAll(questions.send(Limits.FETCH_BATCHES_MAX, (long) rounds * Limits.FETCH_BATCHES_MAX, out));
+        requested.addAll(questions.send(Limits.FETCH_BATCHES_MAX, (long) rounds * Limits.FETCH_BATCHES_MAX, out));
     }
 
-    private List<Integer> holders(Digest digest, List<Signed<ViewChange>> viewChanges) {
+    private List<Integer> peersThatPrepared(Digest digest, List<Signed<ViewChange>> viewChanges) {
         List<Integer> holders = new ArrayList<>();
         for (Signed<ViewChange> vote : viewChanges) {
             boolean holds = vote.statement().prepared().stream()
@@ -113,7 +113,7 @@ final class NewViewBatches {
         return holders;
     }
 
-    private List<Integer> others() {
+    private List<Integer> allPeers() {
         List<Integer> others = new ArrayList<>();
         for (int replica : state.members.ids()) {
             if (replica != state.self) {
@@ -129,11 +129,11 @@ final class NewViewBatches {
      * status intervals. At most one request per peer is outstanding, for at most {@link Limits#FETCH_BATCHES_MAX}
      * batches.
      */
-    boolean keep(Digest digest, Batch batch) {
+    boolean addFetched(Digest digest, Batch batch) {
         fetched.put(digest, batch);
-        asked.remove(digest);
-        bytesSinceAsked += LogSize.bytes(batch);
-        return asked.isEmpty() || bytesSinceAsked >= AnswerQuota.BYTES_MAX;
+        requested.remove(digest);
+        bytesSinceRequest += LogSize.bytes(batch);
+        return requested.isEmpty() || bytesSinceRequest >= ResponseQuota.BURST_BYTES;
     }
 
     /**
@@ -141,18 +141,18 @@ final class NewViewBatches {
      * tried.
      */
     void nextRound() {
-        rounds += asked.isEmpty() ? 0 : 1;
+        rounds += requested.isEmpty() ? 0 : 1;
     }
 
     /** Resets the requests for a different target view, which may need other batches. Fetched batches are retained. */
-    void forgetQuestions() {
-        asked.clear();
+    void resetRequests() {
+        requested.clear();
         rounds = 0;
     }
 
     /** Discards everything once a view is entered. */
     void clear() {
         fetched.clear();
-        forgetQuestions();
+        resetRequests();
     }
 }

@@ -33,18 +33,18 @@ final class NewViewTimer {
         return sinceTick != STOPPED;
     }
 
-    private long patienceTicks() {
+    private long timeoutTicks() {
         return state.progress.timeoutTicks(state.parameters.viewChangeTimeoutMillis());
     }
 
     /** Returns the reason to abandon the requested view, or null to keep waiting. */
     @Nullable
-    String expired() {
+    String expiryReason() {
         if (!isRunning()) {
             return null;
         }
         long waitedTicks = state.tick() - sinceTick;
-        boolean silent = waitedTicks >= patienceTicks();
+        boolean silent = waitedTicks >= timeoutTicks();
         boolean gone = state.primary() != state.self
                 && state.connections.hasTimedOut(state.primary())
                 && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis());
@@ -57,7 +57,7 @@ final class NewViewTimer {
     /** Returns the timer for monitoring, or empty if it is stopped. */
     Optional<ReplicaReport.Timer> timer() {
         return isRunning()
-                ? Optional.of(new ReplicaReport.Timer(ReplicaReport.Awaited.NEW_VIEW, sinceTick, patienceTicks()))
+                ? Optional.of(new ReplicaReport.Timer(ReplicaReport.TimerKind.NEW_VIEW, sinceTick, timeoutTicks()))
                 : Optional.empty();
     }
 }

@@ -19,8 +19,8 @@ import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.checkpoint.Checkpoints;
-import io.pbft.replica.core.monitor.LoneVotes;
-import io.pbft.replica.core.monitor.PrimaryWatch;
+import io.pbft.replica.core.monitor.LoneViewChanges;
+import io.pbft.replica.core.monitor.PrimaryMonitor;
 import io.pbft.replica.core.ordering.Agreement;
 import io.pbft.replica.core.ordering.DeferredProposals;
 import io.pbft.replica.core.ordering.Proposer;
@@ -38,48 +38,48 @@ import org.jspecify.annotations.Nullable;
  * Implements view changes (OSDI'99, section 4.4; TOCS'02, section 2.3.5). It leaves the current view, collects the
  * peers' VIEW-CHANGEs, computes the initial proposals of the next view and enters it. Not thread-safe.
  *
- * <p>{@link PrimaryWatch} decides when to leave a view, and {@link NewViewTimer} decides when to abandon a view that
+ * <p>{@link PrimaryMonitor} decides when to leave a view, and {@link NewViewTimer} decides when to abandon a view that
  * does not start. The request timer does not run during a view change. {@link NewViewBatches} fetches the batches that
  * the next view needs.
  */
 public final class ViewChanger {
-    private record Waiting(Signed<NewView> newView, NewViewPlan plan) {}
+    private record PendingView(Signed<NewView> newView, NewViewPlan plan) {}
 
     private final ReplicaState state;
     private final Agreement agreement;
     private final Proposer proposer;
-    private final DeferredProposals deferred;
+    private final DeferredProposals deferredProposals;
     private final Checkpoints checkpoints;
 
     /** The VIEW-CHANGE with the highest view from each replica, including this one. */
-    private final TreeMap<Integer, Signed<ViewChange>> latest = new TreeMap<>();
+    private final TreeMap<Integer, Signed<ViewChange>> latestViewChanges = new TreeMap<>();
 
     /** A NEW-VIEW whose batches are still being fetched, or null. */
-    private @Nullable Waiting waiting;
+    private @Nullable PendingView pendingView;
 
     private final NewViewBatches newViewBatches;
     private final NewViewTimer newViewTimer;
-    private final PrimaryWatch watch;
-    private final LoneVotes loneVotes;
+    private final PrimaryMonitor primaryMonitor;
+    private final LoneViewChanges loneViewChanges;
     private final RequestForwarder forwarder;
-    private boolean leading;
+    private boolean newViewSent;
 
     public ViewChanger(
             ReplicaState state,
             Agreement agreement,
             Proposer proposer,
-            DeferredProposals deferred,
+            DeferredProposals deferredProposals,
             Checkpoints checkpoints,
-            PrimaryWatch watch,
-            LoneVotes loneVotes,
+            PrimaryMonitor primaryMonitor,
+            LoneViewChanges loneViewChanges,
             RequestForwarder forwarder) {
         this.state = state;
         this.agreement = agreement;
         this.proposer = proposer;
-        this.deferred = deferred;
+        this.deferredProposals = deferredProposals;
         this.checkpoints = checkpoints;
-        this.watch = watch;
-        this.loneVotes = loneVotes;
+        this.primaryMonitor = primaryMonitor;
+        this.loneViewChanges = loneViewChanges;
         this.forwarder = forwarder;
         this.newViewBatches = new NewViewBatches(state);
         this.newViewTimer = new NewViewTimer(state);
@@ -90,31 +90,31 @@ public final class ViewChanger {
         int sender = viewChange.replica();
         boolean current = viewChange.view() == state.view() && !state.isNormal();
         if (viewChange.view() <= state.view() && !current) {
-            state.ignore(IgnoreReason.VIEW_CHANGE_OUTDATED);
+            state.countIgnored(IgnoreReason.VIEW_CHANGE_OUTDATED);
             return;
         }
-        Signed<ViewChange> earlier = latest.get(sender);
+        Signed<ViewChange> earlier = latestViewChanges.get(sender);
         if (earlier != null && earlier.statement().view() >= viewChange.view()) {
             if (earlier.statement().view() == viewChange.view()
                     && !earlier.statement().equals(viewChange)) {
                 state.reportEquivocation(earlier, vote, out);
             } else {
-                state.ignore(IgnoreReason.VIEW_CHANGE_DUPLICATE);
+                state.countIgnored(IgnoreReason.VIEW_CHANGE_DUPLICATE);
             }
             return;
         }
-        latest.put(sender, vote);
-        followPrimary(out);
-        joinOthers(out);
-        advance(viewChange.view(), out);
+        latestViewChanges.put(sender, vote);
+        followResigningPrimary(out);
+        joinLaterView(out);
+        advanceViewChange(viewChange.view(), out);
     }
 
     /**
      * Follows a primary that has left its own view, since it will order nothing more there. Its VIEW-CHANGE is
      * rebroadcast, so that replicas that did not receive it follow too.
      */
-    private void followPrimary(Effects out) {
-        Signed<ViewChange> vote = latest.get(state.primary());
+    private void followResigningPrimary(Effects out) {
+        Signed<ViewChange> vote = latestViewChanges.get(state.primary());
         if (state.isNormal()
                 && !state.isPrimary()
                 && vote != null
@@ -128,17 +128,17 @@ public final class ViewChanger {
      * Joins the smallest later view if f + 1 peers request later views, because one of them is correct (OSDI'99,
      * section 4.5.2).
      */
-    private void joinOthers(Effects out) {
+    private void joinLaterView(Effects out) {
         int count = 0;
         long smallest = Long.MAX_VALUE;
-        for (Signed<ViewChange> vote : latest.values()) {
+        for (Signed<ViewChange> vote : latestViewChanges.values()) {
             if (vote.statement().view() > state.view() && vote.statement().replica() != state.self) {
                 count++;
                 smallest = Math.min(smallest, vote.statement().view());
             }
         }
         if (count >= state.quorum.weak() && !state.isRejoining()) {
-            state.note(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted(), "view " + Era.text(smallest));
+            state.reportEvent(out, CoreEvent.JOINED_VIEW_CHANGE, state.lastExecuted(), "view " + Era.text(smallest));
             leaveView(smallest, "f + 1 replicas requested a later view", out);
         }
     }
@@ -147,7 +147,7 @@ public final class ViewChanger {
      * Leaves the view if this restarted primary may have proposed batches above {@code last} before it crashed. If it
      * continued, it could propose different batches for the same sequence numbers.
      */
-    public void resign(long last, Effects out) {
+    public void resignIfProposalsLost(long last, Effects out) {
         if (state.mayHaveProposedBeyond(last)) {
             leaveView(state.view() + 1, "the primary restarted and may have lost some of its proposals", out);
         }
@@ -157,7 +157,7 @@ public final class ViewChanger {
      * Hands over the view before the primary shuts down. The backups follow immediately instead of waiting for a
      * timeout.
      */
-    public void stopping(Effects out) {
+    public void onShutdownRequested(Effects out) {
         if (state.isNormal() && state.isPrimary()) {
             leaveView(state.view() + 1, "the primary is shutting down", out);
         }
@@ -166,16 +166,16 @@ public final class ViewChanger {
     /** Leaves the current view for {@code target}. The replica never votes in a lower view afterwards. */
     void leaveView(long target, String reason, Effects out) {
         state.startViewChange(target, reason, out);
-        if (waiting == null || waiting.newView().statement().view() < target) {
-            waiting = null;
-            newViewBatches.forgetQuestions();
+        if (pendingView == null || pendingView.newView().statement().view() < target) {
+            pendingView = null;
+            newViewBatches.resetRequests();
         }
         newViewTimer.stop();
-        leading = false;
-        out.add(new Effect.Bind(leaving(target)));
+        newViewSent = false;
+        out.add(new Effect.JournalAndSend(buildViewChange(target)));
     }
 
-    private Promise.LeaveView leaving(long target) {
+    private Promise.SendViewChange buildViewChange(long target) {
         List<PreparedCertificate> prepared = new ArrayList<>();
         for (Slot slot : state.log.slots()) {
             PreparedCertificate certificate = slot.prepared();
@@ -183,7 +183,7 @@ public final class ViewChanger {
                 prepared.add(certificate);
             }
         }
-        return new Promise.LeaveView(new ViewChange(target, state.stableCheckpoint(), prepared, state.self));
+        return new Promise.SendViewChange(new ViewChange(target, state.stableCheckpoint(), prepared, state.self));
     }
 
     /**
@@ -191,16 +191,16 @@ public final class ViewChanger {
      * replica is its primary. A VIEW-CHANGE for a later view adds nothing to V and must not trigger the same batch
      * fetches again.
      */
-    private void advance(long view, Effects out) {
+    private void advanceViewChange(long view, Effects out) {
         if (state.status() != ReplicaReport.Status.VIEW_CHANGE) {
             return;
         }
         // The timer also runs while a NEW-VIEW is waiting for its batches, because they may never arrive.
-        if (!newViewTimer.isRunning() && quorumLeft()) {
+        if (!newViewTimer.isRunning() && hasViewChangeQuorum()) {
             newViewTimer.start();
         }
-        if (waiting == null && view == state.view()) {
-            lead(out);
+        if (pendingView == null && view == state.view()) {
+            trySendNewView(out);
         }
     }
 
@@ -209,9 +209,9 @@ public final class ViewChanger {
      * resends only its VIEW-CHANGE for the next view. If that did not count, slower replicas could wait without a timer
      * and never follow.
      */
-    private boolean quorumLeft() {
+    private boolean hasViewChangeQuorum() {
         int count = 0;
-        for (Signed<ViewChange> vote : latest.values()) {
+        for (Signed<ViewChange> vote : latestViewChanges.values()) {
             if (vote.statement().view() >= state.view()) {
                 count++;
             }
@@ -220,28 +220,28 @@ public final class ViewChanger {
     }
 
     /** Returns V for the view that this replica is about to lead, or null if it has no such view or no quorum yet. */
-    private @Nullable NewViewChoice choice() {
-        if (state.status() != ReplicaReport.Status.VIEW_CHANGE || state.primary() != state.self || leading) {
+    private @Nullable NewViewQuorum chooseQuorum() {
+        if (state.status() != ReplicaReport.Status.VIEW_CHANGE || state.primary() != state.self || newViewSent) {
             return null;
         }
         List<Signed<ViewChange>> matching = new ArrayList<>();
-        for (Signed<ViewChange> vote : latest.values()) {
+        for (Signed<ViewChange> vote : latestViewChanges.values()) {
             if (vote.statement().view() == state.view()) {
                 matching.add(vote);
             }
         }
-        return NewViewChoice.among(matching, state, newViewBatches);
+        return NewViewQuorum.choose(matching, state, newViewBatches);
     }
 
     /** Sends the NEW-VIEW if this replica is the new primary, or fetches the batches that it needs first. */
-    private void lead(Effects out) {
-        NewViewChoice choice = choice();
+    private void trySendNewView(Effects out) {
+        NewViewQuorum choice = chooseQuorum();
         if (choice == null) {
             return;
         }
         List<Signed<ViewChange>> viewChanges = choice.viewChanges();
-        if (!choice.missing().isEmpty()) {
-            newViewBatches.fetch(choice.missing(), viewChanges, out);
+        if (!choice.missingBatches().isEmpty()) {
+            newViewBatches.fetch(choice.missingBatches(), viewChanges, out);
             return;
         }
         NewViewPlan plan = NewViewPlan.of(viewChanges, NewViewPlan.NULL_DIGEST);
@@ -250,36 +250,37 @@ public final class ViewChanger {
         for (long seq = plan.minSeq() + 1; seq <= plan.maxSeq(); seq++) {
             Digest digest = plan.digest(seq);
             proposals.add(new PrePrepare(state.view(), seq, digest, state.self));
-            batches.add(newViewBatches.held(seq, digest));
+            batches.add(newViewBatches.requireBatch(seq, digest));
             if (digest.equals(NewViewPlan.NULL_DIGEST)) {
-                state.note(out, CoreEvent.NULL_REQUEST_PROPOSED, seq, "no batch was prepared at this sequence number");
+                state.reportEvent(
+                        out, CoreEvent.NULL_REQUEST_PROPOSED, seq, "no batch was prepared at this sequence number");
             }
         }
-        leading = true;
-        out.add(new Effect.Bind(new Promise.LeadView(state.view(), viewChanges, proposals, batches)));
+        newViewSent = true;
+        out.add(new Effect.JournalAndSend(new Promise.SendNewView(state.view(), viewChanges, proposals, batches)));
     }
 
     public void onNewView(Signed<NewView> message, Effects out) {
         NewView newView = message.statement();
         boolean wanted = newView.view() > state.view()
                 || (newView.view() == state.view() && state.status() == ReplicaReport.Status.VIEW_CHANGE);
-        Signed<NewView> accepted = accepted(newView.view());
+        Signed<NewView> accepted = acceptedNewView(newView.view());
         if (accepted != null && !accepted.statement().equals(newView)) {
             state.reportEquivocation(accepted, message, out);
             return;
         }
         if (!wanted) {
-            state.ignore(IgnoreReason.NEW_VIEW_OUTDATED);
+            state.countIgnored(IgnoreReason.NEW_VIEW_OUTDATED);
             return;
         }
-        if (waiting != null && waiting.newView().statement().view() >= newView.view()) {
-            state.ignore(IgnoreReason.NEW_VIEW_DUPLICATE);
+        if (pendingView != null && pendingView.newView().statement().view() >= newView.view()) {
+            state.countIgnored(IgnoreReason.NEW_VIEW_DUPLICATE);
             return;
         }
         NewViewPlan plan = NewViewPlan.of(newView.viewChanges(), NewViewPlan.NULL_DIGEST);
-        if (!proposes(newView, plan)) {
-            state.ignore(IgnoreReason.NEW_VIEW_INVALID);
-            state.note(
+        if (!matchesPlan(newView, plan)) {
+            state.countIgnored(IgnoreReason.NEW_VIEW_INVALID);
+            state.reportEvent(
                     out,
                     CoreEvent.PRIMARY_SUSPECTED,
                     state.lastExecuted(),
@@ -289,14 +290,14 @@ public final class ViewChanger {
             }
             return;
         }
-        waiting = new Waiting(message, plan);
+        pendingView = new PendingView(message, plan);
         enterWhenComplete(out);
     }
 
     /** Returns the NEW-VIEW that started {@code view} locally or will start it once its batches arrive, or null. */
-    private @Nullable Signed<NewView> accepted(long view) {
-        if (waiting != null && waiting.newView().statement().view() == view) {
-            return waiting.newView();
+    private @Nullable Signed<NewView> acceptedNewView(long view) {
+        if (pendingView != null && pendingView.newView().statement().view() == view) {
+            return pendingView.newView();
         }
         Signed<NewView> begun = state.newView();
         return begun != null && begun.statement().view() == view ? begun : null;
@@ -306,7 +307,7 @@ public final class ViewChanger {
      * Returns whether the set O of a NEW-VIEW follows from its set V. Every replica recomputes it (OSDI'99, section
      * 4.4).
      */
-    private static boolean proposes(NewView newView, NewViewPlan plan) {
+    private static boolean matchesPlan(NewView newView, NewViewPlan plan) {
         if (newView.proposals().size() != plan.digests().size()) {
             return false;
         }
@@ -324,38 +325,38 @@ public final class ViewChanger {
     }
 
     private void enterWhenComplete(Effects out) {
-        Waiting candidate = waiting;
+        PendingView candidate = pendingView;
         if (candidate == null) {
             return;
         }
-        Map<Digest, Long> missing = newViewBatches.missing(candidate.plan(), state.lowWaterMark());
+        Map<Digest, Long> missing = newViewBatches.missingBatches(candidate.plan(), state.lowWaterMark());
         if (!missing.isEmpty()) {
             newViewBatches.fetch(missing, candidate.newView().statement().viewChanges(), out);
             return;
         }
-        waiting = null;
+        pendingView = null;
         enterView(candidate, out);
     }
 
-    private void enterView(Waiting entered, Effects out) {
+    private void enterView(PendingView entered, Effects out) {
         NewView newView = entered.newView().statement();
         NewViewPlan plan = entered.plan();
         TreeMap<Long, Batch> batches = new TreeMap<>();
         // The replica does not vote again at or below its own stable checkpoint.
         for (long seq = Math.max(plan.minSeq(), state.lowWaterMark()) + 1; seq <= plan.maxSeq(); seq++) {
-            batches.put(seq, newViewBatches.held(seq, plan.digest(seq)));
+            batches.put(seq, newViewBatches.requireBatch(seq, plan.digest(seq)));
         }
         boolean rejoining = state.isRejoining();
         state.enterView(entered.newView(), out);
-        state.note(out, CoreEvent.VIEW_ENTERED, plan.maxSeq(), "from " + plan.minSeq());
+        state.reportEvent(out, CoreEvent.VIEW_ENTERED, plan.maxSeq(), "from " + plan.minSeq());
         if (newView.replica() != state.self) {
-            out.add(new Effect.Bind(new Promise.EnterView(entered.newView())));
+            out.add(new Effect.JournalAndSend(new Promise.EnterView(entered.newView())));
         }
         checkpoints.adopt(plan.stable(), out);
-        state.queue.viewBegins(state.tick());
+        state.queue.onViewStarted(state.tick());
         requeueDropped(plan);
         proposer.startView(Math.max(plan.maxSeq(), state.lowWaterMark()));
-        deferred.clear();
+        deferredProposals.clear();
         for (Signed<PrePrepare> prePrepare : newView.proposals()) {
             long seq = prePrepare.statement().seq();
             Batch batch = batches.get(seq);
@@ -364,13 +365,13 @@ public final class ViewChanger {
             }
         }
         state.log.discardEarlierProposals();
-        latest.values().removeIf(vote -> vote.statement().view() <= state.view());
+        latestViewChanges.values().removeIf(vote -> vote.statement().view() <= state.view());
         newViewBatches.clear();
-        leading = false;
+        newViewSent = false;
         newViewTimer.stop();
-        watch.viewBegins();
-        forwarder.handOver(out);
-        followPrimary(out);
+        primaryMonitor.onViewStarted();
+        forwarder.forwardToNewPrimary(out);
+        followResigningPrimary(out);
     }
 
     /** Requeues the requests that an earlier view proposed and the new view does not. */
@@ -386,7 +387,8 @@ public final class ViewChanger {
             Batch batch = slot.proposal(accepted).batch();
             for (int i = 0; i < batch.requests().size(); i++) {
                 Signed<Request> request = batch.requests().get(i);
-                if (state.registry.admits(slot.seq, batch, i) && !state.clients.settled(request.statement())) {
+                if (state.registry.isSignedWithCurrentKey(slot.seq, batch, i)
+                        && !state.clientTable.isSettled(request.statement())) {
                     // Compact the request, because it may outlive the rest of its batch by a long time.
                     state.queue.offer(new Signed<>(request.statement().compact(), request.signature()), state.tick());
                 }
@@ -395,21 +397,21 @@ public final class ViewChanger {
     }
 
     /** Returns the batches that this replica still needs in order to enter or lead the next view. */
-    private Map<Digest, Long> missing() {
-        if (waiting != null) {
-            return newViewBatches.missing(waiting.plan(), state.lowWaterMark());
+    private Map<Digest, Long> missingBatches() {
+        if (pendingView != null) {
+            return newViewBatches.missingBatches(pendingView.plan(), state.lowWaterMark());
         }
-        NewViewChoice choice = choice();
-        return choice == null ? new TreeMap<>() : choice.missing();
+        NewViewQuorum choice = chooseQuorum();
+        return choice == null ? new TreeMap<>() : choice.missingBatches();
     }
 
     /** Handles a fetched batch and returns whether the pending view needed it. */
-    public boolean offer(Digest digest, Batch batch, Effects out) {
-        if (!missing().containsKey(digest)) {
+    public boolean offerBatch(Digest digest, Batch batch, Effects out) {
+        if (!missingBatches().containsKey(digest)) {
             return false;
         }
-        state.note(out, CoreEvent.BATCH_FETCHED, state.lastExecuted(), digest.toString());
-        if (newViewBatches.keep(digest, batch) || missing().isEmpty()) {
+        state.reportEvent(out, CoreEvent.BATCH_FETCHED, state.lastExecuted(), digest.toString());
+        if (newViewBatches.addFetched(digest, batch) || missingBatches().isEmpty()) {
             // Continue with the peers that are responding.
             resumePendingView(out);
         }
@@ -418,15 +420,15 @@ public final class ViewChanger {
 
     /** Enters or leads the pending view, or requests the batches that are still missing. */
     private void resumePendingView(Effects out) {
-        if (waiting != null) {
+        if (pendingView != null) {
             enterWhenComplete(out);
         } else {
-            lead(out);
+            trySendNewView(out);
         }
     }
 
     public void tick(Effects out) {
-        loneVotes.tick(out);
+        loneViewChanges.tick(out);
         switch (state.status()) {
             case NORMAL -> watchPrimary(out);
             case VIEW_CHANGE -> watchViewChange(out);
@@ -437,11 +439,11 @@ public final class ViewChanger {
     }
 
     private void watchPrimary(Effects out) {
-        String reason = watch.tick();
+        String reason = primaryMonitor.tick();
         if (reason != null) {
-            state.note(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted(), reason);
+            state.reportEvent(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted(), reason);
             leaveView(state.view() + 1, reason, out);
-        } else if (loneVotes.isFollowed()) {
+        } else if (loneViewChanges.tryResignForPeer()) {
             leaveView(state.view() + 1, "following a replica that left the view alone, so that it can vote again", out);
         }
     }
@@ -449,26 +451,27 @@ public final class ViewChanger {
     /** Returns the running timer, for monitoring. */
     public Optional<ReplicaReport.Timer> timer() {
         return switch (state.status()) {
-            case NORMAL -> watch.timer();
+            case NORMAL -> primaryMonitor.timer();
             case VIEW_CHANGE -> newViewTimer.timer();
             case REJOINING, JOINING -> Optional.empty();
         };
     }
 
     private void watchViewChange(Effects out) {
-        String reason = newViewTimer.expired();
+        String reason = newViewTimer.expiryReason();
         if (reason != null) {
-            state.note(out, CoreEvent.VIEW_CHANGE_TIMED_OUT, state.lastExecuted(), "view " + Era.text(state.view()));
+            state.reportEvent(
+                    out, CoreEvent.VIEW_CHANGE_TIMED_OUT, state.lastExecuted(), "view " + Era.text(state.view()));
             leaveView(state.view() + 1, reason, out);
         }
     }
 
     /** Resends the messages that the view change still needs, so that a lost VIEW-CHANGE cannot stall it. */
-    public void repeatOpen(Effects out) {
-        Signed<ViewChange> own = latest.get(state.self);
+    public void resendViewChange(Effects out) {
+        Signed<ViewChange> own = latestViewChanges.get(state.self);
         if (own != null && state.status() == ReplicaReport.Status.VIEW_CHANGE) {
             out.add(new Effect.Broadcast(own));
-            Signed<ViewChange> former = latest.get(state.members.primary(state.view() - 1));
+            Signed<ViewChange> former = latestViewChanges.get(state.members.primary(state.view() - 1));
             if (former != null && !former.equals(own) && former.statement().view() == state.view()) {
                 // Relay the old primary's VIEW-CHANGE. A backup that missed it would keep waiting for that primary.
                 out.add(new Effect.Broadcast(former));
@@ -479,8 +482,8 @@ public final class ViewChanger {
     }
 
     /** Returns a batch that was fetched for a pending view, or null. */
-    public @Nullable Batch fetched(Digest digest) {
-        return newViewBatches.fetched(digest);
+    public @Nullable Batch fetchedBatch(Digest digest) {
+        return newViewBatches.fetchedBatch(digest);
     }
 
     public void recover(Recovered recovered, Effects out) {
@@ -490,7 +493,7 @@ public final class ViewChanger {
         }
         Signed<ViewChange> viewChange = recovered.viewChange().orElse(null);
         if (viewChange != null && viewChange.statement().view() > state.view()) {
-            latest.put(state.self, viewChange);
+            latestViewChanges.put(state.self, viewChange);
             // If the journal may be incomplete, the replica must not vote, not even in a view change.
             if (!state.isRejoining()) {
                 state.startViewChange(viewChange.statement().view(), "restored from the journal", out);
@@ -502,9 +505,9 @@ public final class ViewChanger {
      * Ends rejoining. The replica resumes voting in its current view, unless its journal shows that it had left that
      * view.
      */
-    public void voteAgain(Effects out) {
+    public void resumeVoting(Effects out) {
         String reason = "caught up past every sequence number that it may have voted on";
-        Signed<ViewChange> own = latest.get(state.self);
+        Signed<ViewChange> own = latestViewChanges.get(state.self);
         if (own != null && own.statement().view() > state.view()) {
             long view = own.statement().view();
             if (state.members.primary(view) == state.self) {
@@ -512,20 +515,20 @@ public final class ViewChanger {
                 // this promise before the status changes, because once the rejoin marker is deleted, only the journal
                 // prevents the replica from leading that view again.
                 view++;
-                out.add(new Effect.Bind(leaving(view)));
+                out.add(new Effect.JournalAndSend(buildViewChange(view)));
             }
-            if (waiting != null && waiting.newView().statement().view() < view) {
-                waiting = null;
-                newViewBatches.forgetQuestions();
+            if (pendingView != null && pendingView.newView().statement().view() < view) {
+                pendingView = null;
+                newViewBatches.resetRequests();
             }
             state.finishRejoining(view, reason, out);
         } else {
             state.finishRejoining(state.view(), reason, out);
-            resign(Math.max(proposer.lastAssigned(), state.lastExecuted()), out);
+            resignIfProposalsLost(Math.max(proposer.lastAssigned(), state.lastExecuted()), out);
         }
         // Re-evaluate the VIEW-CHANGEs that arrived while this replica could not vote, because duplicates are ignored.
-        followPrimary(out);
-        joinOthers(out);
-        advance(state.view(), out);
+        followResigningPrimary(out);
+        joinLaterView(out);
+        advanceViewChange(state.view(), out);
     }
 }

@@ -9,8 +9,8 @@ import io.pbft.protocol.ConfigException;
 import io.pbft.protocol.wire.Addresses;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
-import io.pbft.replica.server.doctor.ClusterPicture;
-import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.doctor.ClusterHealth;
+import io.pbft.replica.server.status.HealthReport;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -52,13 +52,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class AdminEndpoint implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AdminEndpoint.class);
-    private static final Set<String> HOSTS = Set.of("127.0.0.1", "localhost", "[::1]");
+    private static final Set<String> LOOPBACK_HOSTS = Set.of("127.0.0.1", "localhost", "[::1]");
     private static final int BACKLOG = 64;
     static final int CONCURRENT_REQUESTS_MAX = 32;
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    private static final String TEXT = "text/plain; charset=utf-8";
+    private static final String TEXT_CONTENT_TYPE = "text/plain; charset=utf-8";
 
     /** The loopback server comes first. */
     private final List<HttpServer> servers;
@@ -73,8 +73,8 @@ public final class AdminEndpoint implements AutoCloseable {
     public record Sources(
             Supplier<ReplicaStatus> status,
             Supplier<String> metrics,
-            Supplier<ReplicaNews> news,
-            Supplier<ClusterPicture> cluster,
+            Supplier<HealthReport> healthReport,
+            Supplier<ClusterHealth> cluster,
             Supplier<CertifiedCheckpoint> checkpoint,
             Supplier<JsonNode> activity) {}
 
@@ -96,7 +96,7 @@ public final class AdminEndpoint implements AutoCloseable {
         try {
             endpoint.listen(new InetSocketAddress(InetAddress.getByName("127.0.0.1"), 0), true, sources);
             if (besides.isPresent()) {
-                endpoint.listenBesides(besides.get(), sources);
+                endpoint.listenOnConfiguredAddress(besides.get(), sources);
             }
             write(file, new Address(pid, endpoint.port()));
         } catch (IOException | RuntimeException e) {
@@ -106,7 +106,7 @@ public final class AdminEndpoint implements AutoCloseable {
         return endpoint;
     }
 
-    private void listenBesides(InetSocketAddress address, Sources sources) {
+    private void listenOnConfiguredAddress(InetSocketAddress address, Sources sources) {
         try {
             listen(new InetSocketAddress(address.getHostString(), address.getPort()), false, sources);
         } catch (IOException | UnresolvedAddressException e) {
@@ -143,7 +143,7 @@ public final class AdminEndpoint implements AutoCloseable {
                 server,
                 loopback,
                 "/health/ready",
-                () -> health(sources.news().get().notReady(), "ready"));
+                () -> health(sources.healthReport().get().notReady(), "ready"));
         route(server, loopback, "/ui", () -> ok("text/html; charset=utf-8", page()));
         if (!loopback) {
             route(server, false, "/", () -> ok("text/html; charset=utf-8", page()));
@@ -151,22 +151,22 @@ public final class AdminEndpoint implements AutoCloseable {
         server.start();
     }
 
-    private static void route(HttpServer server, boolean loopback, String path, Body body) {
-        server.createContext(path, exchange -> answer(exchange, loopback, path, body));
+    private static void route(HttpServer server, boolean loopback, String path, ResponseBuilder body) {
+        server.createContext(path, exchange -> handleRequest(exchange, loopback, path, body));
     }
 
-    private static Body json(Supplier<?> source) {
+    private static ResponseBuilder json(Supplier<?> source) {
         return () -> ok("application/json", JSON.writeValueAsBytes(source.get()));
     }
 
-    private static Content ok(String type, byte[] bytes) {
-        return new Content(200, type, Bytes.wrap(bytes));
+    private static Response ok(String type, byte[] bytes) {
+        return new Response(200, type, Bytes.wrap(bytes));
     }
 
-    private static Content health(String problem, String word) {
+    private static Response health(String problem, String word) {
         return problem.isEmpty()
-                ? ok(TEXT, (word + "\n").getBytes(StandardCharsets.UTF_8))
-                : new Content(503, TEXT, Bytes.utf8("not " + word + ": " + problem + "\n"));
+                ? ok(TEXT_CONTENT_TYPE, (word + "\n").getBytes(StandardCharsets.UTF_8))
+                : new Response(503, TEXT_CONTENT_TYPE, Bytes.utf8("not " + word + ": " + problem + "\n"));
     }
 
     private static byte[] page() throws IOException {
@@ -183,7 +183,7 @@ public final class AdminEndpoint implements AutoCloseable {
      *
      * @throws IOException if the file is malformed or missing, as it is when the replica is not running
      */
-    public static Address locate(Path file) throws IOException {
+    public static Address readAddress(Path file) throws IOException {
         return JSON.readValue(Files.readAllBytes(file), Address.class);
     }
 
@@ -203,16 +203,17 @@ public final class AdminEndpoint implements AutoCloseable {
     }
 
     /** Builds a response. */
-    private interface Body {
-        Content make() throws IOException;
+    private interface ResponseBuilder {
+        Response build() throws IOException;
     }
 
-    private record Content(int code, String type, Bytes bytes) {}
+    private record Response(int code, String type, Bytes bytes) {}
 
-    private static void answer(HttpExchange exchange, boolean loopback, String path, Body body) throws IOException {
+    private static void handleRequest(HttpExchange exchange, boolean loopback, String path, ResponseBuilder body)
+            throws IOException {
         try (exchange) {
             String host = String.valueOf(exchange.getRequestHeaders().getFirst("Host"));
-            if (loopback && !HOSTS.contains(host.replaceFirst(":\\d+$", ""))) {
+            if (loopback && !LOOPBACK_HOSTS.contains(host.replaceFirst(":\\d+$", ""))) {
                 exchange.sendResponseHeaders(403, -1);
             } else if (!exchange.getRequestURI().getPath().equals(path)) {
                 exchange.sendResponseHeaders(404, -1);
@@ -225,16 +226,16 @@ public final class AdminEndpoint implements AutoCloseable {
         }
     }
 
-    private static Content render(String path, Body body) {
+    private static Response render(String path, ResponseBuilder body) {
         try {
-            return body.make();
+            return body.build();
         } catch (IOException | RuntimeException e) {
             LOG.error("Cannot build the response to {}", path, e);
-            return new Content(500, TEXT, Bytes.utf8("internal error; see the replica's log\n"));
+            return new Response(500, TEXT_CONTENT_TYPE, Bytes.utf8("internal error; see the replica's log\n"));
         }
     }
 
-    private static void send(HttpExchange exchange, Content content) throws IOException {
+    private static void send(HttpExchange exchange, Response content) throws IOException {
         int length = content.bytes().size();
         exchange.getResponseHeaders().set("Content-Type", content.type());
         exchange.getResponseHeaders().set("Cache-Control", "no-store");

@@ -21,9 +21,9 @@ import java.util.concurrent.TimeUnit;
  */
 final class AgreementTimer {
     /** Bounds the batches being tracked, because some never get a reply. It exceeds the largest window. */
-    private static final int OPEN_MAX = 2_048;
+    private static final int TRACKED_BATCHES_MAX = 2_048;
 
-    private final Map<Long, Long> begun = new ConcurrentSkipListMap<>();
+    private final Map<Long, Long> startNanosBySeq = new ConcurrentSkipListMap<>();
     private final Timer timer;
 
     AgreementTimer(MeterRegistry registry) {
@@ -43,13 +43,13 @@ final class AgreementTimer {
                 .register(registry);
     }
 
-    void leaves(Message message, long nanos) {
+    void onSent(Message message, long nanos) {
         if (message instanceof Proposal proposal) {
             begin(proposal.prePrepare().statement().seq(), nanos);
         } else if (message instanceof Signed<?> signed && signed.statement() instanceof Prepare prepare) {
             begin(prepare.seq(), nanos);
         } else if (message instanceof Reply reply && !reply.items().isEmpty()) {
-            Long since = begun.remove(reply.items().get(0).leaf().seq());
+            Long since = startNanosBySeq.remove(reply.items().get(0).leaf().seq());
             if (since != null) {
                 timer.record(nanos - since, TimeUnit.NANOSECONDS);
             }
@@ -65,9 +65,9 @@ final class AgreementTimer {
     }
 
     private void begin(long seq, long nanos) {
-        begun.putIfAbsent(seq, nanos);
-        if (begun.size() > OPEN_MAX) {
-            Iterator<Long> oldest = begun.keySet().iterator();
+        startNanosBySeq.putIfAbsent(seq, nanos);
+        if (startNanosBySeq.size() > TRACKED_BATCHES_MAX) {
+            Iterator<Long> oldest = startNanosBySeq.keySet().iterator();
             oldest.next();
             oldest.remove();
         }

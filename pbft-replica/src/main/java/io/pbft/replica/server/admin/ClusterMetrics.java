@@ -9,7 +9,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.replica.core.IgnoreReason;
-import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
 import java.util.List;
@@ -25,13 +25,13 @@ final class ClusterMetrics {
     private final MeterRegistry registry;
 
     /** A strong reference, because the registry references measured objects only weakly. */
-    private final ClusterWatch watch;
+    private final ClusterMonitor monitor;
 
-    private final Set<String> reasons = ConcurrentHashMap.newKeySet();
+    private final Set<String> registeredReasons = ConcurrentHashMap.newKeySet();
 
-    ClusterMetrics(MeterRegistry registry, ClusterConfig cluster, int self, ClusterWatch watch) {
+    ClusterMetrics(MeterRegistry registry, ClusterConfig cluster, int self, ClusterMonitor monitor) {
         this.registry = registry;
-        this.watch = watch;
+        this.monitor = monitor;
         Quorum quorum = cluster.quorum();
         // A removed replica knows only the previous cluster size, which would trigger false quorum alerts.
         gauge("pbft.replicas", "Number of replicas in the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
@@ -39,24 +39,27 @@ final class ClusterMetrics {
         gauge(
                 "pbft.ready",
                 "1 if the replica is connected to a quorum, caught up and voting",
-                w -> w.news().ready() ? 1 : 0);
+                w -> w.healthReport().ready() ? 1 : 0);
         gauge(
                 "pbft.peers.connected",
                 "Number of connected peers",
-                w -> w.news().status().connectedReplicas().size());
+                w -> w.healthReport().status().connectedReplicas().size());
         gauge(
                 "pbft.disk.free.bytes",
                 "Free space on the file system of the data directory",
-                w -> w.news().freeBytes());
+                w -> w.healthReport().freeBytes());
         for (String state : STATES) {
-            Gauge.builder("pbft.state", watch, w -> w.news().status().state().equals(state) ? 1 : 0)
+            Gauge.builder(
+                            "pbft.state",
+                            monitor,
+                            w -> w.healthReport().status().state().equals(state) ? 1 : 0)
                     .description("1 if the replica is in this state")
                     .tag("state", state)
                     .register(registry);
         }
         for (ClusterConfig.ReplicaInfo other : cluster.replicas()) {
             if (other.id() != self) {
-                Gauge.builder("pbft.clock.ahead.seconds", watch, w -> aheadMillis(w, other.id()) / 1_000.0)
+                Gauge.builder("pbft.clock.ahead.seconds", monitor, w -> clockOffsetMillis(w, other.id()) / 1_000.0)
                         .description("Offset by which the peer's clock is ahead of the local clock")
                         .tag("peer", Integer.toString(other.id()))
                         .register(registry);
@@ -66,7 +69,7 @@ final class ClusterMetrics {
         String configuration = Digest.of(Bytes.utf8(cluster.toJson())).toHex().substring(0, 16);
         Gauge.builder("pbft.build.info", () -> 1)
                 .description("Build version, Java version and configuration digest")
-                .tag("version", ClusterWatch.version())
+                .tag("version", ClusterMonitor.version())
                 .tag("java", Runtime.version().toString())
                 .tag("configuration", configuration)
                 .register(registry);
@@ -90,9 +93,9 @@ final class ClusterMetrics {
 
     /** Registers counters for newly seen reasons to ignore a message. Called before each scrape. */
     void refresh() {
-        for (String reason : watch.news().status().ignored().keySet()) {
-            if (reasons.add(reason)) {
-                FunctionCounter.builder("pbft.messages.ignored", watch, w -> ignored(w, reason))
+        for (String reason : monitor.healthReport().status().ignored().keySet()) {
+            if (registeredReasons.add(reason)) {
+                FunctionCounter.builder("pbft.messages.ignored", monitor, w -> ignoredCount(w, reason))
                         .description("Valid messages that had no effect")
                         .tag("reason", reason)
                         .tag("description", IgnoreReason.describe(reason))
@@ -101,23 +104,23 @@ final class ClusterMetrics {
         }
     }
 
-    private static boolean isRemoved(ClusterWatch watch) {
-        return watch.news().status().state().equals(Readiness.REMOVED);
+    private static boolean isRemoved(ClusterMonitor watch) {
+        return watch.healthReport().status().state().equals(Readiness.REMOVED);
     }
 
-    private static double aheadMillis(ClusterWatch watch, int replica) {
-        return watch.sightings().stream()
+    private static double clockOffsetMillis(ClusterMonitor watch, int replica) {
+        return watch.probeResults().stream()
                 .filter(sighting -> sighting.id() == replica)
-                .mapToLong(ProbeResult::surelyAheadMillis)
+                .mapToLong(ProbeResult::certainClockOffsetMillis)
                 .sum();
     }
 
-    private static double ignored(ClusterWatch watch, String reason) {
-        Map<String, Long> counts = watch.news().status().ignored();
+    private static double ignoredCount(ClusterMonitor watch, String reason) {
+        Map<String, Long> counts = watch.healthReport().status().ignored();
         return counts.getOrDefault(reason, 0L);
     }
 
-    private void gauge(String name, String description, java.util.function.ToDoubleFunction<ClusterWatch> value) {
-        Gauge.builder(name, watch, value).description(description).register(registry);
+    private void gauge(String name, String description, java.util.function.ToDoubleFunction<ClusterMonitor> value) {
+        Gauge.builder(name, monitor, value).description(description).register(registry);
     }
 }

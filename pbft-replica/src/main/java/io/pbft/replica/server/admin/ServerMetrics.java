@@ -19,9 +19,9 @@ import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.net.Admission;
-import io.pbft.replica.server.net.Counters;
 import io.pbft.replica.server.net.Inbox;
-import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.net.MessageCounters;
+import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.transport.Incident;
 import io.pbft.transport.TransportStats;
 import java.util.Optional;
@@ -39,7 +39,7 @@ public final class ServerMetrics implements AutoCloseable {
     private final Supplier<ReplicaReport> report;
 
     private final Supplier<Optional<TransferReport>> transfer;
-    private final Counters counters;
+    private final MessageCounters counters;
 
     private final Supplier<TransportStats> network;
     private final Journal journal;
@@ -51,7 +51,7 @@ public final class ServerMetrics implements AutoCloseable {
     public ServerMetrics(
             Supplier<ReplicaReport> report,
             Supplier<Optional<TransferReport>> transfer,
-            Counters counters,
+            MessageCounters counters,
             Supplier<TransportStats> network,
             Journal journal,
             Supplier<DiskStatus> disk) {
@@ -75,34 +75,34 @@ public final class ServerMetrics implements AutoCloseable {
         Gauge.builder("pbft.inbox.messages", inbox, Inbox::size)
                 .description("Messages queued for the core thread")
                 .register(registry);
-        Gauge.builder("pbft.admitted.messages", admission, Admission::messages)
+        Gauge.builder("pbft.admitted.messages", admission, Admission::pendingMessageCount)
                 .description("Messages received but not yet processed")
                 .register(registry);
-        FunctionCounter.builder("pbft.messages.accepted", counters, Counters::acceptedMessages)
+        FunctionCounter.builder("pbft.messages.accepted", counters, MessageCounters::acceptedMessages)
                 .description("Messages verified and passed to the core")
                 .register(registry);
-        FunctionCounter.builder("pbft.votes.spent", counters, Counters::spentVotes)
+        FunctionCounter.builder("pbft.votes.spent", counters, MessageCounters::obsoleteVotes)
                 .description("Votes discarded without verification because their quorum was already complete")
                 .register(registry);
         for (Rejection reason : Rejection.values()) {
-            refused(reason.name());
+            registerRejectionCounter(reason.name());
         }
-        refused(Counters.MALFORMED);
-        refused(Counters.NO_ROOM);
-        refused(Counters.SHUT_OUT);
-        refused(Counters.CONTRADICTION);
-        refused(Counters.MORE_VOTES);
-        refused(Counters.NOT_VERIFIABLE);
+        registerRejectionCounter(MessageCounters.MALFORMED);
+        registerRejectionCounter(MessageCounters.NO_ROOM);
+        registerRejectionCounter(MessageCounters.SHUT_OUT);
+        registerRejectionCounter(MessageCounters.CONTRADICTION);
+        registerRejectionCounter(MessageCounters.MORE_VOTES);
+        registerRejectionCounter(MessageCounters.NOT_VERIFIABLE);
         for (CoreEvent event : CoreEvent.values()) {
-            FunctionCounter.builder("pbft.events", counters, c -> c.events(event))
+            FunctionCounter.builder("pbft.events", counters, c -> c.eventCount(event))
                     .description("Protocol events by kind, for example EQUIVOCATION and STATES_DIFFER")
                     .tag("event", event.name())
                     .register(registry);
         }
-        network("bytes", "in", TransportStats::bytesIn);
-        network("bytes", "out", TransportStats::bytesOut);
-        network("frames", "in", TransportStats::framesIn);
-        network("frames", "out", TransportStats::framesOut);
+        registerNetworkCounter("bytes", "in", TransportStats::bytesIn);
+        registerNetworkCounter("bytes", "out", TransportStats::bytesOut);
+        registerNetworkCounter("frames", "in", TransportStats::framesIn);
+        registerNetworkCounter("frames", "out", TransportStats::framesOut);
         for (Incident incident : Incident.values()) {
             FunctionCounter.builder(
                             "pbft.network.incidents",
@@ -112,12 +112,14 @@ public final class ServerMetrics implements AutoCloseable {
                     .tag("reason", incident.name())
                     .register(registry);
         }
-        journal("writes", "Group commits to the journal, each with one fsync", SegmentJournal.Counters::writes);
-        journal("entries", "Journal records written", SegmentJournal.Counters::entries);
-        journal("bytes", "Payload bytes of the journal records written", SegmentJournal.Counters::bytes);
-        disk("scrubs", "Completed disk scrubs", DiskStatus::scrubs);
-        disk("damaged", "Corrupt state records found. Replace the disk if this is not 0", DiskStatus::damaged);
-        disk("repaired", "Corrupt state records repaired", DiskStatus::repaired);
+        registerJournalCounter(
+                "writes", "Group commits to the journal, each with one fsync", SegmentJournal.Counters::writes);
+        registerJournalCounter("entries", "Journal records written", SegmentJournal.Counters::entries);
+        registerJournalCounter("bytes", "Payload bytes of the journal records written", SegmentJournal.Counters::bytes);
+        registerDiskCounter("scrubs", "Completed disk scrubs", DiskStatus::scrubs);
+        registerDiskCounter(
+                "damaged", "Corrupt state records found. Replace the disk if this is not 0", DiskStatus::damaged);
+        registerDiskCounter("repaired", "Corrupt state records repaired", DiskStatus::repaired);
         stages.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
         gc.bindTo(registry);
@@ -142,12 +144,12 @@ public final class ServerMetrics implements AutoCloseable {
                 "pbft.log.slots",
                 "Sequence numbers in use in the log. A value near the parameter window means that peers are lagging",
                 ReplicaReport::logSlots);
-        gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queued);
-        transfer(
+        gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queuedRequests);
+        registerTransferGauge(
                 "pbft.transfer.received.bytes",
                 "Bytes received by the current state transfer, or 0 if there is none",
                 TransferReport::bytesReceived);
-        transfer(
+        registerTransferGauge(
                 "pbft.transfer.missing.entries",
                 "Entries that the current state transfer still needs",
                 TransferReport::entriesMissing);
@@ -156,14 +158,14 @@ public final class ServerMetrics implements AutoCloseable {
     }
 
     /** Registers the cluster-level metrics from {@code watch}. */
-    public void add(ClusterConfig config, int self, ClusterWatch watch) {
+    public void registerClusterMetrics(ClusterConfig config, int self, ClusterMonitor watch) {
         cluster = new ClusterMetrics(registry, config, self, watch);
     }
 
     /** Records that a message was sent at {@code nanos}. */
-    public void leaves(Message message, long nanos) {
-        agreement.leaves(message, nanos);
-        stages.leaves(message);
+    public void onSent(Message message, long nanos) {
+        agreement.onSent(message, nanos);
+        stages.onSent(message);
     }
 
     /** Returns the cumulative agreement latency as JSON, for the status page. */
@@ -198,7 +200,7 @@ public final class ServerMetrics implements AutoCloseable {
     }
 
     /** Registers a gauge that is 0 if no transfer is in progress. */
-    private void transfer(String name, String description, ToDoubleFunction<TransferReport> value) {
+    private void registerTransferGauge(String name, String description, ToDoubleFunction<TransferReport> value) {
         Gauge.builder(name, transfer, t -> t.get().map(value::applyAsDouble).orElse(0.0))
                 .description(description)
                 .register(registry);
@@ -210,7 +212,7 @@ public final class ServerMetrics implements AutoCloseable {
                 .register(registry);
     }
 
-    private void network(String what, String direction, ToLongFunction<TransportStats> value) {
+    private void registerNetworkCounter(String what, String direction, ToLongFunction<TransportStats> value) {
         FunctionCounter.builder("pbft.network." + what, network, stats -> value.applyAsLong(stats.get()))
                 .description("Number of " + what + " exchanged with replicas and clients, before encryption")
                 .tag("direction", direction)
@@ -218,7 +220,8 @@ public final class ServerMetrics implements AutoCloseable {
     }
 
     /** Registers a journal counter, unless the journal is in memory. */
-    private void journal(String what, String description, ToLongFunction<SegmentJournal.Counters> value) {
+    private void registerJournalCounter(
+            String what, String description, ToLongFunction<SegmentJournal.Counters> value) {
         if (journal instanceof SegmentJournal onDisk) {
             FunctionCounter.builder("pbft.journal." + what, onDisk, counted -> value.applyAsLong(counted.counters()))
                     .description(description)
@@ -226,17 +229,17 @@ public final class ServerMetrics implements AutoCloseable {
         }
     }
 
-    private void disk(String what, String description, ToLongFunction<DiskStatus> value) {
+    private void registerDiskCounter(String what, String description, ToLongFunction<DiskStatus> value) {
         FunctionCounter.builder("pbft.disk." + what, disk, status -> value.applyAsLong(status.get()))
                 .description(description)
                 .register(registry);
     }
 
-    private void refused(String reason) {
+    private void registerRejectionCounter(String reason) {
         FunctionCounter.builder(
                         "pbft.messages.refused",
                         counters,
-                        c -> c.refusedByReason().getOrDefault(reason, 0L))
+                        c -> c.rejectionsByReason().getOrDefault(reason, 0L))
                 .description(
                         "Rejected messages, for example for an invalid signature, a malformed encoding or a full queue")
                 .tag("reason", reason)

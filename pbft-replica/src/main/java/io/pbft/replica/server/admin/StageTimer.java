@@ -6,8 +6,8 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.protocol.message.client.Spread;
 import io.pbft.replica.Stage;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -28,35 +28,35 @@ import org.jspecify.annotations.Nullable;
  * measured. Thread-safe.
  */
 public final class StageTimer {
-    /** The array sizes are powers of two. No window is larger than {@code BATCHES}. */
-    private static final int BATCHES = 1_024;
+    /** The array sizes are powers of two. No window is larger than {@code BATCH_SLOTS}. */
+    private static final int BATCH_SLOTS = 1_024;
 
-    private static final int REQUESTS = 4_096;
+    private static final int REQUEST_SLOTS = 4_096;
 
     /** A request that has not been proposed within this time was executed earlier or never will be. */
-    private static final long FORGOTTEN_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long ARRIVAL_EXPIRY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** A batch in flight and its time in each stage. */
-    private static final class Passage {
+    private static final class BatchTiming {
         private final long seq;
         private final EnumMap<Stage, Long> nanos = new EnumMap<>(Stage.class);
         private Stage stage = Stage.PREPARE;
-        private long since;
+        private long stageStartNanos;
 
-        Passage(long seq, long now) {
+        BatchTiming(long seq, long now) {
             this.seq = seq;
-            this.since = now;
+            this.stageStartNanos = now;
         }
 
         void enter(Stage next, long now) {
-            nanos.merge(stage, now - since, Long::sum);
+            nanos.merge(stage, now - stageStartNanos, Long::sum);
             stage = next;
-            since = now;
+            stageStartNanos = now;
         }
     }
 
     /** The totals of one stage over all operations. */
-    private static final class Total {
+    private static final class StageTotal {
         private long operations;
 
         /** A long would overflow after a few months under load. */
@@ -64,32 +64,32 @@ public final class StageTimer {
     }
 
     /** A received request. It is kept after it is proposed, so that retransmissions are not counted again. */
-    private record Arrival(int client, long epoch, long first, long nanos, boolean proposed) {
-        boolean isOf(Request request) {
-            return first == request.first() && epoch == request.epoch() && client == request.client();
+    private record RequestArrival(int client, long epoch, long first, long nanos, boolean proposed) {
+        boolean matches(Request request) {
+            return first == request.firstNumber() && epoch == request.epoch() && client == request.client();
         }
 
-        Arrival leaves() {
-            return new Arrival(client, epoch, first, nanos, true);
+        RequestArrival asProposed() {
+            return new RequestArrival(client, epoch, first, nanos, true);
         }
     }
 
     private final LongSupplier clock;
 
     @GuardedBy("this")
-    private final @Nullable Passage[] passages = new Passage[BATCHES];
+    private final @Nullable BatchTiming[] batchTimings = new BatchTiming[BATCH_SLOTS];
 
     @GuardedBy("this")
-    private final @Nullable Arrival[] arrivals = new Arrival[REQUESTS];
+    private final @Nullable RequestArrival[] arrivals = new RequestArrival[REQUEST_SLOTS];
 
     @GuardedBy("this")
-    private final EnumMap<Stage, Total> totals = new EnumMap<>(Stage.class);
+    private final EnumMap<Stage, StageTotal> totals = new EnumMap<>(Stage.class);
 
     /** Creates a timer that reads monotonic nanoseconds from {@code clock}. */
     StageTimer(LongSupplier clock) {
         this.clock = clock;
         for (Stage stage : Stage.values()) {
-            totals.put(stage, new Total());
+            totals.put(stage, new StageTotal());
         }
     }
 
@@ -112,53 +112,55 @@ public final class StageTimer {
     }
 
     /** Records that the core received a message. */
-    public void arrives(Message message) {
+    public void onReceived(Message message) {
         if (message instanceof Signed<?> signed && signed.statement() instanceof Request request) {
-            begin(request, clock.getAsLong());
-        } else if (message instanceof Spread spread) {
-            arrives(spread.request());
+            startQueueStage(request, clock.getAsLong());
+        } else if (message instanceof BroadcastRequest spread) {
+            onReceived(spread.request());
         }
     }
 
-    private synchronized void begin(Request request, long now) {
-        int place = place(request);
-        Arrival there = arrivals[place];
+    private synchronized void startQueueStage(Request request, long now) {
+        int place = slotIndex(request);
+        RequestArrival there = arrivals[place];
         // On a collision, keep the earlier request. Otherwise long waits would be underrepresented.
-        if (there == null || (there.proposed() && !there.isOf(request)) || now - there.nanos() > FORGOTTEN_NANOS) {
-            arrivals[place] = new Arrival(request.client(), request.epoch(), request.first(), now, false);
+        if (there == null
+                || (there.proposed() && !there.matches(request))
+                || now - there.nanos() > ARRIVAL_EXPIRY_NANOS) {
+            arrivals[place] = new RequestArrival(request.client(), request.epoch(), request.firstNumber(), now, false);
         }
     }
 
     /** Maps concurrent requests of one session to different slots. */
-    private static int place(Request request) {
-        return (int) (request.epoch() + request.first()) & (REQUESTS - 1);
+    private static int slotIndex(Request request) {
+        return (int) (request.epoch() + request.firstNumber()) & (REQUEST_SLOTS - 1);
     }
 
     /** Records that a message was sent. */
-    void leaves(Message message) {
+    void onSent(Message message) {
         if (message instanceof Proposal proposal) {
             long now = clock.getAsLong();
-            proposal.batch().requests().forEach(request -> end(request.statement(), now));
+            proposal.batch().requests().forEach(request -> endQueueStage(request.statement(), now));
         }
     }
 
-    private synchronized void end(Request request, long now) {
-        int place = place(request);
-        Arrival there = arrivals[place];
-        if (there != null && !there.proposed() && there.isOf(request)) {
-            arrivals[place] = there.leaves();
+    private synchronized void endQueueStage(Request request, long now) {
+        int place = slotIndex(request);
+        RequestArrival there = arrivals[place];
+        if (there != null && !there.proposed() && there.matches(request)) {
+            arrivals[place] = there.asProposed();
             add(Stage.QUEUE, request.operations().size(), now - there.nanos());
         }
     }
 
-    /** See {@link io.pbft.replica.DriverListener#enters}. */
-    public synchronized void enters(long seq, Stage stage) {
+    /** See {@link io.pbft.replica.DriverListener#onStageEntered}. */
+    public synchronized void onStageEntered(long seq, Stage stage) {
         long now = clock.getAsLong();
-        int place = (int) seq & (BATCHES - 1);
-        Passage passage = passages[place];
+        int place = (int) seq & (BATCH_SLOTS - 1);
+        BatchTiming passage = batchTimings[place];
         if (passage == null || passage.seq != seq) {
             if (stage == Stage.PREPARE) {
-                passages[place] = new Passage(seq, now);
+                batchTimings[place] = new BatchTiming(seq, now);
             }
         } else if (stage == Stage.PREPARE || stage.compareTo(passage.stage) > 0) {
             // Ignore earlier stages, because the local COMMIT may become durable after the peers' COMMITs formed a
@@ -167,14 +169,14 @@ public final class StageTimer {
         }
     }
 
-    /** See {@link io.pbft.replica.DriverListener#answered}. */
-    public synchronized void answered(long seq, int count) {
-        int place = (int) seq & (BATCHES - 1);
-        Passage passage = passages[place];
+    /** See {@link io.pbft.replica.DriverListener#onRepliesSent}. */
+    public synchronized void onRepliesSent(long seq, int count) {
+        int place = (int) seq & (BATCH_SLOTS - 1);
+        BatchTiming passage = batchTimings[place];
         if (passage == null || passage.seq != seq || passage.stage != Stage.REPLY) {
             return;
         }
-        passages[place] = null;
+        batchTimings[place] = null;
         passage.enter(Stage.REPLY, clock.getAsLong());
         for (Stage stage : EnumSet.range(Stage.PREPARE, Stage.REPLY)) {
             add(stage, count, passage.nanos.getOrDefault(stage, 0L));
@@ -183,13 +185,13 @@ public final class StageTimer {
 
     @GuardedBy("this")
     private void add(Stage stage, int count, long nanosOfEach) {
-        Total total = total(stage);
+        StageTotal total = total(stage);
         total.operations += count;
         total.nanos += (double) count * nanosOfEach;
     }
 
     @GuardedBy("this")
-    private Total total(Stage stage) {
+    private StageTotal total(Stage stage) {
         return Objects.requireNonNull(totals.get(stage));
     }
 }

@@ -20,7 +20,7 @@ import java.util.TreeMap;
  */
 public final class FormerMembers {
     /** The maximum number of proofs to send, counting back from the last era of the key. */
-    private static final int LINKS_MAX = 32;
+    private static final int PROOFS_MAX = 32;
 
     private FormerMembers() {}
 
@@ -30,7 +30,8 @@ public final class FormerMembers {
      * @param first the keys of the first era, as far as this replica knows them
      * @param links the proofs of the most recent eras, in ascending order
      */
-    public static Map<PublicKey, List<Bytes>> told(ClusterConfig now, List<PublicKey> first, List<Link> links) {
+    public static Map<PublicKey, List<Bytes>> proofsByRetiredKey(
+            ClusterConfig now, List<PublicKey> first, List<Link> links) {
         Set<PublicKey> current = new HashSet<>();
         now.replicas().forEach(replica -> current.add(replica.publicKey()));
         // Find the last era of each key. A replica that still uses the key missed the end of that era, and possibly of
@@ -48,7 +49,7 @@ public final class FormerMembers {
         Map<PublicKey, List<Bytes>> told = new LinkedHashMap<>();
         last.forEach((key, era) -> {
             List<Bytes> frames = List.copyOf(
-                    encoded.subMap(era + 1 - LINKS_MAX, false, era + 1, true).values());
+                    encoded.subMap(era + 1 - PROOFS_MAX, false, era + 1, true).values());
             if (!current.contains(key) && !frames.isEmpty()) {
                 told.put(key, frames);
             }

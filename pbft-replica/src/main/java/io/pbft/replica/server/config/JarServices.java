@@ -42,8 +42,8 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
      */
     public void requireCompatibleWithLastStart(ReplicaFolder folder) {
         // Every start writes the execution parameters, so a directory with them but no record ran without jars.
-        Optional<List<ServiceBuild>> before =
-                recorded(folder).or(() -> Files.exists(folder.terms()) ? Optional.of(List.of()) : Optional.empty());
+        Optional<List<ServiceBuild>> before = recordedBuilds(folder)
+                .or(() -> Files.exists(folder.terms()) ? Optional.of(List.of()) : Optional.empty());
         if (!changeAllowed && before.isPresent() && !ServiceBuild.areCompatible(builds, before.get())) {
             throw new ConfigException(
                     folder.path().toString(),
@@ -60,8 +60,8 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
      *
      * @throws ConfigException if a jar lacks the active version
      */
-    public void adopt(ReplicaFolder folder, State state) {
-        List<ServiceBuild> before = recorded(folder).orElse(List.of());
+    public void checkAndRecord(ReplicaFolder folder, State state) {
+        List<ServiceBuild> before = recordedBuilds(folder).orElse(List.of());
         builds.forEach(build -> requireActiveVersion(build, before, state));
         if (builds.isEmpty()) {
             DurableFile.delete(file(folder));
@@ -112,14 +112,14 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
      * Returns the builds whose earliest version could become active in this state. A state that stores no version
      * counts as version 1 only while the service has keys, and a state transfer can remove those.
      */
-    public List<ServiceBuild> undetermined(State state) {
+    public List<ServiceBuild> undeterminedBuilds(State state) {
         return builds.stream()
                 .filter(build -> VersionedService.find(machine, build.name()).activeVersion(state) == 1
                         && (build.versions().get(0) > 1 || isEmpty(build, state)))
                 .toList();
     }
 
-    private static Optional<List<ServiceBuild>> recorded(ReplicaFolder folder) {
+    private static Optional<List<ServiceBuild>> recordedBuilds(ReplicaFolder folder) {
         if (!Files.exists(file(folder))) {
             return Optional.empty();
         }

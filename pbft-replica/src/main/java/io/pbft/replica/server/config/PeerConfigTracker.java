@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * <p>Operators update {@code cluster.json} one replica at a time, so peers may not yet know a client that is new here.
  * Its requests would then be rejected by the primary, or its batches by the backups, and the resulting timeouts would
  * cause view changes. This replica therefore serves the previous clients with their previous keys until all peers
- * report the same clients. For the first {@link #ABSENT_MILLIS} after a start it waits for every peer, and afterwards
+ * report the same clients. For the first {@link #GREETING_TIMEOUT_MILLIS} after a start it waits for every peer, and afterwards
  * only for those that have sent a greeting. A faulty peer can block the change, which is visible in the log, but cannot
  * harm existing clients. Ordered and forwarded requests are verified with either key, because replicas do not switch at
  * the same moment.
@@ -34,61 +34,67 @@ public final class PeerConfigTracker {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConfigTracker.class);
 
     /** How long after its start a replica waits for peers that have not sent a greeting. */
-    static final long ABSENT_MILLIS = 10_000;
+    static final long GREETING_TIMEOUT_MILLIS = 10_000;
 
     private final int self;
     private final ClusterConfig cluster;
-    private final KeptConfiguration kept;
-    private final Greeting own;
+    private final StoredConfiguration storedConfig;
+    private final Greeting localGreeting;
     private final LongSupplier nanoTime;
     private final long startedNanos;
-    private final Map<Integer, Greeting> heard = new TreeMap<>();
+    private final Map<Integer, Greeting> peerGreetings = new TreeMap<>();
 
     /** The configuration differences by peer. Cached, because the status reads them several times per second. */
     private volatile Map<Integer, List<String>> differences = Map.of();
 
-    private volatile boolean allKnown;
+    private volatile boolean clientsConfirmed;
 
     /** Creates a tracker that reads monotonic nanoseconds from {@code nanoTime}. */
-    PeerConfigTracker(int self, ClusterConfig cluster, KeptConfiguration kept, LongSupplier nanoTime) {
-        this(self, cluster, kept, List.of(), nanoTime);
+    PeerConfigTracker(int self, ClusterConfig cluster, StoredConfiguration storedConfig, LongSupplier nanoTime) {
+        this(self, cluster, storedConfig, List.of(), nanoTime);
     }
 
     /** Creates the tracker of a replica that has loaded services from jars. */
     public PeerConfigTracker(
-            int self, ClusterConfig cluster, KeptConfiguration kept, List<ServiceBuild> jars, LongSupplier nanoTime) {
+            int self,
+            ClusterConfig cluster,
+            StoredConfiguration storedConfig,
+            List<ServiceBuild> jars,
+            LongSupplier nanoTime) {
         this.self = self;
         this.cluster = cluster;
-        this.kept = kept;
-        this.own = Greeting.of(cluster, now(kept.terms()), kept.founders())
-                .with(kept.service())
+        this.storedConfig = storedConfig;
+        this.localGreeting = Greeting.of(
+                        cluster, activeParameters(storedConfig.parameterHistory()), storedConfig.genesisRegistry())
+                .with(storedConfig.service())
                 .withJars(jars);
         this.nanoTime = nanoTime;
         this.startedNanos = nanoTime.getAsLong();
-        this.allKnown = cluster.administrators().exist() || cluster.clients().equals(kept.clientsBefore());
+        this.clientsConfirmed =
+                cluster.administrators().exist() || cluster.clients().equals(storedConfig.previousClients());
     }
 
     /** Returns the active execution parameters, skipping those that await activation. */
-    private static ExecutionParameters now(List<ExecutionParameters> terms) {
+    private static ExecutionParameters activeParameters(List<ExecutionParameters> terms) {
         return terms.get(terms.size() - (ProtocolUpgradeWatcher.isPending(terms) ? 2 : 1));
     }
 
     /** Returns the greeting that this replica sends to its peers. */
     public Bytes greeting() {
-        return own.encode();
+        return localGreeting.encode();
     }
 
     /** Records the greeting of a peer that has connected. */
-    public synchronized void heard(int replica, Bytes greeting) {
+    public synchronized void onGreeting(int replica, Bytes greeting) {
         Greeting said = Greeting.decode(greeting);
         List<String> before = differences.getOrDefault(replica, List.of());
-        List<String> now = said.differences(own);
-        heard.put(replica, said);
+        List<String> now = said.differences(localGreeting);
+        peerGreetings.put(replica, said);
         Map<Integer, List<String>> next = new TreeMap<>(differences);
         next.put(replica, now);
         next.values().removeIf(List::isEmpty);
         differences = Collections.unmodifiableMap(next);
-        if (Greeting.isOfPrograms(now) && !now.equals(before)) {
+        if (Greeting.areServiceDifferences(now) && !now.equals(before)) {
             LOG.warn(
                     "replica {}: replica {} runs a different service" + " build: {}",
                     self,
@@ -102,7 +108,7 @@ public final class PeerConfigTracker {
                     replica,
                     String.join("; ", now));
         }
-        look();
+        checkClientsConfirmed();
     }
 
     /** Returns the differences for each peer that has a different configuration. */
@@ -117,9 +123,9 @@ public final class PeerConfigTracker {
     public synchronized Optional<String> conflict() {
         List<Integer> others = new ArrayList<>();
         String reason = "";
-        for (Map.Entry<Integer, Greeting> each : heard.entrySet()) {
-            Optional<String> found = each.getValue().conflict(own);
-            if (found.isPresent() && !each.getValue().sharesOtherwise(own)) {
+        for (Map.Entry<Integer, Greeting> each : peerGreetings.entrySet()) {
+            Optional<String> found = each.getValue().conflict(localGreeting);
+            if (found.isPresent() && !each.getValue().differsOnlyInClientCount(localGreeting)) {
                 others.add(each.getKey());
                 reason = found.get();
             }
@@ -129,27 +135,28 @@ public final class PeerConfigTracker {
                 : Optional.empty();
     }
 
-    private boolean areKnownToAll() {
-        if (!allKnown) {
-            look();
+    private boolean areClientsConfirmed() {
+        if (!clientsConfirmed) {
+            checkClientsConfirmed();
         }
-        return allKnown;
+        return clientsConfirmed;
     }
 
-    private synchronized void look() {
+    private synchronized void checkClientsConfirmed() {
         long sinceStart = TimeUnit.NANOSECONDS.toMillis(nanoTime.getAsLong() - startedNanos);
-        boolean complete = heard.size() >= cluster.replicas().size() - 1 || sinceStart >= ABSENT_MILLIS;
-        if (allKnown || !complete || heard.isEmpty()) {
+        boolean complete =
+                peerGreetings.size() >= cluster.replicas().size() - 1 || sinceStart >= GREETING_TIMEOUT_MILLIS;
+        if (clientsConfirmed || !complete || peerGreetings.isEmpty()) {
             return;
         }
-        for (Greeting said : heard.values()) {
+        for (Greeting said : peerGreetings.values()) {
             // If a peer's build does not report its clients, trust that the operator has updated it.
-            if (said.namesClients() && !said.hasClientsOf(own)) {
+            if (said.listsClients() && !said.hasSameClients(localGreeting)) {
                 return;
             }
         }
-        kept.clientsAreKnown();
-        allKnown = true;
+        storedConfig.confirmClients();
+        clientsConfirmed = true;
         LOG.info(
                 "replica {}: all replicas know the {} clients of its cluster.json",
                 self,
@@ -157,21 +164,21 @@ public final class PeerConfigTracker {
     }
 
     /** Returns the keys that are accepted on requests from clients. */
-    public ClientKeys taken() {
-        ClientKeys now = ClientKeys.listed(keys(cluster.clients()));
-        ClientKeys before = ClientKeys.listed(keys(kept.clientsBefore()));
-        return client -> (areKnownToAll() ? now : before).of(client);
+    public ClientKeys keysForNewRequests() {
+        ClientKeys now = ClientKeys.fromList(keys(cluster.clients()));
+        ClientKeys before = ClientKeys.fromList(keys(storedConfig.previousClients()));
+        return client -> (areClientsConfirmed() ? now : before).of(client);
     }
 
     /** Returns the keys that are accepted on ordered requests: both the current and the previous ones. */
-    public ClientKeys ordered() {
+    public ClientKeys keysForOrderedRequests() {
         List<PublicKey> now = keys(cluster.clients());
-        List<PublicKey> before = keys(kept.clientsBefore());
-        ClientKeys inFile = ClientKeys.listed(now);
+        List<PublicKey> before = keys(storedConfig.previousClients());
+        ClientKeys inFile = ClientKeys.fromList(now);
         if (now.equals(before)) {
             return inFile;
         }
-        ClientKeys known = ClientKeys.listed(before);
+        ClientKeys known = ClientKeys.fromList(before);
         return client -> {
             List<PublicKey> first = inFile.of(client);
             List<PublicKey> second = known.of(client);

@@ -39,19 +39,19 @@ public final class PeerJars {
 
     private final int self;
     private final int faulty;
-    private final List<ServiceBuild> own;
+    private final List<ServiceBuild> localBuilds;
     private final BooleanSupplier emptyState;
     private final boolean lostState;
-    private final Set<Integer> greeted = new TreeSet<>();
+    private final Set<Integer> greetedPeers = new TreeSet<>();
 
     private final Map<Integer, List<ServiceBuild>> compatiblePeers = new TreeMap<>();
 
     /** The services whose version depends on the jar, as of the replica's last checkpoint. */
-    private List<ServiceBuild> undetermined = List.of();
+    private List<ServiceBuild> undeterminedBuilds = List.of();
 
     private boolean stateIsCurrent;
 
-    /** Whether too few peers start one of the {@link #undetermined} services at this replica's version. */
+    /** Whether too few peers start one of the {@link #undeterminedBuilds} services at this replica's version. */
     private volatile boolean versionInDoubt;
 
     /** Whether the cluster may have started at other versions than this replica would on an empty state. */
@@ -72,10 +72,15 @@ public final class PeerJars {
      * @param lostState whether the replica has run before, in which case it waits for a checkpoint instead of halting
      */
     public PeerJars(
-            int self, int faulty, long era, List<ServiceBuild> own, BooleanSupplier emptyState, boolean lostState) {
+            int self,
+            int faulty,
+            long era,
+            List<ServiceBuild> localBuilds,
+            BooleanSupplier emptyState,
+            boolean lostState) {
         this.self = self;
         this.faulty = faulty;
-        this.own = List.copyOf(own);
+        this.localBuilds = List.copyOf(localBuilds);
         this.emptyState = era == 0 ? emptyState : () -> false;
         this.lostState = lostState;
         this.startInDoubt = isStartInDoubt();
@@ -83,8 +88,8 @@ public final class PeerJars {
 
     /** The absence of conflicts is not enough, because a faulty peer can connect before the correct ones. */
     private boolean isStartInDoubt() {
-        int agreeing = greeted.size() - conflicts.size();
-        return conflicts.size() > faulty || (!own.isEmpty() && (lostState || agreeing <= faulty));
+        int agreeing = greetedPeers.size() - conflicts.size();
+        return conflicts.size() > faulty || (!localBuilds.isEmpty() && (lostState || agreeing <= faulty));
     }
 
     /**
@@ -92,38 +97,39 @@ public final class PeerJars {
      *
      * @return the reason to halt if more than f peers are incompatible, because at least one of them is correct
      */
-    public synchronized Optional<String> heard(int peer, Bytes greeting) {
+    public synchronized Optional<String> onGreeting(int peer, Bytes greeting) {
         Optional<List<ServiceBuild>> theirs = Greeting.decode(greeting).jars();
         Map<Integer, Conflict> next = new TreeMap<>(conflicts);
         Conflict before = next.remove(peer);
-        boolean compatible = theirs.isPresent() && ServiceBuild.areCompatible(own, theirs.get());
+        boolean compatible = theirs.isPresent() && ServiceBuild.areCompatible(localBuilds, theirs.get());
         String jars = theirs.map(ServiceBuild::describe).orElse("a malformed list of jars");
-        if (!compatible || !starts(own).equals(starts(theirs.orElseThrow()))) {
+        if (!compatible || !startVersions(localBuilds).equals(startVersions(theirs.orElseThrow()))) {
             next.put(peer, new Conflict(jars, !compatible));
         }
         conflicts = next;
-        greeted.add(peer);
+        greetedPeers.add(peer);
         compatiblePeers.compute(peer, (id, old) -> compatible ? theirs.orElseThrow() : null);
-        Optional<String> dropped = compareStarts();
+        Optional<String> dropped = compareStartVersions();
         startInDoubt = isStartInDoubt();
-        if (ignores(peer) && !Objects.equals(before, next.get(peer))) {
+        if (isIgnored(peer) && !Objects.equals(before, next.get(peer))) {
             LOG.warn(
                     "replica {}: ignoring replica {}, which runs with {}, while this replica has {}",
                     self,
                     peer,
                     jars,
-                    ServiceBuild.describe(own));
+                    ServiceBuild.describe(localBuilds));
         }
         List<String> ignored = next.entrySet().stream()
-                .filter(entry -> ignores(entry.getKey()))
+                .filter(entry -> isIgnored(entry.getKey()))
                 .map(entry ->
                         "replica " + entry.getKey() + " has " + entry.getValue().jars())
                 .toList();
         if (ignored.size() <= faulty) {
             return dropped;
         }
-        return Optional.of("this replica has " + ServiceBuild.describe(own) + ", but " + String.join(", and ", ignored)
-                + ". Copy the jars from a peer, and start once with --service FILE.jar --allow-service-change");
+        return Optional.of(
+                "this replica has " + ServiceBuild.describe(localBuilds) + ", but " + String.join(", and ", ignored)
+                        + ". Copy the jars from a peer, and start once with --service FILE.jar --allow-service-change");
     }
 
     /**
@@ -131,18 +137,18 @@ public final class PeerJars {
      * recovered or fetched state.
      *
      * @param current whether the state contains every activation from before this replica received its jars
-     * @return the reason to halt, as for {@link #heard}
+     * @return the reason to halt, as for {@link #onGreeting}
      */
     public synchronized Optional<String> stateChanged(List<ServiceBuild> undeterminedServices, boolean current) {
         stateIsCurrent = current;
-        undetermined = List.copyOf(undeterminedServices);
-        return compareStarts();
+        undeterminedBuilds = List.copyOf(undeterminedServices);
+        return compareStartVersions();
     }
 
-    private Optional<String> compareStarts() {
-        versionInDoubt = undetermined.stream().anyMatch(build -> peersStarting(build, 0) <= faulty);
-        for (ServiceBuild build : undetermined) {
-            if (stateIsCurrent && peersStarting(build, 1) > faulty) {
+    private Optional<String> compareStartVersions() {
+        versionInDoubt = undeterminedBuilds.stream().anyMatch(build -> countPeersByStartVersion(build, 0) <= faulty);
+        for (ServiceBuild build : undeterminedBuilds) {
+            if (stateIsCurrent && countPeersByStartVersion(build, 1) > faulty) {
                 LOG.warn(
                         "replica {}: its peers have dropped version {} of the service \"{}\", so it waits for a"
                                 + " checkpoint with a later version. If the service is unused, install their jar",
@@ -151,8 +157,8 @@ public final class PeerJars {
                         build.name());
             }
         }
-        return undetermined.stream()
-                .filter(build -> stateIsCurrent && peersStarting(build, -1) > faulty)
+        return undeterminedBuilds.stream()
+                .filter(build -> stateIsCurrent && countPeersByStartVersion(build, -1) > faulty)
                 .findFirst()
                 .map(build -> "this replica has " + ServiceBuild.describe(List.of(build)) + ", but its peers run an"
                         + " earlier version, because the cluster has not activated version "
@@ -161,7 +167,7 @@ public final class PeerJars {
     }
 
     /** Counts the peers that start a service earlier (-1) than this build, at the same version (0) or later (1). */
-    private long peersStarting(ServiceBuild build, int order) {
+    private long countPeersByStartVersion(ServiceBuild build, int order) {
         return compatiblePeers.values().stream()
                 .flatMap(List::stream)
                 .filter(theirs -> theirs.name().equals(build.name())
@@ -171,25 +177,26 @@ public final class PeerJars {
                 .count();
     }
 
-    private static Set<String> starts(List<ServiceBuild> builds) {
-        return builds.stream().map(ServiceBuild::start).collect(Collectors.toSet());
+    private static Set<String> startVersions(List<ServiceBuild> builds) {
+        return builds.stream().map(ServiceBuild::nameAndStartVersion).collect(Collectors.toSet());
     }
 
-    private boolean ignores(int peer) {
+    private boolean isIgnored(int peer) {
         Conflict conflict = conflicts.get(peer);
         return conflict != null && (conflict.always() || (!lostState && emptyState.getAsBoolean()));
     }
 
     /** Returns whether this frame from a replica must be dropped. */
-    public boolean drops(int peer, Bytes frame) {
+    public boolean shouldDrop(int peer, Bytes frame) {
         Conflict conflict = conflicts.get(peer);
         if (conflict != null && conflict.always()) {
             return true;
         }
-        return decides(frame) && (versionInDoubt || ((conflict != null || startInDoubt) && emptyState.getAsBoolean()));
+        return isCommitOrDecision(frame)
+                && (versionInDoubt || ((conflict != null || startInDoubt) && emptyState.getAsBoolean()));
     }
 
-    private static boolean decides(Bytes frame) {
+    private static boolean isCommitOrDecision(Bytes frame) {
         return !frame.isEmpty()
                 && (frame.get(0) == MessageType.COMMIT.code() || frame.get(0) == MessageType.DECISION.code());
     }

@@ -21,11 +21,11 @@ import org.slf4j.LoggerFactory;
 /**
  * Prepares a running replica of a version 1 cluster for administrators. {@code pbft upgrade activate} writes two files
  * to the data directory. The replica detects them and restarts within the same process. Its behavior does not change
- * until an administrator submits {@link io.pbft.protocol.membership.AdminOperation.Begin}, so prepared and unprepared
+ * until an administrator submits {@link io.pbft.protocol.membership.AdminOperation.ActivateRegistry}, so prepared and unprepared
  * replicas can work together indefinitely.
  *
  * <pre>
- * terms               gains a line that applies after {@link GenesisRegistry#NOT_YET}
+ * terms               gains a line that applies after {@link GenesisRegistry#NOT_ACTIVATED}
  * cluster.first.json  the initial clients and administrators; written last
  * </pre>
  *
@@ -33,40 +33,41 @@ import org.slf4j.LoggerFactory;
  */
 public final class ProtocolUpgradeWatcher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProtocolUpgradeWatcher.class);
-    private static final long LOOK_MILLIS = 200;
+    private static final long POLL_MILLIS = 200;
 
     private final ReplicaFolder folder;
-    private final Supplier<ClusterConfig> now;
-    private final Consumer<ClusterConfig> next;
+    private final Supplier<ClusterConfig> currentConfig;
+    private final Consumer<ClusterConfig> onPrepared;
     private final ScheduledExecutorService thread;
 
     /**
      * Polls for the files while the cluster has no administrators.
      *
-     * @param now supplies the replica's current configuration
-     * @param next restarts the replica with the given configuration
+     * @param currentConfig supplies the replica's current configuration
+     * @param onPrepared restarts the replica with the given configuration
      */
-    public ProtocolUpgradeWatcher(ReplicaFolder folder, Supplier<ClusterConfig> now, Consumer<ClusterConfig> next) {
+    public ProtocolUpgradeWatcher(
+            ReplicaFolder folder, Supplier<ClusterConfig> currentConfig, Consumer<ClusterConfig> onPrepared) {
         this.folder = folder;
-        this.now = now;
-        this.next = next;
+        this.currentConfig = currentConfig;
+        this.onPrepared = onPrepared;
         this.thread = Executors.newSingleThreadScheduledExecutor(task -> {
             Thread made = new Thread(task, "pbft-preparation");
             made.setDaemon(true);
             return made;
         });
-        if (!now.get().administrators().exist()) {
-            var unused = thread.scheduleWithFixedDelay(this::look, LOOK_MILLIS, LOOK_MILLIS, TimeUnit.MILLISECONDS);
+        if (!currentConfig.get().administrators().exist()) {
+            var unused = thread.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
-    private void look() {
+    private void poll() {
         try {
-            ClusterConfig running = now.get();
-            ClusterConfig prepared = with(folder, running);
+            ClusterConfig running = currentConfig.get();
+            ClusterConfig prepared = applyPreparedUpgrade(folder, running);
             if (prepared.administrators().exist()) {
                 thread.shutdown();
-                next.accept(prepared);
+                onPrepared.accept(prepared);
             }
         } catch (ConfigException | StorageFailure e) {
             LOG.warn("cannot prepare the replica for the protocol upgrade: {}", e.getMessage());
@@ -80,11 +81,11 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
     }
 
     /** Returns {@code cluster} with the initial clients and administrators added, if the replica was prepared. */
-    public static ClusterConfig with(ReplicaFolder folder, ClusterConfig cluster) {
+    public static ClusterConfig applyPreparedUpgrade(ReplicaFolder folder, ClusterConfig cluster) {
         if (cluster.administrators().exist()
                 || !Files.exists(folder.firstCluster())
                 || !Files.exists(folder.terms())
-                || !isPending(TermsFile.read(folder.terms()))) {
+                || !isPending(ExecutionParametersFile.read(folder.terms()))) {
             return cluster;
         }
         ClusterConfig first = ClusterConfig.read(folder.firstCluster(), new Ed25519());
@@ -101,7 +102,7 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
 
     /** Returns whether the last parameters await activation by an administrator. */
     static boolean isPending(List<ExecutionParameters> terms) {
-        return terms.get(terms.size() - 1).after() == GenesisRegistry.NOT_YET;
+        return terms.get(terms.size() - 1).afterSeq() == GenesisRegistry.NOT_ACTIVATED;
     }
 
     /**
@@ -111,10 +112,10 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
      * @throws StorageFailure if the directory cannot be read or written
      */
     public static void prepare(ReplicaFolder folder, ClusterConfig next) {
-        List<ExecutionParameters> terms = new ArrayList<>(TermsFile.read(folder.terms()));
+        List<ExecutionParameters> terms = new ArrayList<>(ExecutionParametersFile.read(folder.terms()));
         if (!isPending(terms)) {
-            terms.add(TermsChange.terms(GenesisRegistry.NOT_YET, next));
-            TermsFile.write(folder.terms(), terms);
+            terms.add(ExecutionParametersChange.deriveParameters(GenesisRegistry.NOT_ACTIVATED, next));
+            ExecutionParametersFile.write(folder.terms(), terms);
         }
         if (!Files.exists(folder.firstCluster())) {
             folder.keepFirstCluster(next);

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
  * @param versions the versions of the service in the jar, in ascending order
  */
 public record ServiceBuild(String name, String digest, List<Integer> versions) {
-    private static final Pattern TEXT = Pattern.compile("[a-z0-9-]{1,32} [0-9a-f]{64}(?: [0-9]{1,9})++");
+    private static final Pattern TEXT_PATTERN = Pattern.compile("[a-z0-9-]{1,32} [0-9a-f]{64}(?: [0-9]{1,9})++");
     private static final int DIGEST_CHARS_SHOWN = 12;
 
     public ServiceBuild {
@@ -33,7 +33,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
     /** Parses the result of {@link #format}, or returns empty if the text is malformed. */
     static Optional<List<ServiceBuild>> parse(String text) {
         List<String> parts = text.isEmpty() ? List.of() : List.of(text.split(",", -1));
-        if (!parts.stream().allMatch(TEXT.asMatchPredicate())) {
+        if (!parts.stream().allMatch(TEXT_PATTERN.asMatchPredicate())) {
             return Optional.empty();
         }
         return Optional.of(parts.stream()
@@ -62,7 +62,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
     }
 
     /** Returns the service and the version at which it starts on an empty state. */
-    String start() {
+    String nameAndStartVersion() {
         return name + " " + versions.get(0);
     }
 

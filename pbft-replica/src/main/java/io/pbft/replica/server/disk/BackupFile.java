@@ -1,8 +1,8 @@
 package io.pbft.replica.server.disk;
 
 import io.pbft.checkpoint.durable.StateSnapshot;
+import io.pbft.checkpoint.tree.RootCalculator;
 import io.pbft.checkpoint.tree.StateEntry;
-import io.pbft.checkpoint.tree.StateRoot;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
@@ -15,7 +15,7 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.proof.EraHistory;
 import io.pbft.protocol.proof.EraProofChain;
-import io.pbft.replica.core.execution.FirstState;
+import io.pbft.replica.core.execution.InitialSystemEntries;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
@@ -54,28 +54,28 @@ public final class BackupFile {
     private static final byte VERSION_WITH_PAGE = 2;
     private static final byte VERSION_WITH_HISTORY = 3;
 
-    private static final int END = 0;
-    private static final int APPLICATION = 1;
-    private static final int SYSTEM = 2;
+    private static final int END_MARKER = 0;
+    private static final int APPLICATION_ENTRY = 1;
+    private static final int SYSTEM_ENTRY = 2;
 
     /** The size limit for each section of the header. */
-    private static final int HEAD_BYTES_MAX = 64 << 20;
+    private static final int HEADER_BYTES_MAX = 64 << 20;
 
     /** The size limit for a value, including those of system entries. */
     private static final int VALUE_BYTES_MAX = 2 * Limits.VALUE_BYTES_MAX;
 
     /** Thrown if a file is not a complete, valid backup. */
-    public static final class NotWhole extends RuntimeException {
+    public static final class InvalidBackupException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        public NotWhole(String message) {
+        public InvalidBackupException(String message) {
             super(message);
         }
     }
 
     /** Receives the number of entries and bytes processed so far. */
     public interface Progress {
-        void passed(long entries, long bytes);
+        void onProgress(long entries, long bytes);
     }
 
     /**
@@ -86,23 +86,23 @@ public final class BackupFile {
      * @param history consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup.
      *     In a head that was read from a stream, they can be iterated only once, before the entries
      */
-    public record Head(
+    public record Header(
             ClusterConfig cluster,
             CheckpointCertificate checkpoint,
             long entries,
-            Iterable<EraProofChain.Answer> history) {}
+            Iterable<EraProofChain.ProofResponse> history) {}
 
     /**
      * A summary of the entries that were read or written.
      *
      * @param timeMillis the agreed time of the checkpoint
      */
-    public record Passed(long entries, long bytes, long timeMillis) {}
+    public record EntrySummary(long entries, long bytes, long timeMillis) {}
 
     private BackupFile() {}
 
     /** Returns whether a file that starts with these bytes is a backup. */
-    public static boolean isOne(Bytes beginning) {
+    public static boolean isBackup(Bytes beginning) {
         return beginning.startsWith(Bytes.wrap(MAGIC.clone()));
     }
 
@@ -110,23 +110,24 @@ public final class BackupFile {
      * Writes a backup. The end marker is written only if the entries hash to the certified root.
      *
      * @param out a buffered stream
-     * @throws NotWhole if the entries do not match the certificate
+     * @throws InvalidBackupException if the entries do not match the certificate
      * @throws io.pbft.checkpoint.StorageFailure if the state is corrupt
      */
-    public static Passed write(OutputStream out, Head head, StateSnapshot state, Progress progress) throws IOException {
+    public static EntrySummary write(OutputStream out, Header head, StateSnapshot state, Progress progress)
+            throws IOException {
         DataOutputStream data = new DataOutputStream(out);
-        writeHead(data, head);
-        Counting written = new Counting(state.entries(), progress, entry -> put(data, entry));
-        require(head, written);
-        data.writeByte(END);
+        writeHeader(data, head);
+        CountingIterator written = new CountingIterator(state.entries(), progress, entry -> put(data, entry));
+        requireCertifiedEntries(head, written);
+        data.writeByte(END_MARKER);
         data.flush();
-        return written.passed();
+        return written.summary();
     }
 
     /** Writes a header in the lowest sufficient version, so that earlier releases can read the backup if possible. */
-    public static void writeHead(DataOutputStream out, Head head) throws IOException {
-        Iterator<EraProofChain.Answer> pages = head.history().iterator();
-        EraProofChain.Answer first = pages.hasNext() ? pages.next() : null;
+    public static void writeHeader(DataOutputStream out, Header head) throws IOException {
+        Iterator<EraProofChain.ProofResponse> pages = head.history().iterator();
+        EraProofChain.ProofResponse first = pages.hasNext() ? pages.next() : null;
         boolean isLong = pages.hasNext();
         out.write(MAGIC);
         out.writeByte(first == null ? VERSION_PLAIN : isLong ? VERSION_WITH_HISTORY : VERSION_WITH_PAGE);
@@ -151,49 +152,50 @@ public final class BackupFile {
     }
 
     private static void put(DataOutputStream out, StateEntry entry) throws IOException {
-        out.writeByte(entry.system() ? SYSTEM : APPLICATION);
+        out.writeByte(entry.system() ? SYSTEM_ENTRY : APPLICATION_ENTRY);
         out.writeShort(entry.key().size());
         out.write(entry.key().toByteArray());
         put(out, entry.value().toByteArray());
     }
 
     /** Reads the header. The caller continues with {@link #readEntries}. */
-    public static Head readHead(DataInputStream in) throws IOException {
+    public static Header readHeader(DataInputStream in) throws IOException {
         try {
             if (!Arrays.equals(in.readNBytes(MAGIC.length), MAGIC)) {
-                throw new NotWhole("it is not a backup");
+                throw new InvalidBackupException("it is not a backup");
             }
             int version = in.readUnsignedByte();
             if (version < VERSION_PLAIN || version > VERSION_WITH_HISTORY) {
-                throw new NotWhole("it has format " + version + ", and this version reads formats 1 to 3");
+                throw new InvalidBackupException(
+                        "it has format " + version + ", and this version reads formats 1 to 3");
             }
-            ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", content(in), new Ed25519());
-            CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(content(in)));
-            Iterable<EraProofChain.Answer> history = switch (version) {
+            ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", readSection(in), new Ed25519());
+            CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(readSection(in)));
+            Iterable<EraProofChain.ProofResponse> history = switch (version) {
                 case VERSION_WITH_PAGE -> readPage(in).stream().toList();
-                case VERSION_WITH_HISTORY -> EraHistory.once(() -> readPage(in));
+                case VERSION_WITH_HISTORY -> EraHistory.singleUseIterable(() -> readPage(in));
                 default -> List.of();
             };
-            return new Head(cluster, checkpoint, in.readLong(), history);
+            return new Header(cluster, checkpoint, in.readLong(), history);
         } catch (MalformedMessage | ConfigException | EOFException e) {
-            throw new NotWhole("its header is damaged: " + e.getMessage());
+            throw new InvalidBackupException("its header is damaged: " + e.getMessage());
         }
     }
 
-    private static Optional<EraProofChain.Answer> readPage(DataInputStream in) {
+    private static Optional<EraProofChain.ProofResponse> readPage(DataInputStream in) {
         try {
             return EraHistory.read(in);
         } catch (MalformedMessage | EOFException e) {
-            throw new NotWhole("its era history is corrupt");
+            throw new InvalidBackupException("its era history is corrupt");
         } catch (IOException e) {
-            throw new NotWhole("its era history cannot be read: " + e.getMessage());
+            throw new InvalidBackupException("its era history cannot be read: " + e.getMessage());
         }
     }
 
-    private static byte[] content(DataInputStream in) throws IOException {
+    private static byte[] readSection(DataInputStream in) throws IOException {
         int size = in.readInt();
-        if (size < 0 || size > HEAD_BYTES_MAX) {
-            throw new NotWhole("its header is damaged");
+        if (size < 0 || size > HEADER_BYTES_MAX) {
+            throw new InvalidBackupException("its header is damaged");
         }
         byte[] content = in.readNBytes(size);
         if (content.length < size) {
@@ -205,29 +207,29 @@ public final class BackupFile {
     /**
      * Verifies that a quorum of the replicas of {@code cluster} signed the checkpoint.
      *
-     * @throws NotWhole if verification fails
+     * @throws InvalidBackupException if verification fails
      */
-    public static void requireCertified(Head head, ClusterConfig cluster) {
+    public static void requireCertified(Header head, ClusterConfig cluster) {
         requireSameCluster(head, cluster);
         new Verifier(cluster, new Ed25519(), 0).verify(head.checkpoint()).ifPresent(why -> {
-            throw new NotWhole("its certificate is invalid: " + why.reason() + ", " + why.detail());
+            throw new InvalidBackupException("its certificate is invalid: " + why.reason() + ", " + why.detail());
         });
     }
 
     /**
      * Checks the cluster ID.
      *
-     * @throws NotWhole if the backup belongs to a different cluster
+     * @throws InvalidBackupException if the backup belongs to a different cluster
      */
-    public static void requireSameCluster(Head head, ClusterConfig cluster) {
+    public static void requireSameCluster(Header head, ClusterConfig cluster) {
         if (!head.cluster().clusterId().equals(cluster.clusterId())) {
-            throw new NotWhole(
+            throw new InvalidBackupException(
                     "it belongs to cluster " + head.cluster().clusterId() + ", not to " + cluster.clusterId());
         }
     }
 
     /** Returns whether the replicas in the backup's own configuration signed its checkpoint. */
-    public static boolean isCertified(Head head) {
+    public static boolean isCertified(Header head) {
         return new Verifier(head.cluster(), new Ed25519(), 0)
                 .verify(head.checkpoint())
                 .isEmpty();
@@ -237,51 +239,52 @@ public final class BackupFile {
      * Reads all entries and verifies them against the certificate.
      *
      * @param sink receives each entry. The entries are unverified until this method returns
-     * @throws NotWhole if the entries do not match the certificate
+     * @throws InvalidBackupException if the entries do not match the certificate
      */
-    public static Passed readEntries(DataInputStream in, Head head, Progress progress, Sink sink) throws IOException {
+    public static EntrySummary readEntries(DataInputStream in, Header head, Progress progress, EntrySink sink)
+            throws IOException {
         // Skip the proofs that the caller did not need.
         head.history().forEach(page -> {});
-        Counting read = new Counting(new Reading(in), progress, sink);
-        require(head, read);
+        CountingIterator read = new CountingIterator(new EntryIterator(in), progress, sink);
+        requireCertifiedEntries(head, read);
         if (in.read() >= 0) {
-            throw new NotWhole("it has data after its end marker");
+            throw new InvalidBackupException("it has data after its end marker");
         }
-        return read.passed();
+        return read.summary();
     }
 
     /** Receives the entries of a backup. */
-    public interface Sink {
-        void take(StateEntry entry) throws IOException;
+    public interface EntrySink {
+        void accept(StateEntry entry) throws IOException;
     }
 
-    private static void require(Head head, Counting entries) throws IOException {
+    private static void requireCertifiedEntries(Header head, CountingIterator entries) throws IOException {
         Digest root;
         try {
-            root = StateRoot.of(entries);
+            root = RootCalculator.of(entries);
         } catch (IllegalArgumentException e) {
-            throw new NotWhole("it is damaged: " + e.getMessage());
+            throw new InvalidBackupException("it is damaged: " + e.getMessage());
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
         if (entries.entries != head.entries()) {
-            throw new NotWhole("it has " + entries.entries + " of " + head.entries() + " entries");
+            throw new InvalidBackupException("it has " + entries.entries + " of " + head.entries() + " entries");
         }
         if (!root.equals(head.checkpoint().state())) {
-            throw new NotWhole("its entries do not match the state that the replicas signed");
+            throw new InvalidBackupException("its entries do not match the state that the replicas signed");
         }
     }
 
     /** Counts entries and passes them to a sink as they are iterated. */
-    private static final class Counting implements Iterator<StateEntry> {
+    private static final class CountingIterator implements Iterator<StateEntry> {
         private final Iterator<StateEntry> source;
         private final Progress progress;
-        private final Sink sink;
+        private final EntrySink sink;
         private long entries;
         private long bytes;
         private long timeMillis;
 
-        Counting(Iterator<StateEntry> source, Progress progress, Sink sink) {
+        CountingIterator(Iterator<StateEntry> source, Progress progress, EntrySink sink) {
             this.source = source;
             this.progress = progress;
             this.sink = sink;
@@ -296,39 +299,39 @@ public final class BackupFile {
         public StateEntry next() {
             StateEntry entry = source.next();
             try {
-                sink.take(entry);
+                sink.accept(entry);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
             entries++;
             bytes += entry.key().size() + entry.value().size();
             if (entry.system()
-                    && FirstState.isAgreedTime(entry.key())
+                    && InitialSystemEntries.isAgreedTimeKey(entry.key())
                     && entry.value().size() == Long.BYTES) {
                 timeMillis = entry.value().asReadOnlyBuffer().getLong();
             }
-            progress.passed(entries, bytes);
+            progress.onProgress(entries, bytes);
             return entry;
         }
 
-        Passed passed() {
-            return new Passed(entries, bytes, timeMillis);
+        EntrySummary summary() {
+            return new EntrySummary(entries, bytes, timeMillis);
         }
     }
 
-    private static final class Reading implements Iterator<StateEntry> {
-        private static final List<Integer> KINDS = List.of(END, APPLICATION, SYSTEM);
+    private static final class EntryIterator implements Iterator<StateEntry> {
+        private static final List<Integer> KINDS = List.of(END_MARKER, APPLICATION_ENTRY, SYSTEM_ENTRY);
 
         private final DataInputStream in;
         private @Nullable Integer kind;
 
-        Reading(DataInputStream in) {
+        EntryIterator(DataInputStream in) {
             this.in = in;
         }
 
         @Override
         public boolean hasNext() {
-            return kind() != END;
+            return kind() != END_MARKER;
         }
 
         private int kind() {
@@ -337,12 +340,13 @@ public final class BackupFile {
                 try {
                     known = in.readUnsignedByte();
                 } catch (EOFException e) {
-                    throw new NotWhole("its end is missing: the file is truncated or the backup did not finish");
+                    throw new InvalidBackupException(
+                            "its end is missing: the file is truncated or the backup did not finish");
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
                 if (!KINDS.contains(known)) {
-                    throw new NotWhole("it is damaged");
+                    throw new InvalidBackupException("it is damaged");
                 }
                 kind = known;
             }
@@ -352,7 +356,7 @@ public final class BackupFile {
         @Override
         public StateEntry next() {
             int next = kind();
-            if (next == END) {
+            if (next == END_MARKER) {
                 throw new NoSuchElementException();
             }
             kind = null;
@@ -360,11 +364,12 @@ public final class BackupFile {
                 Bytes key = bytes(in.readUnsignedShort());
                 int size = in.readInt();
                 if (key.isEmpty() || size < 0 || size > VALUE_BYTES_MAX) {
-                    throw new NotWhole("it is damaged");
+                    throw new InvalidBackupException("it is damaged");
                 }
-                return new StateEntry(next == SYSTEM, key, bytes(size));
+                return new StateEntry(next == SYSTEM_ENTRY, key, bytes(size));
             } catch (EOFException e) {
-                throw new NotWhole("its end is missing: the file is truncated or the backup did not finish");
+                throw new InvalidBackupException(
+                        "its end is missing: the file is truncated or the backup did not finish");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

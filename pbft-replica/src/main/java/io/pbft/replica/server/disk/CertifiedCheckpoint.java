@@ -23,7 +23,7 @@ public record CertifiedCheckpoint(long executed, String certificate) {
      *
      * @throws io.pbft.protocol.MalformedMessage if it is malformed
      */
-    public CheckpointCertificate read() {
+    public CheckpointCertificate decodeCertificate() {
         return Codec.decodeCheckpointCertificate(Bytes.wrap(Base64.getDecoder().decode(certificate)));
     }
 }

@@ -3,10 +3,10 @@ package io.pbft.replica.server.disk;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.protocol.Verifier;
-import io.pbft.replica.Recovery;
+import io.pbft.replica.JournalRecovery;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.server.FolderMarkers;
+import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import java.util.EnumSet;
 import java.util.concurrent.Executor;
@@ -30,17 +30,17 @@ public final class StartupRecovery {
     private final int id;
     private final ReplicaFolder folder;
     private final Storage storage;
-    private final RejoinMark rejoinMark;
-    private final EnumSet<Part> putAside = EnumSet.noneOf(Part.class);
+    private final RejoinMarker rejoinMarker;
+    private final EnumSet<Part> quarantinedParts = EnumSet.noneOf(Part.class);
 
     /** The open storage and the content recovered from it. */
-    public record Start(Storage.Opened disk, Recovered recovered) {}
+    public record RecoveredStorage(Storage.OpenStores disk, Recovered recovered) {}
 
-    public StartupRecovery(int id, ReplicaFolder folder, Storage storage, RejoinMark rejoinMark) {
+    public StartupRecovery(int id, ReplicaFolder folder, Storage storage, RejoinMarker rejoinMarker) {
         this.id = id;
         this.folder = folder;
         this.storage = storage;
-        this.rejoinMark = rejoinMark;
+        this.rejoinMarker = rejoinMarker;
     }
 
     /**
@@ -51,11 +51,12 @@ public final class StartupRecovery {
      * @param failed notified of a failed write
      * @throws StorageFailure if the replica must not start
      */
-    public Start start(Config config, Verifier verifier, boolean rejoin, Executor core, Consumer<Throwable> failed) {
-        if (rejoin || rejoinMark.isSet()) {
-            rejoinMark.set();
+    public RecoveredStorage start(
+            Config config, Verifier verifier, boolean rejoin, Executor core, Consumer<Throwable> failed) {
+        if (rejoin || rejoinMarker.isSet()) {
+            rejoinMarker.set();
         }
-        if (!storage.wasBegun(folder) && !FolderMarkers.isNew(folder) && !rejoinMark.isSet()) {
+        if (!storage.hasJournal(folder) && !DirectoryMarkers.isNew(folder) && !rejoinMarker.isSet()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
                     "there is no journal in " + folder.path() + ", and replica " + id
@@ -63,10 +64,10 @@ public final class StartupRecovery {
                             + " lost and its peers are healthy, start it once with --rejoin. To create"
                             + " a new cluster, run: pbft init");
         }
-        if (FolderMarkers.isStateDamaged(folder)) {
+        if (DirectoryMarkers.isStateCorrupt(folder)) {
             LOG.warn("replica {}: its state is corrupt; quarantining it and fetching the state from peers", id);
-            storage.putAside(folder, Part.STATE);
-            FolderMarkers.setStateDamaged(folder, false);
+            storage.quarantine(folder, Part.STATE);
+            DirectoryMarkers.setStateCorrupt(folder, false);
         }
         while (true) {
             try {
@@ -77,18 +78,18 @@ public final class StartupRecovery {
         }
     }
 
-    private Start open(Config config, Verifier verifier, Executor core, Consumer<Throwable> failed) {
-        Storage.Opened disk = storage.open(folder, core, failed);
+    private RecoveredStorage open(Config config, Verifier verifier, Executor core, Consumer<Throwable> failed) {
+        Storage.OpenStores disk = storage.open(folder, core, failed);
         try {
-            Recovered recovered = Recovery.recover(
+            Recovered recovered = JournalRecovery.recover(
                     config,
                     disk.journal(),
                     disk.store(),
                     verifier,
                     folder.journal().toString(),
-                    rejoinMark.isSet());
-            FolderMarkers.setStarted(folder);
-            return new Start(disk, recovered);
+                    rejoinMarker.isSet());
+            DirectoryMarkers.setStarted(folder);
+            return new RecoveredStorage(disk, recovered);
         } catch (RuntimeException e) {
             disk.close();
             throw e;
@@ -96,24 +97,24 @@ public final class StartupRecovery {
     }
 
     private void repair(StorageFailure damage) {
-        if (damage.isDamageOf(Part.STATE) && putAside.add(Part.STATE)) {
+        if (damage.isDamageOf(Part.STATE) && quarantinedParts.add(Part.STATE)) {
             LOG.warn(
                     "replica {}: {}. Quarantining the state and fetching it from peers",
                     id,
                     String.valueOf(damage.getMessage()));
-            storage.putAside(folder, Part.STATE);
+            storage.quarantine(folder, Part.STATE);
         } else if (damage.isDamageOf(Part.JOURNAL)
-                && (rejoinMark.isSet() || FolderMarkers.isNew(folder))
-                && putAside.add(Part.JOURNAL)) {
+                && (rejoinMarker.isSet() || DirectoryMarkers.isNew(folder))
+                && quarantinedParts.add(Part.JOURNAL)) {
             LOG.warn(
                     "replica {}: {}. Quarantining the journal, because the replica {}",
                     id,
                     String.valueOf(damage.getMessage()),
-                    rejoinMark.isSet() ? "is rejoining" : "has never voted");
-            boolean rejoins = rejoinMark.isSet();
-            storage.putAside(folder, Part.JOURNAL);
+                    rejoinMarker.isSet() ? "is rejoining" : "has never voted");
+            boolean rejoins = rejoinMarker.isSet();
+            storage.quarantine(folder, Part.JOURNAL);
             if (rejoins) {
-                rejoinMark.set();
+                rejoinMarker.set();
             }
         } else {
             throw damage;

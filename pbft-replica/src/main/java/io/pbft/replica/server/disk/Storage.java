@@ -33,15 +33,15 @@ public interface Storage {
     /** Stores files in the replica's data directory. */
     record OnDisk(JournalOpener opener) implements Storage {
         @Override
-        public boolean wasBegun(ReplicaFolder folder) {
-            return SegmentJournal.wasBegun(folder.path());
+        public boolean hasJournal(ReplicaFolder folder) {
+            return SegmentJournal.exists(folder.path());
         }
 
         @Override
-        public Opened open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed) {
+        public OpenStores open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed) {
             Journal journal = opener.open(folder.path(), core, failed::accept);
             try {
-                return new Opened(journal, LmdbStateStore.open(folder.path(), core, failed::accept));
+                return new OpenStores(journal, LmdbStateStore.open(folder.path(), core, failed::accept));
             } catch (RuntimeException e) {
                 journal.close();
                 throw e;
@@ -49,24 +49,24 @@ public interface Storage {
         }
 
         @Override
-        public DiskWatch watch(Opened disk, Duration pass, Consumer<Throwable> failed) {
+        public DiskScrubber startScrubber(OpenStores disk, Duration pass, Consumer<Throwable> failed) {
             if (disk.journal() instanceof SegmentJournal journal && disk.store() instanceof LmdbStateStore store) {
-                return DiskWatch.start(journal, store, pass, failed);
+                return DiskScrubber.start(journal, store, pass, failed);
             }
             throw new IllegalArgumentException("the storage was not opened by this instance");
         }
 
         @Override
-        public void putAside(ReplicaFolder folder, StorageFailure.Part part) {
+        public void quarantine(ReplicaFolder folder, StorageFailure.Part part) {
             switch (part) {
-                case JOURNAL -> SegmentJournal.putAside(folder.path());
-                case STATE -> LmdbStateStore.putAside(folder.path());
+                case JOURNAL -> SegmentJournal.quarantine(folder.path());
+                case STATE -> LmdbStateStore.quarantine(folder.path());
             }
         }
     }
 
     /** An open journal and state store, which the caller must close. */
-    record Opened(Journal journal, StateStore store) {
+    record OpenStores(Journal journal, StateStore store) {
         public void close() {
             store.close();
             journal.close();
@@ -74,7 +74,7 @@ public interface Storage {
     }
 
     /** Returns whether a journal was ever started in the data directory, as far as the disk shows. */
-    boolean wasBegun(ReplicaFolder folder);
+    boolean hasJournal(ReplicaFolder folder);
 
     /**
      * Opens the journal and the state store, and creates them if necessary.
@@ -83,7 +83,7 @@ public interface Storage {
      * @param failed called once, on any thread, if a write fails
      * @throws StorageFailure if they cannot be opened or are corrupt
      */
-    Opened open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed);
+    OpenStores open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed);
 
     /**
      * Starts scrubbing the storage that {@link #open} returned.
@@ -91,12 +91,12 @@ public interface Storage {
      * @param pass the duration of one complete scan
      * @param failed called once, on any thread, for corruption that cannot be repaired online
      */
-    DiskWatch watch(Opened disk, Duration pass, Consumer<Throwable> failed);
+    DiskScrubber startScrubber(OpenStores disk, Duration pass, Consumer<Throwable> failed);
 
     /**
      * Quarantines a corrupt part, so that the next {@link #open} creates it from scratch.
      *
      * @throws StorageFailure if it cannot be moved
      */
-    void putAside(ReplicaFolder folder, StorageFailure.Part part);
+    void quarantine(ReplicaFolder folder, StorageFailure.Part part);
 }

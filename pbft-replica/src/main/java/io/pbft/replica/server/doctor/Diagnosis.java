@@ -7,9 +7,9 @@ import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
-import io.pbft.replica.server.status.ReplicaNews;
 import io.pbft.replica.server.status.SettingsStatus;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,50 +27,51 @@ public final class Diagnosis {
     private static final long FREE_BYTES_MIN = 1L << 30;
 
     /** The fraction of the state's size limit from which its use is reported. */
-    private static final double NEAR_LIMIT = 0.9;
+    private static final double NEAR_LIMIT_FRACTION = 0.9;
 
     /** The threshold for primary changes in ten minutes. A rolling restart of a small cluster causes fewer. */
-    private static final int REPLACED_OFTEN = 5;
+    private static final int PRIMARY_CHANGES_THRESHOLD = 5;
 
     /** A single divergence may be a bit flip, which a state transfer repairs, so only repeated ones are reported. */
-    private static final long DIVERGED_OFTEN = 2;
+    private static final long DIVERGENCE_THRESHOLD = 2;
 
     private final Quorum quorum;
     private final Members members;
     private final int clockSkewMillis;
     private final int window;
-    private final List<ProbeResult> all;
-    private final List<ProbeResult> working;
+    private final List<ProbeResult> probes;
+    private final List<ProbeResult> runningReplicas;
     private final List<Finding> findings = new ArrayList<>();
 
-    private Diagnosis(ClusterConfig cluster, List<ProbeResult> all) {
+    private Diagnosis(ClusterConfig cluster, List<ProbeResult> probes) {
         this.quorum = cluster.quorum();
         this.members = cluster.era().members();
         this.clockSkewMillis = cluster.parameters().clockSkewMillis();
         this.window = cluster.parameters().window();
-        this.all = all;
-        this.working = all.stream().filter(ProbeResult::works).toList();
+        this.probes = probes;
+        this.runningReplicas =
+                probes.stream().filter(ProbeResult::reportsRunning).toList();
     }
 
     /** Returns the findings, with blocking ones first. The list is empty if the cluster is healthy. */
     public static List<Finding> of(ClusterConfig cluster, List<ProbeResult> all) {
         Diagnosis diagnosis = new Diagnosis(cluster, all);
-        if (isUnheard(cluster.quorum(), all)) {
-            diagnosis.unheard();
+        if (didQuorumTimeOut(cluster.quorum(), all)) {
+            diagnosis.reportTimeouts();
             return List.copyOf(diagnosis.findings);
         }
-        diagnosis.quorum();
-        diagnosis.findings.addAll(Absences.of(all));
-        diagnosis.findings.addAll(Absences.between(diagnosis.working));
-        diagnosis.working.forEach(diagnosis::one);
-        diagnosis.views();
-        diagnosis.replacedPrimaries();
-        diagnosis.clocks();
-        diagnosis.states();
-        diagnosis.versionsOfTheState();
-        diagnosis.stateSize();
-        diagnosis.newcomers();
-        diagnosis.findings.addAll(Accusations.of(cluster, diagnosis.working));
+        diagnosis.checkQuorum();
+        diagnosis.findings.addAll(AvailabilityChecks.checkReplicas(all));
+        diagnosis.findings.addAll(AvailabilityChecks.checkConnections(diagnosis.runningReplicas));
+        diagnosis.runningReplicas.forEach(diagnosis::checkReplica);
+        diagnosis.checkViews();
+        diagnosis.checkPrimaryChanges();
+        diagnosis.checkClocks();
+        diagnosis.checkLagAndVersions();
+        diagnosis.checkDivergence();
+        diagnosis.checkStateSize();
+        diagnosis.checkLearners();
+        diagnosis.findings.addAll(PeerReportChecks.of(cluster, diagnosis.runningReplicas));
         diagnosis.findings.sort((a, b) -> Boolean.compare(b.blocks(), a.blocks()));
         return List.copyOf(diagnosis.findings);
     }
@@ -78,13 +79,13 @@ public final class Diagnosis {
     /** Summarizes the health of the cluster in one sentence. */
     static String headline(ClusterConfig cluster, List<ProbeResult> all) {
         Quorum quorum = cluster.quorum();
-        if (isUnheard(quorum, all)) {
+        if (didQuorumTimeOut(quorum, all)) {
             return "It is unknown whether the cluster is available: no replica responded in time.";
         }
-        long voting = all.stream().filter(Diagnosis::votes).count();
+        long voting = all.stream().filter(Diagnosis::isVoting).count();
         long silent = all.stream().filter(ProbeResult::silent).count();
         long differing = all.stream()
-                .filter(ProbeResult::works)
+                .filter(ProbeResult::reportsRunning)
                 .filter(seen -> status(seen).concerns().stream()
                         .anyMatch(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS))
                 .count();
@@ -101,41 +102,46 @@ public final class Diagnosis {
                     + " replicas are connected, but do not report their status.";
         }
         return "The cluster is unavailable: "
-                + all.stream().filter(Diagnosis::isUp).count() + " of " + quorum.replicas()
+                + all.stream().filter(Diagnosis::isAbleToVote).count() + " of " + quorum.replicas()
                 + " replicas are able to vote, and a quorum needs " + quorum.quorum() + " that are"
                 + " connected to each other.";
     }
 
     /** If a quorum times out together, the probing machine is more likely overloaded than the replicas paused. */
-    private static boolean isUnheard(Quorum quorum, List<ProbeResult> all) {
+    private static boolean didQuorumTimeOut(Quorum quorum, List<ProbeResult> all) {
         return all.stream().allMatch(seen -> seen.news() == null)
-                && all.stream().anyMatch(Diagnosis::isHeldUp)
-                && all.stream().filter(seen -> isHeldUp(seen) || seen.silent()).count() >= quorum.quorum();
+                && all.stream().anyMatch(Diagnosis::isUnresponsive)
+                && all.stream()
+                                .filter(seen -> isUnresponsive(seen) || seen.silent())
+                                .count()
+                        >= quorum.quorum();
     }
 
-    private static boolean isHeldUp(ProbeResult seen) {
-        return seen.problem().equals(ProbeResult.HELD_UP);
+    private static boolean isUnresponsive(ProbeResult seen) {
+        return seen.problem().equals(ProbeResult.UNRESPONSIVE);
     }
 
     /** Reports the timeouts without blaming individual replicas. */
-    private void unheard() {
+    private void reportTimeouts() {
         add(
                 false,
-                Kind.PROBES_TIMED_OUT.about(),
-                "The machines of " + all.stream().filter(Diagnosis::isHeldUp).count()
+                Kind.PROBES_TIMED_OUT.summary(),
+                "The machines of "
+                        + probes.stream().filter(Diagnosis::isUnresponsive).count()
                         + " replicas accept connections, but no handshake completed in time.",
                 "Retry, possibly from another machine. Check the load on this machine with: uptime");
-        findings.addAll(Absences.of(all.stream().filter(seen -> !isHeldUp(seen)).toList()));
+        findings.addAll(AvailabilityChecks.checkReplicas(
+                probes.stream().filter(seen -> !isUnresponsive(seen)).toList()));
     }
 
-    private static boolean votes(ProbeResult seen) {
-        return seen.works() && status(seen).state().equals("NORMAL");
+    private static boolean isVoting(ProbeResult seen) {
+        return seen.reportsRunning() && status(seen).state().equals("NORMAL");
     }
 
     /** Returns whether the replica would vote if it had a quorum. */
-    private static boolean isUp(ProbeResult seen) {
-        return votes(seen)
-                || (seen.works()
+    private static boolean isAbleToVote(ProbeResult seen) {
+        return isVoting(seen)
+                || (seen.reportsRunning()
                         && List.of(Readiness.NO_QUORUM, "VIEW_CHANGE")
                                 .contains(status(seen).state()));
     }
@@ -156,72 +162,72 @@ public final class Diagnosis {
         findings.add(new Finding(blocks, what, how, todo));
     }
 
-    private void quorum() {
-        long voting = all.stream().filter(Diagnosis::votes).count();
-        long silent = all.stream().filter(ProbeResult::silent).count();
-        long up = all.stream().filter(Diagnosis::isUp).count();
+    private void checkQuorum() {
+        long voting = probes.stream().filter(Diagnosis::isVoting).count();
+        long silent = probes.stream().filter(ProbeResult::silent).count();
+        long up = probes.stream().filter(Diagnosis::isAbleToVote).count();
         if (voting + silent < quorum.quorum()) {
             boolean cut = up >= quorum.quorum();
-            boolean leaderless = cut && working.stream().allMatch(this::reachesQuorum);
+            boolean leaderless = cut && runningReplicas.stream().allMatch(this::reachesQuorum);
             add(
                     true,
-                    Kind.NO_QUORUM.about(),
+                    Kind.NO_QUORUM.summary(),
                     cut
                             ? up + " replicas are running, but "
                                     + (leaderless ? "they have no primary." : "they cannot reach each other.")
                             : "A quorum needs " + quorum.quorum() + " of " + quorum.replicas()
                                     + " replicas. Unavailable: "
-                                    + without(Diagnosis::isUp) + ".",
+                                    + idsNotMatching(Diagnosis::isAbleToVote) + ".",
                     leaderless
                             ? "Wait a few seconds. If this persists, the network between them is losing messages."
                             : cut
                                     ? "Repair the network between them; see the findings below."
-                                    : bringBack(up) + " No acknowledged operation is lost.");
+                                    : quorumRemedy(up) + " No acknowledged operation is lost.");
         } else if (voting == quorum.quorum() && silent == 0 && voting < quorum.replicas()) {
             add(
                     false,
-                    Kind.NO_FAULT_MARGIN.about(),
-                    "Not voting now: " + without(Diagnosis::votes) + ".",
+                    Kind.NO_FAULT_MARGIN.summary(),
+                    "Not voting now: " + idsNotMatching(Diagnosis::isVoting) + ".",
                     "Bring it back before you stop or restart another one.");
         }
     }
 
-    private String without(Predicate<ProbeResult> condition) {
-        return all.stream()
+    private String idsNotMatching(Predicate<ProbeResult> condition) {
+        return probes.stream()
                 .filter(seen -> !condition.test(seen) && !seen.silent())
                 .map(seen -> Integer.toString(seen.id()))
                 .collect(Collectors.joining(", "));
     }
 
-    private String bringBack(long up) {
-        boolean off = all.stream().allMatch(seen -> seen.problem().equals(ProbeResult.NOBODY_LISTENS));
-        return off && all.stream().allMatch(seen -> seen.address().startsWith("127."))
+    private String quorumRemedy(long up) {
+        boolean off = probes.stream().allMatch(seen -> seen.problem().equals(ProbeResult.CONNECTION_REFUSED));
+        return off && probes.stream().allMatch(seen -> seen.address().startsWith("127."))
                 ? "Start all of them with: pbft up --dir D."
                 : "Bring back " + (quorum.quorum() - up) + " of them; the findings below explain each failure.";
     }
 
     static boolean isRemoved(ProbeResult seen) {
-        return seen.works() && status(seen).state().equals(Readiness.REMOVED);
+        return seen.reportsRunning() && status(seen).state().equals(Readiness.REMOVED);
     }
 
-    static Finding removed(int id) {
+    static Finding removedFinding(int id) {
         return new Finding(
                 false,
-                Kind.REPLICA_REMOVED.about(id),
+                Kind.REPLICA_REMOVED.summary(id),
                 "It reports a completed reconfiguration whose members do not include it.",
                 "When the remaining replicas are ready, stop it and remove it from monitoring:"
                         + " systemctl disable --now pbft@" + id);
     }
 
-    private void one(ProbeResult seen) {
+    private void checkReplica(ProbeResult seen) {
         ReplicaStatus status = status(seen);
         if (isRemoved(seen)) {
-            findings.add(removed(seen.id()));
+            findings.add(removedFinding(seen.id()));
         } else if (status.transfer() != null
                 && status.events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0) {
             add(
                     false,
-                    Kind.STATE_PARTS_LOST.about(seen.id()),
+                    Kind.STATE_PARTS_LOST.summary(seen.id()),
                     status.transfer().entriesMissing() + " of "
                             + status.transfer().entries() + " entries of checkpoint "
                             + status.transfer().seq() + " are missing. Its log lists them.",
@@ -230,7 +236,7 @@ public final class Diagnosis {
         } else if (status.transfer() != null) {
             add(
                     false,
-                    Kind.STATE_TRANSFER.about(seen.id()),
+                    Kind.STATE_TRANSFER.summary(seen.id()),
                     status.transfer().bytesReceived() / 1_000_000 + " of about "
                             + status.transfer().bytesExpected() / 1_000_000 + " MB of checkpoint "
                             + status.transfer().seq() + " have arrived"
@@ -239,52 +245,53 @@ public final class Diagnosis {
         } else if (status.state().equals("REJOINING")) {
             add(
                     false,
-                    Kind.REJOINING.about(seen.id()),
+                    Kind.REJOINING.summary(seen.id()),
                     "It was started with --rejoin and is waiting for a later checkpoint.",
                     "Wait; this takes a few seconds if its peers are healthy. Do not restart another"
                             + " replica in the meantime.");
         }
-        disk(seen, status);
+        checkDisk(seen, status);
     }
 
     /** Returns a finding if a replica is low on disk space. A negative {@code freeBytes} means unknown. */
-    public static Optional<Finding> room(int id, long freeBytes) {
+    public static Optional<Finding> checkDiskSpace(int id, long freeBytes) {
         return freeBytes < 0 || freeBytes >= FREE_BYTES_MIN
                 ? Optional.empty()
                 : Optional.of(new Finding(
                         false,
-                        Kind.DISK_SPACE_LOW.about(id),
+                        Kind.DISK_SPACE_LOW.summary(id),
                         freeBytes / 1_000_000 + " MB are free on the file system of its data directory.",
                         "Free up disk space. In the data directory, delete only entries that end in"
                                 + " .aside, and only while all replicas are voting."));
     }
 
     /** Needs the reports of more than f replicas, so that a faulty or lagging one cannot cause the finding. */
-    private void stateSize() {
-        List<SettingsStatus> near = working.stream()
+    private void checkStateSize() {
+        List<SettingsStatus> near = runningReplicas.stream()
                 .map(ProbeResult::news)
                 .filter(Objects::nonNull)
-                .map(ReplicaNews::settings)
-                .filter(size -> size.limitBytes() > 0 && size.stateBytes() >= NEAR_LIMIT * size.limitBytes())
+                .map(HealthReport::settings)
+                .filter(size -> size.limitBytes() > 0 && size.stateBytes() >= NEAR_LIMIT_FRACTION * size.limitBytes())
                 .sorted(Comparator.comparingLong(SettingsStatus::stateBytes))
                 .toList();
         if (near.size() > quorum.faulty()) {
             SettingsStatus median = near.get(near.size() / 2);
             add(
                     false,
-                    Kind.STATE_NEAR_LIMIT.about(),
+                    Kind.STATE_NEAR_LIMIT.summary(),
                     median.stateBytes() + " of " + median.limitBytes() + " bytes are in use.",
                     "Delete data, and compact the history if you use etcd. If the disks have enough space, raise the"
                             + " limit with pbft limit instead.");
         }
     }
 
-    private void disk(ProbeResult seen, ReplicaStatus status) {
-        room(seen.id(), seen.news() == null ? -1 : seen.news().freeBytes()).ifPresent(findings::add);
+    private void checkDisk(ProbeResult seen, ReplicaStatus status) {
+        checkDiskSpace(seen.id(), seen.news() == null ? -1 : seen.news().freeBytes())
+                .ifPresent(findings::add);
         if (status.disk().damaged() > 0 || !status.disk().journal().isEmpty()) {
             add(
                     false,
-                    Kind.DISK_FAILING.about(seen.id()),
+                    Kind.DISK_FAILING.summary(seen.id()),
                     status.disk().damaged() + " state records were corrupt, "
                             + status.disk().repaired()
                             + " were repaired"
@@ -297,10 +304,10 @@ public final class Diagnosis {
         }
     }
 
-    private void views() {
+    private void checkViews() {
         Map<Long, Integer> inView = new TreeMap<>();
-        working.forEach(seen -> inView.merge(status(seen).view(), 1, Integer::sum));
-        for (ProbeResult seen : working) {
+        runningReplicas.forEach(seen -> inView.merge(status(seen).view(), 1, Integer::sum));
+        for (ProbeResult seen : runningReplicas) {
             ReplicaStatus status = status(seen);
             // A replica without a quorum of connections is already covered by a connectivity finding.
             if (!status.state().equals("VIEW_CHANGE") || !reachesQuorum(seen)) {
@@ -309,7 +316,7 @@ public final class Diagnosis {
             boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();
             add(
                     false,
-                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).about(seen.id(), status.view()),
+                    (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).summary(seen.id(), status.view()),
                     alone
                             ? "Its peers remain in their view, because they have no problem with the primary."
                             : "Replica " + members.primary(status.view()) + " is the primary of that view.",
@@ -322,21 +329,21 @@ public final class Diagnosis {
     }
 
     /** Uses the count that at least f + 1 replicas observed, because one of them is correct. */
-    private void replacedPrimaries() {
-        List<List<Integer>> seen = working.stream()
+    private void checkPrimaryChanges() {
+        List<List<Integer>> seen = runningReplicas.stream()
                 .flatMap(one -> Stream.ofNullable(one.news()))
-                .map(ReplicaNews::replacedPrimaries)
+                .map(HealthReport::replacedPrimaries)
                 .sorted(Comparator.comparing((List<Integer> replaced) -> replaced.size())
                         .reversed())
                 .toList();
-        if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= REPLACED_OFTEN) {
+        if (seen.size() < quorum.weak() || seen.get(quorum.weak() - 1).size() <= PRIMARY_CHANGES_THRESHOLD) {
             return;
         }
         Map<Integer, Integer> times = new TreeMap<>();
         seen.get(quorum.weak() - 1).forEach(replica -> times.merge(replica, 1, Integer::sum));
         add(
                 false,
-                Kind.FREQUENT_VIEW_CHANGES.about(),
+                Kind.FREQUENT_VIEW_CHANGES.summary(),
                 "In the last ten minutes: "
                         + times.entrySet().stream()
                                 .map(each -> "replica " + each.getKey() + " " + each.getValue()
@@ -348,18 +355,18 @@ public final class Diagnosis {
     }
 
     /** Compares each clock with the median, because the local clock may be the inaccurate one. */
-    private void clocks() {
-        Optional<ProbeResult> middle = working.stream()
+    private void checkClocks() {
+        Optional<ProbeResult> middle = runningReplicas.stream()
                 .sorted((a, b) -> Long.compare(a.clockAheadMillis(), b.clockAheadMillis()))
-                .skip(working.isEmpty() ? 0 : (working.size() - 1) / 2)
+                .skip(runningReplicas.isEmpty() ? 0 : (runningReplicas.size() - 1) / 2)
                 .findFirst();
-        for (ProbeResult seen : working) {
+        for (ProbeResult seen : runningReplicas) {
             long ahead = seen.clockAheadMillis()
                     - middle.map(ProbeResult::clockAheadMillis).orElse(0L);
             if (Math.abs(ahead) - seen.roundTripMillis() > clockSkewMillis / 2) {
                 add(
                         false,
-                        Kind.CLOCK_SKEW.about(seen.id()),
+                        Kind.CLOCK_SKEW.summary(seen.id()),
                         "It is " + Math.abs(ahead) / 1_000.0 + " s " + (ahead > 0 ? "ahead of" : "behind")
                                 + " its peers' clocks. With more than " + quorum.faulty()
                                 + " such clocks, operations may see an incorrect time.",
@@ -370,46 +377,46 @@ public final class Diagnosis {
         if (Math.abs(here) > clockSkewMillis / 2) {
             add(
                     false,
-                    Kind.LOCAL_CLOCK_SKEW.about(),
+                    Kind.LOCAL_CLOCK_SKEW.summary(),
                     "It is " + Math.abs(here) / 1_000.0 + " s " + (here < 0 ? "ahead of" : "behind")
                             + " the replicas'.",
                     "Synchronize it, because clients on this machine may be rejected: timedatectl set-ntp true");
         }
     }
 
-    private void states() {
-        long furthest = working.stream()
+    private void checkLagAndVersions() {
+        long furthest = runningReplicas.stream()
                 .mapToLong(seen -> status(seen).lastExecuted())
                 .max()
                 .orElse(0);
-        for (ProbeResult seen : working) {
+        for (ProbeResult seen : runningReplicas) {
             ReplicaStatus status = status(seen);
             if (furthest - status.lastExecuted() > window && status.transfer() == null) {
                 add(
                         false,
-                        Kind.REPLICA_LAGGING.about(seen.id()),
+                        Kind.REPLICA_LAGGING.summary(seen.id()),
                         "It has executed up to " + status.lastExecuted() + ", and a peer up to " + furthest + ".",
                         "Check its CPU, disk and network load. Do not restart another replica in the meantime.");
             }
         }
-        String versions = working.stream()
+        String versions = runningReplicas.stream()
                 .map(seen -> seen.news() == null ? "" : seen.news().version())
                 .distinct()
                 .collect(Collectors.joining(", "));
         if (versions.contains(",")) {
             add(
                     false,
-                    Kind.VERSION_MISMATCH.about(),
+                    Kind.VERSION_MISMATCH.summary(),
                     "Reported versions: " + versions + ".",
                     "Finish the upgrade one replica at a time, and wait for each to become ready.");
         }
     }
 
     /** Groups replicas by state. Replicas with the same state report the same set of differing peers. */
-    private void versionsOfTheState() {
+    private void checkDivergence() {
         Map<List<Integer>, List<Integer>> same = new TreeMap<>(Comparator.comparing(List::toString));
         long checkpoint = 0;
-        for (ProbeResult seen : working) {
+        for (ProbeResult seen : runningReplicas) {
             List<Concern> different = status(seen).concerns().stream()
                     .filter(concern -> concern.kind() == Concern.Kind.STATE_DIFFERS)
                     .toList();
@@ -419,10 +426,10 @@ public final class Diagnosis {
                         .add(seen.id());
             }
             long wrong = status(seen).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
-            if (wrong >= DIVERGED_OFTEN) {
+            if (wrong >= DIVERGENCE_THRESHOLD) {
                 add(
                         false,
-                        Kind.REPLICA_DIVERGES.about(seen.id()),
+                        Kind.REPLICA_DIVERGES.summary(seen.id()),
                         "Since its start it had to replace its state " + wrong + " times.",
                         "Check whether it runs a different build of the application. If not, the state machine may not"
                                 + " be deterministic; test it with SimulatedCluster. Otherwise its memory or disk is"
@@ -432,7 +439,7 @@ public final class Diagnosis {
         if (!same.isEmpty()) {
             add(
                     true,
-                    Kind.STATES_DIFFER.about(),
+                    Kind.STATES_DIFFER.summary(),
                     "At checkpoint " + checkpoint + ": "
                             + same.values().stream()
                                     .map(replicas -> "replicas " + replicas + " share one state")
@@ -446,8 +453,8 @@ public final class Diagnosis {
     }
 
     /** The set of learners is replicated state, so all replicas report the same ones. */
-    private void newcomers() {
-        working.stream()
+    private void checkLearners() {
+        runningReplicas.stream()
                 .flatMap(seen -> status(seen).concerns().stream())
                 .filter(concern -> concern.kind() == Concern.Kind.AWAITED)
                 .map(Concern::replica)
@@ -455,7 +462,7 @@ public final class Diagnosis {
                 .sorted()
                 .forEach(replica -> add(
                         false,
-                        Kind.LEARNER_NOT_READY.about(replica),
+                        Kind.LEARNER_NOT_READY.summary(replica),
                         "It was added as a learner and has not yet reported that it is ready.",
                         "Start it on its machine: pbft replica --dir D --id " + replica
                                 + ". If it is already running, wait. To cancel the addition, run: pbft"

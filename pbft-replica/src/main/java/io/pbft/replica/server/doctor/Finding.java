@@ -68,7 +68,7 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         HANDSHAKE_SLOTS_EXHAUSTED("Unauthenticated peers exhaust the handshake slots of replicas J.");
 
         /** Matches the placeholders in a sentence. */
-        private static final Pattern OPEN = Pattern.compile("\\b[IJV]\\b");
+        private static final Pattern PLACEHOLDER = Pattern.compile("\\b[IJV]\\b");
 
         private final String sentence;
 
@@ -82,8 +82,8 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         }
 
         /** Fills in the placeholders in order. */
-        public Summary about(Object... these) {
-            Matcher open = OPEN.matcher(sentence);
+        public Summary summary(Object... these) {
+            Matcher open = PLACEHOLDER.matcher(sentence);
             StringBuilder said = new StringBuilder();
             for (Object one : these) {
                 if (!open.find()) {

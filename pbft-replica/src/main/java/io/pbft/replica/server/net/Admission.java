@@ -35,18 +35,18 @@ public final class Admission {
     static final long CLIENT_BYTES_MAX = 4L << 20;
 
     /** The limit for all clients together. */
-    static final long CLIENTS_BYTES_MAX = 32L << 20;
+    static final long ALL_CLIENTS_BYTES_MAX = 32L << 20;
 
     /** How long a misbehaving sender is blocked. It can cost at most one invalid signature per period. */
-    static final long SHUT_OUT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    static final long BLOCK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** The number of periods for which a sender stays rate limited after a block, and its messages per period. */
-    static final int WATCHED_TURNS = 10;
+    static final int RATE_LIMITED_PERIODS = 10;
 
-    static final int WATCHED_MESSAGES_MAX = 4;
+    static final int RATE_LIMITED_MESSAGES_MAX = 4;
 
     /** The connection on which a frame arrived. Methods must not block, because they are called under a shared lock. */
-    public interface Flow {
+    public interface FlowControl {
         void pause();
 
         void resume();
@@ -58,210 +58,210 @@ public final class Admission {
     }
 
     @GuardedBy("this")
-    private final Map<NodeId, Use> uses = new HashMap<>();
+    private final Map<NodeId, SenderUsage> usageBySender = new HashMap<>();
 
     @GuardedBy("this")
-    private long clientsBytes;
+    private long allClientsBytes;
 
     @GuardedBy("this")
-    private final Map<NodeId, Caught> caught = new HashMap<>();
+    private final Map<NodeId, Penalty> penalties = new HashMap<>();
 
     /** Lets the per-message check skip the lock while no sender is penalized. */
-    private volatile boolean anybodyCaught;
+    private volatile boolean hasPenalties;
 
     @GuardedBy("this")
     private boolean ended;
 
     /** The penalty of a sender, which is blocked for one period and may then be rate limited for several more. */
-    private static final class Caught {
+    private static final class Penalty {
         /** The connections paused because of the penalty, as opposed to backpressure. */
-        private final List<Flow> paused = new ArrayList<>();
+        private final List<FlowControl> pausedFlows = new ArrayList<>();
 
         /** The end of the current period. It is set on the next tick, because only the core's thread has the clock. */
         private @Nullable Long untilNanos;
 
-        private boolean shutOut = true;
+        private boolean blocked = true;
 
         /** The number of messages still allowed in this period. */
-        private int room;
+        private int remainingMessages;
 
-        private int watchedTurns;
+        private int rateLimitedPeriods;
     }
 
     /** The pending messages of one sender. The entry is removed when nothing is pending or held. */
-    private static final class Use {
+    private static final class SenderUsage {
         int messages;
         long bytes;
 
         /** Whether the sender is paused because the core has too many of its requests. */
-        boolean held;
+        boolean throttled;
 
         /** The paused connections. A sender with a paused connection always has pending messages or is held. */
-        final List<Flow> paused = new ArrayList<>();
+        final List<FlowControl> pausedFlows = new ArrayList<>();
 
-        boolean atLeast(NodeId from, int divisor) {
-            return held || messages >= messagesMax(from) / divisor || bytes >= bytesMax(from) / divisor;
+        boolean exceedsFraction(NodeId from, int divisor) {
+            return throttled || messages >= messagesMax(from) / divisor || bytes >= bytesMax(from) / divisor;
         }
 
-        boolean isOver() {
-            return messages == 0 && !held;
+        boolean isIdle() {
+            return messages == 0 && !throttled;
         }
     }
 
     /** Admits a frame if there is capacity. An admitted frame must be {@linkplain #release released} exactly once. */
-    public synchronized boolean admit(NodeId from, int bytes, Flow flow) {
-        Caught liar = caught.get(from);
+    public synchronized boolean admit(NodeId from, int bytes, FlowControl flow) {
+        Penalty liar = penalties.get(from);
         if (liar == null) {
-            return take(from, bytes, flow);
+            return tryReserve(from, bytes, flow);
         }
-        boolean taken = liar.room > 0 && take(from, bytes, flow);
-        liar.room -= taken ? 1 : 0;
-        Use use = uses.get(from);
-        boolean isPaused = liar.paused.contains(flow) || (use != null && use.paused.contains(flow));
-        if (liar.room == 0 && !isPaused) {
-            liar.paused.add(flow);
+        boolean taken = liar.remainingMessages > 0 && tryReserve(from, bytes, flow);
+        liar.remainingMessages -= taken ? 1 : 0;
+        SenderUsage use = usageBySender.get(from);
+        boolean isPaused = liar.pausedFlows.contains(flow) || (use != null && use.pausedFlows.contains(flow));
+        if (liar.remainingMessages == 0 && !isPaused) {
+            liar.pausedFlows.add(flow);
             flow.pause();
         }
         return taken;
     }
 
     @GuardedBy("this")
-    private boolean take(NodeId from, int bytes, Flow flow) {
-        Use use = uses.computeIfAbsent(from, node -> new Use());
+    private boolean tryReserve(NodeId from, int bytes, FlowControl flow) {
+        SenderUsage use = usageBySender.computeIfAbsent(from, node -> new SenderUsage());
         boolean fits = use.messages == 0 || (use.messages < messagesMax(from) && use.bytes + bytes <= bytesMax(from));
-        boolean fitsAll = from.isReplica() || clientsBytes == 0 || clientsBytes + bytes <= CLIENTS_BYTES_MAX;
+        boolean fitsAll = from.isReplica() || allClientsBytes == 0 || allClientsBytes + bytes <= ALL_CLIENTS_BYTES_MAX;
         if (fits && fitsAll) {
             use.messages++;
             use.bytes += bytes;
-            clientsBytes += from.isClient() ? bytes : 0;
+            allClientsBytes += from.isClient() ? bytes : 0;
         }
-        boolean crowded = from.isClient() && clientsBytes >= CLIENTS_BYTES_MAX / 2;
-        if (use.isOver()) {
-            uses.remove(from);
-        } else if (!ended && (crowded || use.atLeast(from, 2)) && !use.paused.contains(flow)) {
+        boolean crowded = from.isClient() && allClientsBytes >= ALL_CLIENTS_BYTES_MAX / 2;
+        if (use.isIdle()) {
+            usageBySender.remove(from);
+        } else if (!ended && (crowded || use.exceedsFraction(from, 2)) && !use.pausedFlows.contains(flow)) {
             // A client may open and close many connections while it is held.
-            use.paused.removeIf(Flow::isClosed);
-            use.paused.add(flow);
+            use.pausedFlows.removeIf(FlowControl::isClosed);
+            use.pausedFlows.add(flow);
             flow.pause();
         }
         return fits && fitsAll;
     }
 
     public synchronized void release(NodeId from, int bytes) {
-        Use use = uses.get(from);
+        SenderUsage use = usageBySender.get(from);
         if (use == null) {
             throw new IllegalStateException(from + " has no admitted frames");
         }
         use.messages--;
         use.bytes -= bytes;
-        clientsBytes -= from.isClient() ? bytes : 0;
-        goOn(from, use);
+        allClientsBytes -= from.isClient() ? bytes : 0;
+        resumeIfDrained(from, use);
     }
 
     @GuardedBy("this")
-    private void goOn(NodeId from, Use use) {
-        if (use.isOver() || !use.atLeast(from, 4)) {
-            use.paused.forEach(Flow::resume);
-            use.paused.clear();
+    private void resumeIfDrained(NodeId from, SenderUsage use) {
+        if (use.isIdle() || !use.exceedsFraction(from, 4)) {
+            use.pausedFlows.forEach(FlowControl::resume);
+            use.pausedFlows.clear();
         }
-        if (use.isOver()) {
-            uses.remove(from);
-        }
-    }
-
-    /** Pauses reading from {@code from} until {@link #letGo}. Frames that still arrive are admitted. */
-    public synchronized void hold(NodeId from) {
-        uses.computeIfAbsent(from, node -> new Use()).held = true;
-    }
-
-    /** Ends {@link #hold}. */
-    public synchronized void letGo(NodeId from) {
-        Use use = uses.get(from);
-        if (use != null && use.held) {
-            use.held = false;
-            goOn(from, use);
+        if (use.isIdle()) {
+            usageBySender.remove(from);
         }
     }
 
-    /** Blocks a misbehaving sender for {@code SHUT_OUT_NANOS}. */
-    synchronized void shutOut(NodeId from) {
-        Caught before = caught.get(from);
-        if (ended || (before != null && before.shutOut)) {
+    /** Pauses reading from {@code from} until {@link #unthrottle}. Frames that still arrive are admitted. */
+    public synchronized void throttle(NodeId from) {
+        usageBySender.computeIfAbsent(from, node -> new SenderUsage()).throttled = true;
+    }
+
+    /** Ends {@link #throttle}. */
+    public synchronized void unthrottle(NodeId from) {
+        SenderUsage use = usageBySender.get(from);
+        if (use != null && use.throttled) {
+            use.throttled = false;
+            resumeIfDrained(from, use);
+        }
+    }
+
+    /** Blocks a misbehaving sender for {@code BLOCK_NANOS}. */
+    synchronized void block(NodeId from) {
+        Penalty before = penalties.get(from);
+        if (ended || (before != null && before.blocked)) {
             return;
         }
-        Caught liar = new Caught();
+        Penalty liar = new Penalty();
         if (before != null) {
-            liar.paused.addAll(before.paused);
-            liar.watchedTurns = before.watchedTurns;
+            liar.pausedFlows.addAll(before.pausedFlows);
+            liar.rateLimitedPeriods = before.rateLimitedPeriods;
         }
-        Use use = uses.get(from);
+        SenderUsage use = usageBySender.get(from);
         if (use != null) {
-            liar.paused.addAll(use.paused);
-            use.paused.clear();
+            liar.pausedFlows.addAll(use.pausedFlows);
+            use.pausedFlows.clear();
         }
-        caught.put(from, liar);
-        anybodyCaught = true;
+        penalties.put(from, liar);
+        hasPenalties = true;
     }
 
     /**
      * Blocks a sender and then rate limits it. This is for misbehavior that only the core detects, because many
      * messages could otherwise be verified before the next detection.
      */
-    synchronized void shutOutAndWatch(NodeId from) {
-        shutOut(from);
-        Caught liar = caught.get(from);
+    synchronized void blockAndRateLimit(NodeId from) {
+        block(from);
+        Penalty liar = penalties.get(from);
         if (liar != null) {
-            liar.watchedTurns = WATCHED_TURNS;
+            liar.rateLimitedPeriods = RATE_LIMITED_PERIODS;
         }
     }
 
     /** Returns whether the sender's pending messages must be discarded. */
-    boolean isShutOut(NodeId from) {
-        if (!anybodyCaught) {
+    boolean isBlocked(NodeId from) {
+        if (!hasPenalties) {
             return false;
         }
         synchronized (this) {
-            Caught liar = caught.get(from);
-            return liar != null && liar.shutOut;
+            Penalty liar = penalties.get(from);
+            return liar != null && liar.blocked;
         }
     }
 
     /** Resumes reading from senders whose penalty period has expired. Called on every tick. */
-    public void letIn(long nowNanos) {
-        if (!anybodyCaught) {
+    public void expirePenalties(long nowNanos) {
+        if (!hasPenalties) {
             return;
         }
         synchronized (this) {
-            caught.values().removeIf(liar -> isForgiven(liar, nowNanos));
-            anybodyCaught = !caught.isEmpty();
+            penalties.values().removeIf(liar -> advancePenalty(liar, nowNanos));
+            hasPenalties = !penalties.isEmpty();
         }
     }
 
-    private static boolean isForgiven(Caught liar, long nowNanos) {
+    private static boolean advancePenalty(Penalty liar, long nowNanos) {
         if (liar.untilNanos == null) {
-            liar.untilNanos = nowNanos + SHUT_OUT_NANOS;
+            liar.untilNanos = nowNanos + BLOCK_NANOS;
         }
         if (nowNanos - liar.untilNanos < 0) {
             return false;
         }
-        liar.shutOut = false;
-        liar.room = WATCHED_MESSAGES_MAX;
-        liar.untilNanos = nowNanos + SHUT_OUT_NANOS;
-        liar.paused.forEach(Flow::resume);
-        liar.paused.clear();
-        return liar.watchedTurns-- == 0;
+        liar.blocked = false;
+        liar.remainingMessages = RATE_LIMITED_MESSAGES_MAX;
+        liar.untilNanos = nowNanos + BLOCK_NANOS;
+        liar.pausedFlows.forEach(FlowControl::resume);
+        liar.pausedFlows.clear();
+        return liar.rateLimitedPeriods-- == 0;
     }
 
     /** Resumes all connections at the end of an era. The next era applies its own backpressure. */
-    public synchronized void end() {
+    public synchronized void endEra() {
         ended = true;
-        uses.values().forEach(use -> {
-            use.paused.forEach(Flow::resume);
-            use.paused.clear();
+        usageBySender.values().forEach(use -> {
+            use.pausedFlows.forEach(FlowControl::resume);
+            use.pausedFlows.clear();
         });
-        caught.values().forEach(liar -> liar.paused.forEach(Flow::resume));
-        caught.clear();
-        anybodyCaught = false;
+        penalties.values().forEach(liar -> liar.pausedFlows.forEach(FlowControl::resume));
+        penalties.clear();
+        hasPenalties = false;
     }
 
     private static int messagesMax(NodeId from) {
@@ -273,9 +273,9 @@ public final class Admission {
     }
 
     /** Returns the number of pending messages of all senders. */
-    public synchronized int messages() {
+    public synchronized int pendingMessageCount() {
         int sum = 0;
-        for (Use use : uses.values()) {
+        for (SenderUsage use : usageBySender.values()) {
             sum += use.messages;
         }
         return sum;

@@ -3,9 +3,9 @@ package io.pbft.replica.server.net;
 import io.pbft.transport.Inbound;
 
 /** Pauses and resumes a connection. Instances for the same connection are equal. */
-public record ConnectionFlow(Inbound connection) implements Admission.Flow {
+public record ConnectionFlow(Inbound connection) implements Admission.FlowControl {
     /** The flow for frames that do not come directly from a connection. */
-    public static final Admission.Flow NONE = new Admission.Flow() {
+    public static final Admission.FlowControl NONE = new Admission.FlowControl() {
         @Override
         public void pause() {}
 

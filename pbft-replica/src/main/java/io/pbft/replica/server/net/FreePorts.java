@@ -40,7 +40,7 @@ public final class FreePorts {
      *
      * @throws ConfigException if there are not enough free ports
      */
-    public static List<Integer> on(String host, int count) {
+    public static List<Integer> reserveOn(String host, int count) {
         List<Integer> ports = new ArrayList<>();
         for (int i = 0; i < ATTEMPTS_MAX && ports.size() < count; i++) {
             int port = ThreadLocalRandom.current().nextInt(PORT_MIN, PORT_MAX);

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Inbox implements Executor {
     /** A received frame, which counts against {@link Admission} until the core's thread has processed it. */
-    public interface Arrival {
+    public interface ReceivedFrame {
         NodeId from();
 
         /** Returns the size of the frame. */
@@ -41,7 +41,7 @@ public final class Inbox implements Executor {
     }
 
     /** A verified message with the size of its frame. */
-    public record Admitted(Verified<?> message, int bytes) implements Arrival {
+    public record VerifiedFrame(Verified<?> message, int bytes) implements ReceivedFrame {
         @Override
         public NodeId from() {
             return message.from();
@@ -54,23 +54,23 @@ public final class Inbox implements Executor {
     }
 
     private final ReentrantLock lock = new ReentrantLock();
-    private final Condition filled = lock.newCondition();
+    private final Condition notEmpty = lock.newCondition();
 
     @GuardedBy("lock")
-    private final Deque<Runnable> own = new ArrayDeque<>();
+    private final Deque<Runnable> completionQueue = new ArrayDeque<>();
 
     /** A FIFO queue for each sender that has pending messages, in round-robin order. */
     @GuardedBy("lock")
-    private final Map<NodeId, Deque<Arrival>> messages = new LinkedHashMap<>();
+    private final Map<NodeId, Deque<ReceivedFrame>> messages = new LinkedHashMap<>();
 
     @GuardedBy("lock")
     private int size;
 
-    private volatile Runnable whenFilled = () -> {};
+    private volatile Runnable insertListener = () -> {};
 
     /** Sets a callback that runs on the producer's thread after every insertion. */
-    public void whenFilled(Runnable then) {
-        whenFilled = then;
+    public void setInsertListener(Runnable then) {
+        insertListener = then;
     }
 
     /** Runs {@code completion} on the core's thread, in FIFO order. */
@@ -78,31 +78,31 @@ public final class Inbox implements Executor {
     public void execute(Runnable completion) {
         lock.lock();
         try {
-            own.add(completion);
-            filled.signal();
+            completionQueue.add(completion);
+            notEmpty.signal();
         } finally {
             lock.unlock();
         }
-        whenFilled.run();
+        insertListener.run();
     }
 
-    public void put(Arrival message) {
+    public void put(ReceivedFrame message) {
         lock.lock();
         try {
             messages.computeIfAbsent(message.from(), sender -> new ArrayDeque<>())
                     .add(message);
             size++;
-            filled.signal();
+            notEmpty.signal();
         } finally {
             lock.unlock();
         }
-        whenFilled.run();
+        insertListener.run();
     }
 
     public boolean isEmpty() {
         lock.lock();
         try {
-            return own.isEmpty() && size == 0;
+            return completionQueue.isEmpty() && size == 0;
         } finally {
             lock.unlock();
         }
@@ -116,11 +116,11 @@ public final class Inbox implements Executor {
         lock.lock();
         try {
             long left = waitNanos;
-            while (own.isEmpty() && size == 0 && left > 0) {
-                left = filled.awaitNanos(left);
+            while (completionQueue.isEmpty() && size == 0 && left > 0) {
+                left = notEmpty.awaitNanos(left);
             }
-            completions.addAll(own);
-            own.clear();
+            completions.addAll(completionQueue);
+            completionQueue.clear();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -132,16 +132,16 @@ public final class Inbox implements Executor {
      * Returns the next message, or null if there is none. Senders are served round-robin, so a sender whose messages
      * are slow to verify cannot starve other senders.
      */
-    public @Nullable Arrival next() {
+    public @Nullable ReceivedFrame next() {
         lock.lock();
         try {
-            Iterator<Deque<Arrival>> lanes = messages.values().iterator();
+            Iterator<Deque<ReceivedFrame>> lanes = messages.values().iterator();
             if (!lanes.hasNext()) {
                 return null;
             }
-            Deque<Arrival> lane = lanes.next();
+            Deque<ReceivedFrame> lane = lanes.next();
             lanes.remove();
-            Arrival next = lane.remove();
+            ReceivedFrame next = lane.remove();
             size--;
             if (!lane.isEmpty()) {
                 messages.put(next.from(), lane);
@@ -163,7 +163,7 @@ public final class Inbox implements Executor {
     }
 
     /** Returns how long {@link #drain} may wait if the next tick is due at {@code dueNanos}. */
-    public static long untilNanos(long dueNanos, long nowNanos) {
+    public static long maxWaitNanos(long dueNanos, long nowNanos) {
         return Math.max(0, Math.min(dueNanos - nowNanos, TimeUnit.SECONDS.toNanos(1)));
     }
 }

@@ -16,7 +16,7 @@ public final class ListenAddress {
      */
     public static InetSocketAddress of(int id, String host, int port) {
         InetSocketAddress known = new InetSocketAddress(host, port);
-        if (known.isUnresolved() || !known.getAddress().isLoopbackAddress() || saysLoopback(host)) {
+        if (known.isUnresolved() || !known.getAddress().isLoopbackAddress() || isExplicitLoopback(host)) {
             return known;
         }
         LOG.info(
@@ -29,7 +29,7 @@ public final class ListenAddress {
     }
 
     /** Returns whether the configuration names loopback explicitly, as "localhost" or as an IP literal. */
-    private static boolean saysLoopback(String host) {
+    private static boolean isExplicitLoopback(String host) {
         return host.equalsIgnoreCase("localhost") || host.contains(":") || host.matches("[0-9.]+");
     }
 }

@@ -31,7 +31,7 @@ public final class ReplicaIdentity {
             // A learner is not in the configuration yet, so only the members can check its key.
             return KeyFiles.readPrivate(folder.key());
         }
-        if (isNextKeyIn(cluster, id, folder)) {
+        if (isNextKeyActive(cluster, id, folder)) {
             try {
                 // Overwrite the old key, which must never sign again.
                 Files.move(folder.nextKey(), folder.key(), StandardCopyOption.REPLACE_EXISTING);
@@ -40,7 +40,7 @@ public final class ReplicaIdentity {
                         folder.key().toString(), "", "cannot replace the key with the replica's next key: " + e);
             }
         }
-        return ownKey(cluster, id, folder);
+        return readCheckedKey(cluster, id, folder);
     }
 
     /**
@@ -49,12 +49,12 @@ public final class ReplicaIdentity {
      * @throws ConfigException if the data directory has no matching key
      */
     public static void requireKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
-        if (cluster.has(NodeId.replica(id)) && !isNextKeyIn(cluster, id, folder)) {
-            ownKey(cluster, id, folder);
+        if (cluster.has(NodeId.replica(id)) && !isNextKeyActive(cluster, id, folder)) {
+            readCheckedKey(cluster, id, folder);
         }
     }
 
-    private static boolean isNextKeyIn(ClusterConfig cluster, int id, ReplicaFolder folder) {
+    private static boolean isNextKeyActive(ClusterConfig cluster, int id, ReplicaFolder folder) {
         return Files.exists(folder.nextKey())
                 && cluster.key(NodeId.replica(id)).equals(publicKey(KeyFiles.readPrivate(folder.nextKey())));
     }
@@ -70,7 +70,7 @@ public final class ReplicaIdentity {
         }
     }
 
-    private static Bytes ownKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+    private static Bytes readCheckedKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         Bytes privateKey = KeyFiles.readPrivate(folder.key());
         if (!cluster.key(NodeId.replica(id)).equals(publicKey(privateKey))) {
             throw new ConfigException(
@@ -106,7 +106,7 @@ public final class ReplicaIdentity {
     }
 
     /** Builds the transport configuration from the peers' addresses and keys and the bind address. */
-    public static TransportConfig transport(
+    public static TransportConfig transportConfig(
             ClusterConfig cluster, NodeId self, ReplicaFolder folder, Bytes privateKey, ServerOptions options) {
         InetSocketAddress own = address(cluster, self.index(), folder);
         Map<NodeId, PublicKey> keys = TransportConfig.keys(cluster);

@@ -27,7 +27,7 @@ public final class TransportOutbox implements Outbox {
         boolean send(NodeId to, Lane lane, Bytes frame);
 
         /** Sends a response on the connection that sent the request with the given ID. */
-        default boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
+        default boolean respond(NodeId to, long question, Lane lane, Bytes frame) {
             return send(to, lane, frame);
         }
 
@@ -40,19 +40,19 @@ public final class TransportOutbox implements Outbox {
                 }
 
                 @Override
-                public boolean answer(NodeId to, long question, Lane lane, Bytes frame) {
-                    return transport.answer(to, question, lane, frame);
+                public boolean respond(NodeId to, long question, Lane lane, Bytes frame) {
+                    return transport.respond(to, question, lane, frame);
                 }
             };
         }
     }
 
-    private final List<NodeId> others;
+    private final List<NodeId> peers;
     private final Sender sender;
     private volatile boolean stopped;
 
     public TransportOutbox(int self, Members members, Sender sender) {
-        this.others = members.ids().stream()
+        this.peers = members.ids().stream()
                 .filter(replica -> replica != self)
                 .map(NodeId::replica)
                 .toList();
@@ -60,8 +60,8 @@ public final class TransportOutbox implements Outbox {
     }
 
     /** Returns the peers in ascending order. */
-    public List<NodeId> others() {
-        return others;
+    public List<NodeId> peers() {
+        return peers;
     }
 
     @Override
@@ -69,7 +69,7 @@ public final class TransportOutbox implements Outbox {
         Bytes frame = Codec.frame(message);
         if (message instanceof Events events && !stopped) {
             // Other processes with the same key did not subscribe, and their builds may not know this message type.
-            sender.answer(to, events.id(), lane(message.type()), frame);
+            sender.respond(to, events.id(), lane(message.type()), frame);
         } else {
             send(to, message.type(), frame);
         }
@@ -78,14 +78,14 @@ public final class TransportOutbox implements Outbox {
     @Override
     public void broadcast(Message message) {
         Bytes frame = Codec.frame(message);
-        for (NodeId to : others) {
+        for (NodeId to : peers) {
             send(to, message.type(), frame);
         }
     }
 
     @Override
     public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-        for (NodeId to : others) {
+        for (NodeId to : peers) {
             Outline outline = outlines.get(to.index());
             send(to, outline == null ? proposal : outline);
         }

@@ -26,10 +26,10 @@ import org.slf4j.event.Level;
  * Decodes and verifies frames, either on worker threads or, if there are none, on the core's thread. All frames of a
  * sender go to the same worker, which preserves their order. A rejected frame is counted by sender and reason, logged
  * the first time, and dropped, so no frame can stop a worker. An {@link Error} such as running out of memory is not
- * blamed on the frame. It is passed to {@code failed}, or propagates on the core's thread. A sender whose own signature
+ * blamed on the frame. It is passed to {@code onFailure}, or propagates on the core's thread. A sender whose own signature
  * is invalid or whose votes conflict is blocked briefly; see {@link Admission}.
  *
- * <p>Votes that are no longer needed are not verified; see {@link io.pbft.replica.SpentVotes}. If the core's thread
+ * <p>Votes that are no longer needed are not verified; see {@link io.pbft.replica.ObsoleteVoteFilter}. If the core's thread
  * verifies, that filter is always up to date.
  *
  * <p>Thread-safe. {@link Admission} bounds the queues.
@@ -40,18 +40,18 @@ public final class VerifierPool implements AutoCloseable {
     private static final long CLOSE_MILLIS_MAX = 1_000;
 
     private final Verifier verifier;
-    private final Predicate<Message> spent;
+    private final Predicate<Message> isObsolete;
     private final VoteQuota quota;
     private final Admission admission;
     private final Inbox inbox;
-    private final Counters counters;
-    private final EarlyFrames early;
-    private final Consumer<Throwable> failed;
+    private final MessageCounters counters;
+    private final NextEraFrames nextEraFrames;
+    private final Consumer<Throwable> onFailure;
     private final List<Worker> workers = new ArrayList<>();
     private volatile boolean closed;
 
     /** A frame and its authenticated sender. */
-    private final class Frame implements Inbox.Arrival {
+    private final class Frame implements Inbox.ReceivedFrame {
         private final NodeId from;
         private final Bytes content;
 
@@ -77,36 +77,36 @@ public final class VerifierPool implements AutoCloseable {
 
         @Override
         public @Nullable Verified<?> message() {
-            return believed(from, content);
+            return decodeAndVerify(from, content);
         }
     }
 
     /**
      * Creates the pool and starts its workers.
      *
-     * @param spent identifies messages that are no longer needed; called on any verifying thread
+     * @param isObsolete identifies messages that are no longer needed; called on any verifying thread
      * @param quota limits the votes per replica
-     * @param early buffers the messages of the next era
+     * @param nextEraFrames buffers the messages of the next era
      */
     public VerifierPool(
             int threads,
             Verifier verifier,
-            Predicate<Message> spent,
+            Predicate<Message> isObsolete,
             VoteQuota quota,
             Admission admission,
             Inbox inbox,
-            Counters counters,
-            EarlyFrames early,
-            Consumer<Throwable> failed,
+            MessageCounters counters,
+            NextEraFrames nextEraFrames,
+            Consumer<Throwable> onFailure,
             String name) {
         this.verifier = verifier;
-        this.spent = spent;
+        this.isObsolete = isObsolete;
         this.quota = quota;
         this.admission = admission;
         this.inbox = inbox;
         this.counters = counters;
-        this.early = early;
-        this.failed = failed;
+        this.nextEraFrames = nextEraFrames;
+        this.onFailure = onFailure;
         for (int i = 0; i < threads; i++) {
             Worker worker = new Worker(name + "-verify-" + i);
             workers.add(worker);
@@ -115,15 +115,15 @@ public final class VerifierPool implements AutoCloseable {
     }
 
     /** Submits a frame without blocking. Calls for the same sender must not overlap. */
-    public void submit(NodeId from, Bytes bytes, Admission.Flow flow) {
+    public void submit(NodeId from, Bytes bytes, Admission.FlowControl flow) {
         if (closed) {
             return;
         }
         if (!admission.admit(from, bytes.size(), flow)) {
-            if (admission.isShutOut(from)) {
-                passOver(from);
+            if (admission.isBlocked(from)) {
+                rejectBlocked(from);
             } else {
-                refuse(from, Counters.NO_ROOM, "the sender has too many pending messages");
+                reject(from, MessageCounters.NO_ROOM, "the sender has too many pending messages");
             }
             return;
         }
@@ -160,8 +160,8 @@ public final class VerifierPool implements AutoCloseable {
         }
     }
 
-    private void refuse(NodeId from, String reason, String detail) {
-        if (counters.refused(from, reason)) {
+    private void reject(NodeId from, String reason, String detail) {
+        if (counters.countRejection(from, reason)) {
             // Messages from a different era are normal, because replicas do not switch at the same moment.
             LOG.atLevel(reason.equals(Rejection.OTHER_ERA.name()) ? Level.DEBUG : Level.WARN)
                     .log(
@@ -173,26 +173,26 @@ public final class VerifierPool implements AutoCloseable {
         }
     }
 
-    private void passOver(NodeId from) {
-        refuse(from, Counters.SHUT_OUT, "the sender is temporarily blocked for misbehavior");
+    private void rejectBlocked(NodeId from) {
+        reject(from, MessageCounters.SHUT_OUT, "the sender is temporarily blocked for misbehavior");
     }
 
     /** Penalizes a client that signed two different requests with the same number. */
-    public void contradicts(NodeId client) {
-        refuse(client, Counters.CONTRADICTION, "it signed two different requests with the same number");
-        admission.shutOutAndWatch(client);
+    public void penalizeEquivocation(NodeId client) {
+        reject(client, MessageCounters.CONTRADICTION, "it signed two different requests with the same number");
+        admission.blockAndRateLimit(client);
     }
 
-    private void take(Frame frame) {
+    private void verifyAndEnqueue(Frame frame) {
         boolean taken = false;
         try {
             Verified<?> message = frame.message();
             if (message != null) {
-                inbox.put(new Inbox.Admitted(message, frame.bytes()));
+                inbox.put(new Inbox.VerifiedFrame(message, frame.bytes()));
                 taken = true;
             }
         } catch (Error e) {
-            failed.accept(e);
+            onFailure.accept(e);
         } finally {
             if (!taken) {
                 admission.release(frame.from(), frame.bytes());
@@ -200,43 +200,43 @@ public final class VerifierPool implements AutoCloseable {
         }
     }
 
-    private @Nullable Verified<?> believed(NodeId from, Bytes content) {
-        if (admission.isShutOut(from)) {
-            passOver(from);
+    private @Nullable Verified<?> decodeAndVerify(NodeId from, Bytes content) {
+        if (admission.isBlocked(from)) {
+            rejectBlocked(from);
             return null;
         }
         try {
             Message message = Codec.decode(content);
-            if (spent.test(message)) {
-                counters.spentVote();
+            if (isObsolete.test(message)) {
+                counters.countObsoleteVote();
                 return null;
             }
-            if (quota.contradicts(from, message)) {
+            if (quota.isEquivocation(from, message)) {
                 // If the quota allows, this vote still reaches the core, which keeps both votes as evidence.
-                admission.shutOut(from);
+                admission.block(from);
             }
-            if (!quota.admits(from, message)) {
-                refuse(from, Counters.MORE_VOTES, "it votes more often than a correct replica does");
+            if (!quota.tryAdmit(from, message)) {
+                reject(from, MessageCounters.MORE_VOTES, "it votes more often than a correct replica does");
                 return null;
             }
             Verdict verdict = verifier.verify(from, message);
             if (verdict instanceof Verdict.Accepted accepted) {
-                counters.accepted();
+                counters.countAccepted();
                 return accepted.message();
             }
             Verdict.Rejected rejected = (Verdict.Rejected) verdict;
             if (rejected.reason() == Rejection.OTHER_ERA) {
-                early.offer(from, message, content);
+                nextEraFrames.offer(from, message, content);
             }
-            refuse(from, rejected.reason().name(), rejected.detail());
-            if (rejected.reason() == Rejection.BAD_SIGNATURE && isOwn(from, message)) {
-                admission.shutOut(from);
+            reject(from, rejected.reason().name(), rejected.detail());
+            if (rejected.reason() == Rejection.BAD_SIGNATURE && isSignedBySender(from, message)) {
+                admission.block(from);
             }
         } catch (MalformedMessage e) {
-            refuse(from, Counters.MALFORMED, String.valueOf(e.getMessage()));
+            reject(from, MessageCounters.MALFORMED, String.valueOf(e.getMessage()));
         } catch (RuntimeException e) {
             // This is a local bug, but a peer can trigger it. Halting would let that peer stop the replica.
-            refuse(from, Counters.NOT_VERIFIABLE, e.toString());
+            reject(from, MessageCounters.NOT_VERIFIABLE, e.toString());
             LOG.error("the verifier failed on a message from {}", from, e);
         }
         return null;
@@ -246,7 +246,7 @@ public final class VerifierPool implements AutoCloseable {
      * Returns whether the sender signed the message and is thus accountable for all signatures in it. A forwarded
      * message may be invalid without any fault of the sender, because keys change.
      */
-    private static boolean isOwn(NodeId from, Message message) {
+    private static boolean isSignedBySender(NodeId from, Message message) {
         return message instanceof Signed<?> signed
                 && signed.statement().signer().equals(from);
     }
@@ -263,7 +263,7 @@ public final class VerifierPool implements AutoCloseable {
         public void run() {
             try {
                 while (!closed) {
-                    take(frames.take());
+                    verifyAndEnqueue(frames.take());
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

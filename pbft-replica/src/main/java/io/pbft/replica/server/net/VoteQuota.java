@@ -21,14 +21,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class VoteQuota {
     /** The bucket capacity in windows. A new view repeats the votes for the whole window. */
-    static final int WINDOWS_AT_ONCE = 4;
+    static final int BURST_WINDOWS = 4;
 
     /** The refill rate, which is three times the retransmission rate during a stall. */
-    static final int MORE_PER_SECOND = 500;
+    static final int REFILL_PER_SECOND = 500;
 
     private final int window;
     private final LongSupplier nanoClock;
-    private final Map<NodeId, Sender> senders = new ConcurrentHashMap<>();
+    private final Map<NodeId, SenderQuota> senders = new ConcurrentHashMap<>();
 
     public VoteQuota(int window, LongSupplier nanoClock) {
         this.window = window;
@@ -36,11 +36,11 @@ public final class VoteQuota {
     }
 
     /** Returns false if {@code message} is a replica's vote that exceeds its quota. */
-    boolean admits(NodeId from, Message message) {
+    boolean tryAdmit(NodeId from, Message message) {
         if (!from.isReplica() || !(message instanceof Signed<?> signed) || !(signed.statement() instanceof Vote vote)) {
             return true;
         }
-        return senders.computeIfAbsent(from, node -> new Sender()).admits(from, vote);
+        return senders.computeIfAbsent(from, node -> new SenderQuota()).tryAdmit(from, vote);
     }
 
     /**
@@ -48,54 +48,56 @@ public final class VoteQuota {
      * sequence number. Both votes arrived on a connection authenticated with the sender's key, so a third party cannot
      * cause this.
      */
-    boolean contradicts(NodeId from, Message message) {
-        Sender sender = senders.get(from);
+    boolean isEquivocation(NodeId from, Message message) {
+        SenderQuota sender = senders.get(from);
         return sender != null
                 && message instanceof Signed<?> signed
                 && signed.statement() instanceof Vote vote
                 && vote.signer().equals(from)
-                && sender.contradicts(vote);
+                && sender.isEquivocation(vote);
     }
 
     /** The recent votes and the token bucket of one replica. */
-    private final class Sender {
+    private final class SenderQuota {
         /** The latest vote in each slot, indexed by sequence number modulo twice the window. */
         private final @Nullable Vote[] prepares = new Vote[2 * window];
 
         private final @Nullable Vote[] commits = new Vote[2 * window];
-        private final double most = (double) WINDOWS_AT_ONCE * window;
-        private double more = most;
-        private long filledNanos = nanoClock.getAsLong();
+        private final double tokensMax = (double) BURST_WINDOWS * window;
+        private double tokens = tokensMax;
+        private long lastRefillNanos = nanoClock.getAsLong();
 
-        private @Nullable Vote[] heard(Vote like) {
+        private @Nullable Vote[] votesOfKind(Vote like) {
             return like instanceof Commit ? commits : prepares;
         }
 
-        private int place(Vote vote) {
+        private int slotIndex(Vote vote) {
             return Math.floorMod(vote.seq(), 2 * window);
         }
 
-        boolean contradicts(Vote vote) {
-            Vote first = heard(vote)[place(vote)];
+        boolean isEquivocation(Vote vote) {
+            Vote first = votesOfKind(vote)[slotIndex(vote)];
             return first != null
                     && first.seq() == vote.seq()
                     && first.view() == vote.view()
                     && !first.digest().equals(vote.digest());
         }
 
-        boolean admits(NodeId from, Vote vote) {
-            Vote last = heard(vote)[place(vote)];
+        boolean tryAdmit(NodeId from, Vote vote) {
+            Vote last = votesOfKind(vote)[slotIndex(vote)];
             if (vote.signer().equals(from) && (last == null || last.seq() < vote.seq())) {
-                heard(vote)[place(vote)] = vote;
+                votesOfKind(vote)[slotIndex(vote)] = vote;
                 return true;
             }
             long now = nanoClock.getAsLong();
-            more = Math.min(most, more + (double) (now - filledNanos) * MORE_PER_SECOND / TimeUnit.SECONDS.toNanos(1));
-            filledNanos = now;
-            if (more < 1) {
+            tokens = Math.min(
+                    tokensMax,
+                    tokens + (double) (now - lastRefillNanos) * REFILL_PER_SECOND / TimeUnit.SECONDS.toNanos(1));
+            lastRefillNanos = now;
+            if (tokens < 1) {
                 return false;
             }
-            more--;
+            tokens--;
             return true;
         }
     }

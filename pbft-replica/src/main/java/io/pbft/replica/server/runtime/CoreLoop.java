@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
  * delivers a tick if one is due, and periodically publishes a report. A late pass delivers a single tick regardless of
  * the elapsed time, so that a paused process does not suspect its peers for its own pause (rule: a pause is one tick).
  *
- * <p>One thread calls {@link #pass} and {@link #waitAndPass}. Any thread may read {@link #report}.
+ * <p>One thread calls {@link #runPass} and {@link #waitAndRunPass}. Any thread may read {@link #report}.
  */
 final class CoreLoop {
     /** The message limit per pass, which bounds how long a flood can delay a tick. */
@@ -35,21 +35,21 @@ final class CoreLoop {
      * A client with this many pending requests is paused until half of them complete. Further requests would only cost
      * a verification and then wait too. A correct client has four requests in flight.
      */
-    static final int WAITING_MAX = 256;
+    static final int PENDING_REQUESTS_MAX = 256;
 
     private final ReplicaDriver driver;
-    private final Consumer<Message> guard;
+    private final Consumer<Message> messageCheck;
     private final Inbox inbox;
     private final Admission admission;
-    private final Consumer<NodeId> greedy;
+    private final Consumer<NodeId> onClientThrottled;
     private final LongSupplier nanoClock;
     private final LongSupplier wallClock;
     private final long tickNanos;
 
     private final List<Runnable> completions = new ArrayList<>();
-    private final Set<NodeId> held = new HashSet<>();
-    private long tickDue;
-    private long reportDue;
+    private final Set<NodeId> throttledClients = new HashSet<>();
+    private long tickDueNanos;
+    private long reportDueNanos;
     private long wallMillis;
     private volatile ReplicaReport report;
     private volatile Optional<TransferReport> transfer = Optional.empty();
@@ -57,50 +57,50 @@ final class CoreLoop {
     /**
      * Creates the loop.
      *
-     * @param guard inspects each message before the driver; its exceptions propagate from {@link #pass}
-     * @param greedy notified each time a client is paused
+     * @param messageCheck inspects each message before the driver; its exceptions propagate from {@link #runPass}
+     * @param onClientThrottled notified each time a client is paused
      * @param nanoClock monotonic time in nanoseconds
      * @param wallClock milliseconds since 1970
      */
     CoreLoop(
             ReplicaDriver driver,
-            Consumer<Message> guard,
+            Consumer<Message> messageCheck,
             Inbox inbox,
             Admission admission,
-            Consumer<NodeId> greedy,
+            Consumer<NodeId> onClientThrottled,
             int tickMillis,
             LongSupplier nanoClock,
             LongSupplier wallClock) {
         this.driver = driver;
-        this.guard = guard;
+        this.messageCheck = messageCheck;
         this.inbox = inbox;
         this.admission = admission;
-        this.greedy = greedy;
+        this.onClientThrottled = onClientThrottled;
         this.nanoClock = nanoClock;
         this.wallClock = wallClock;
         this.tickNanos = TimeUnit.MILLISECONDS.toNanos(tickMillis);
-        this.tickDue = nanoClock.getAsLong() + tickNanos;
-        this.reportDue = nanoClock.getAsLong() + REPORT_NANOS;
+        this.tickDueNanos = nanoClock.getAsLong() + tickNanos;
+        this.reportDueNanos = nanoClock.getAsLong() + REPORT_NANOS;
         this.wallMillis = wallClock.getAsLong();
         this.report = driver.report();
     }
 
     /** Returns the time until the next tick is due. */
     long untilTickNanos() {
-        return Inbox.untilNanos(tickDue, nanoClock.getAsLong());
+        return Inbox.maxWaitNanos(tickDueNanos, nanoClock.getAsLong());
     }
 
     /** Waits for work until the next tick at the latest, and runs one pass. */
-    void waitAndPass() {
-        pass(untilTickNanos());
+    void waitAndRunPass() {
+        runPass(untilTickNanos());
     }
 
     /** Runs one pass without waiting. */
-    void pass() {
-        pass(0);
+    void runPass() {
+        runPass(0);
     }
 
-    private void pass(long waitNanos) {
+    private void runPass(long waitNanos) {
         inbox.drain(completions, waitNanos);
         for (Runnable completion : completions) {
             completion.run();
@@ -109,18 +109,18 @@ final class CoreLoop {
         long now = nanoClock.getAsLong();
         long enough = now + tickNanos;
         // If the driver has stopped, leave the remaining messages for the next era.
-        for (int i = 0; i < MESSAGES_PER_PASS_MAX && !driver.halted(); i++) {
-            Inbox.Arrival arrival = inbox.next();
+        for (int i = 0; i < MESSAGES_PER_PASS_MAX && !driver.isHalted(); i++) {
+            Inbox.ReceivedFrame arrival = inbox.next();
             if (arrival == null) {
                 break;
             }
             try {
                 Verified<?> message = arrival.message();
                 if (message != null) {
-                    guard.accept(message.message());
+                    messageCheck.accept(message.message());
                     updateClock();
                     driver.handle(new Input.Received(message));
-                    holdBack(arrival.from());
+                    throttleIfOverloaded(arrival.from());
                 }
             } finally {
                 admission.release(arrival.from(), arrival.bytes());
@@ -131,20 +131,20 @@ final class CoreLoop {
                 break;
             }
         }
-        if (!held.isEmpty()) {
-            held.removeIf(this::goesOn);
+        if (!throttledClients.isEmpty()) {
+            throttledClients.removeIf(this::tryUnthrottle);
         }
-        if (now - tickDue >= 0) {
+        if (now - tickDueNanos >= 0) {
             wallMillis = wallClock.getAsLong();
             driver.handle(new Input.Tick(wallMillis));
-            admission.letIn(now);
-            tickDue = now + tickNanos;
+            admission.expirePenalties(now);
+            tickDueNanos = now + tickNanos;
         }
         // A halted core may be inconsistent, so keep its last report.
-        if (now - reportDue >= 0 && !driver.halted()) {
+        if (now - reportDueNanos >= 0 && !driver.isHalted()) {
             report = driver.report();
-            transfer = driver.transfer();
-            reportDue = now + REPORT_NANOS;
+            transfer = driver.transferReport();
+            reportDueNanos = now + REPORT_NANOS;
         }
     }
 
@@ -157,18 +157,20 @@ final class CoreLoop {
         }
     }
 
-    private void holdBack(NodeId from) {
-        if (from.isClient() && driver.waitingOf(from.index()) >= WAITING_MAX && held.add(from)) {
-            admission.hold(from);
-            greedy.accept(from);
+    private void throttleIfOverloaded(NodeId from) {
+        if (from.isClient()
+                && driver.pendingRequestCount(from.index()) >= PENDING_REQUESTS_MAX
+                && throttledClients.add(from)) {
+            admission.throttle(from);
+            onClientThrottled.accept(from);
         }
     }
 
-    private boolean goesOn(NodeId client) {
-        if (driver.waitingOf(client.index()) >= WAITING_MAX / 2) {
+    private boolean tryUnthrottle(NodeId client) {
+        if (driver.pendingRequestCount(client.index()) >= PENDING_REQUESTS_MAX / 2) {
             return false;
         }
-        admission.letGo(client);
+        admission.unthrottle(client);
         return true;
     }
 

@@ -16,7 +16,7 @@ interface CoreThread {
     /** The work to run. Both methods are called only on the core's thread. */
     interface Work {
         /** Runs one pass and returns whether to continue. */
-        boolean turn(boolean mayWait);
+        boolean runPass(boolean mayWait);
 
         /** Returns the time until the next pass is due if no work arrives. */
         long untilNextNanos();
@@ -33,11 +33,11 @@ interface CoreThread {
     boolean stop(long millisMax);
 
     /** Returns a dedicated thread that blocks while there is no work. */
-    static CoreThread own(String name, Work work) {
+    static CoreThread dedicated(String name, Work work) {
         AtomicBoolean stopped = new AtomicBoolean();
         Thread thread = new Thread(
                 () -> {
-                    while (!stopped.get() && work.turn(true)) {
+                    while (!stopped.get() && work.runPass(true)) {
                         // The loop condition does the work.
                     }
                 },
@@ -72,7 +72,7 @@ interface CoreThread {
         private final ScheduledExecutorService eventLoop;
         private final Inbox inbox;
         private final Work work;
-        private final AtomicBoolean turnAsked = new AtomicBoolean();
+        private final AtomicBoolean passScheduled = new AtomicBoolean();
         private volatile boolean stopped;
 
         private Shared(ScheduledExecutorService eventLoop, Inbox inbox, Work work) {
@@ -83,14 +83,14 @@ interface CoreThread {
 
         @Override
         public void start() {
-            inbox.whenFilled(this::ask);
+            inbox.setInsertListener(this::schedulePass);
             eventLoop.execute(this::tick);
         }
 
-        private void ask() {
-            if (!stopped && turnAsked.compareAndSet(false, true)) {
+        private void schedulePass() {
+            if (!stopped && passScheduled.compareAndSet(false, true)) {
                 try {
-                    eventLoop.execute(this::turn);
+                    eventLoop.execute(this::runPass);
                 } catch (RejectedExecutionException e) {
                     // The network was closed before the component that is reporting to this thread.
                     stopped = true;
@@ -98,21 +98,21 @@ interface CoreThread {
             }
         }
 
-        private void turn() {
+        private void runPass() {
             // Defer follow-up work until this pass's messages are flushed, because the next pass may block on the disk.
-            turnAsked.set(true);
-            if (!stopped && !work.turn(false)) {
+            passScheduled.set(true);
+            if (!stopped && !work.runPass(false)) {
                 stopped = true;
             }
-            turnAsked.set(false);
+            passScheduled.set(false);
             if (!inbox.isEmpty()) {
-                ask();
+                schedulePass();
             }
         }
 
         /** Runs a pass on every tick, even if no work has arrived. */
         private void tick() {
-            turn();
+            runPass();
             if (!stopped) {
                 var unused = eventLoop.schedule(this::tick, work.untilNextNanos(), TimeUnit.NANOSECONDS);
             }

@@ -12,14 +12,14 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.Recovered;
-import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.config.FormerMembers;
 import io.pbft.replica.server.config.JarServices;
-import io.pbft.replica.server.config.KeptConfiguration;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
+import io.pbft.replica.server.config.StoredConfiguration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
@@ -41,7 +41,7 @@ final class EraConfiguration {
     private final ClusterConfig cluster;
     private final ReplicaFolder folder;
     private final JarServices services;
-    private final KeptConfiguration kept;
+    private final StoredConfiguration storedConfig;
     private final PeerConfigTracker peers;
 
     /** @param followsEra whether this era follows an earlier one in the same process */
@@ -51,9 +51,9 @@ final class EraConfiguration {
         this.id = id;
         this.cluster = cluster;
         this.folder = folder;
-        this.kept = new KeptConfiguration(folder, cluster, followsEra);
-        kept.ignored().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
-        this.peers = new PeerConfigTracker(id, cluster, kept, services.builds(), System::nanoTime);
+        this.storedConfig = new StoredConfiguration(folder, cluster, followsEra);
+        storedConfig.ignoredEdit().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
+        this.peers = new PeerConfigTracker(id, cluster, storedConfig, services.builds(), System::nanoTime);
     }
 
     /** Returns the tracker that compares this configuration with those of the peers. */
@@ -63,33 +63,33 @@ final class EraConfiguration {
 
     /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
     PeerJars adoptJars(State state, Recovered recovered, BooleanSupplier emptyState) {
-        services.adopt(folder, state);
+        services.checkAndRecord(folder, state);
         boolean lostState = recovered.rejoining() || recovered.stable().seq() > 0;
         return new PeerJars(
                 id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), emptyState, lostState);
     }
 
-    Config coreConfig(KeptEras eras) {
+    Config coreConfig(EraStore eras) {
         return new Config(
                 id,
                 cluster.quorum(),
                 cluster.clients().size(),
                 cluster.parameters(),
-                kept.terms(),
-                kept.founders(),
+                storedConfig.parameterHistory(),
+                storedConfig.genesisRegistry(),
                 cluster.era(),
-                eras.links(cluster.era().number()));
+                eras.recentProofs(cluster.era().number()));
     }
 
     /** @param served supplies the current client keys, if the replicated state defines them */
     Verifier verifier(Ed25519 scheme, Supplier<Map<Integer, PublicKey>> served) {
         VerifierContext context = VerifierContext.of(cluster).withSelf(NodeId.replica(id));
         Verifier verifier = new Verifier(context, scheme, VERIFIER_CACHE_ENTRIES);
-        GenesisRegistry founders = kept.founders();
-        if (!founders.exist()) {
-            return verifier.withClients(peers.taken(), peers.ordered());
+        GenesisRegistry founders = storedConfig.genesisRegistry();
+        if (!founders.hasAdministrators()) {
+            return verifier.withClients(peers.keysForNewRequests(), peers.keysForOrderedRequests());
         }
-        return founders.after() == 0
+        return founders.activeAfterSeq() == 0
                 ? verifier.withClientsInState(client -> keysOf(client, served.get()))
                 : verifier.withClientsInState(client -> keysOf(client, served.get()), founders.keys());
     }
@@ -101,6 +101,7 @@ final class EraConfiguration {
 
     /** Returns the frames that prove to each former member that it was removed. */
     Map<PublicKey, List<Bytes>> removalProofs(Config config) {
-        return FormerMembers.told(cluster, kept.founders().replicas(), config.links());
+        return FormerMembers.proofsByRetiredKey(
+                cluster, storedConfig.genesisRegistry().replicaKeys(), config.links());
     }
 }

@@ -6,9 +6,9 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ServerOptions;
 import io.pbft.replica.server.admin.RecentEvents;
-import io.pbft.replica.server.net.Counters;
 import io.pbft.replica.server.net.Inbox;
-import io.pbft.replica.server.status.OwnStatus;
+import io.pbft.replica.server.net.MessageCounters;
+import io.pbft.replica.server.status.LocalStatus;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Supplier;
 
@@ -20,13 +20,13 @@ final class EraContext {
     final ServerOptions options;
     final OpenResources resources;
     final Inbox inbox = new Inbox();
-    final Counters counters = new Counters();
+    final MessageCounters counters = new MessageCounters();
     final RecentEvents recentEvents = new RecentEvents();
 
     /** The IDs of the connected members. */
-    final ConcurrentSkipListSet<Integer> connected = new ConcurrentSkipListSet<>();
+    final ConcurrentSkipListSet<Integer> connectedMembers = new ConcurrentSkipListSet<>();
 
-    final OwnStatus ownStatus;
+    final LocalStatus localStatus;
 
     private final Supplier<ReplicaDriver> driver;
 
@@ -43,16 +43,16 @@ final class EraContext {
         this.options = options;
         this.driver = driver;
         this.resources = new OpenResources(id);
-        this.ownStatus = new OwnStatus(id, cluster, counters, connected);
+        this.localStatus = new LocalStatus(id, cluster, counters, connectedMembers);
     }
 
     /** Returns whether the replica is a learner instead of a member. */
-    boolean learns() {
+    boolean isLearner() {
         return !cluster.era().members().has(id);
     }
 
     /** Returns the prefix of the names of the replica's threads. */
-    String name() {
+    String threadNamePrefix() {
         return "pbft-replica-" + id;
     }
 
@@ -67,7 +67,7 @@ final class EraContext {
     }
 
     /** Halts the replica on the core's thread. Any thread may call this method. */
-    void failed(Throwable cause) {
+    void halt(Throwable cause) {
         inbox.execute(() -> driver().halt(cause));
     }
 }

@@ -12,7 +12,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.engine.Learner;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.replica.server.Corruption;
-import io.pbft.replica.server.disk.OwnVotes;
+import io.pbft.replica.server.disk.LostVoteDetector;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.TransportOutbox;
@@ -27,7 +27,7 @@ final class EraCore {
 
     private final EraContext era;
     private final TransportOutbox outbox;
-    private final ReplyThread replies;
+    private final ReplyThread replyThread;
     private final Supplier<EraMonitoring> monitoring;
     private final ReplicaDriver driver;
     private final CoreLoop loop;
@@ -35,46 +35,48 @@ final class EraCore {
     private final AtomicBoolean closing = new AtomicBoolean();
 
     /** The replicated service, its configuration and its recovered state, and the key that signs its messages. */
-    record Start(Config config, Sealer sealer, StateMachine stateMachine, Storage.Opened disk, Recovered recovered) {}
+    record StartParameters(
+            Config config, Sealer sealer, StateMachine stateMachine, Storage.OpenStores disk, Recovered recovered) {}
 
     /** @param monitoring supplies the monitoring, which is created later because it reads this core's reports */
     EraCore(
             EraContext era,
-            Start start,
+            StartParameters start,
             EraNetwork network,
             TransportOutbox outbox,
-            ReplyThread replies,
+            ReplyThread replyThread,
             DriverListener listener,
             Supplier<EraMonitoring> monitoring) {
         this.era = era;
         this.outbox = outbox;
-        this.replies = replies;
+        this.replyThread = replyThread;
         this.monitoring = monitoring;
-        OwnVotes ownVotes = new OwnVotes(era.id, start.recovered());
-        this.driver = createDriver(start, parts(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
+        LostVoteDetector ownVotes = new LostVoteDetector(era.id, start.recovered());
+        this.driver =
+                createDriver(start, createParts(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
         this.loop = coreLoop(ownVotes, network.admission());
         this.thread = coreThread(network.transport());
     }
 
-    private Corruption.Parts parts(Config config, Sealer sealer, Recovered found, OwnVotes ownVotes) {
-        if (era.learns()) {
+    private Corruption.Parts createParts(Config config, Sealer sealer, Recovered found, LostVoteDetector ownVotes) {
+        if (era.isLearner()) {
             return new Corruption.Parts(
-                    new Learner(config, found), new LearnerOutbox(remembering(ownVotes), era.folder));
+                    new Learner(config, found), new LearnerOutbox(recordingOutbox(ownVotes), era.folder));
         }
-        Corruption.Parts honest = new Corruption.Parts(new Replica(config, found), remembering(ownVotes));
+        Corruption.Parts honest = new Corruption.Parts(new Replica(config, found), recordingOutbox(ownVotes));
         return era.options
                 .corruption()
                 .map(corruption -> corruption.corrupt(config, sealer, found, honest))
                 .orElse(honest);
     }
 
-    private Outbox remembering(OwnVotes ownVotes) {
-        return new NotingOutbox(
-                outbox, ownVotes, message -> monitoring.get().metrics().leaves(message, System.nanoTime()));
+    private Outbox recordingOutbox(LostVoteDetector ownVotes) {
+        return new RecordingOutbox(
+                outbox, ownVotes, message -> monitoring.get().metrics().onSent(message, System.nanoTime()));
     }
 
-    private ReplicaDriver createDriver(Start start, Corruption.Parts parts, DriverListener listener) {
-        ReplicaDriver.Seams seams = new ReplicaDriver.Seams(
+    private ReplicaDriver createDriver(StartParameters start, Corruption.Parts parts, DriverListener listener) {
+        ReplicaDriver.Dependencies seams = new ReplicaDriver.Dependencies(
                 start.sealer(),
                 start.disk().journal(),
                 start.disk().store(),
@@ -82,28 +84,28 @@ final class EraCore {
                 parts.outbox(),
                 listener,
                 this::reply);
-        FetchTurns turns =
-                era.resources.add(FetchTurns.ofThisProcess(era.options.ownProcess() ? Compilers::giveWay : () -> {}));
+        CpuTransferThrottle turns = era.resources.add(CpuTransferThrottle.ofThisProcess(
+                era.options.ownProcess() ? JitCompilerThreads::lowerPriority : () -> {}));
         return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams, turns);
     }
 
-    private CoreLoop coreLoop(OwnVotes ownVotes, Admission admission) {
+    private CoreLoop coreLoop(LostVoteDetector ownVotes, Admission admission) {
         return new CoreLoop(
                 driver,
-                guard(ownVotes),
+                messageCheck(ownVotes),
                 era.inbox,
                 admission,
-                client -> monitoring.get().watch().nuisances().greedy(client),
+                client -> monitoring.get().clusterMonitor().abuseTracker().onClientThrottled(client),
                 era.cluster.parameters().tickMillis(),
                 System::nanoTime,
                 System::currentTimeMillis);
     }
 
-    private Consumer<Message> guard(OwnVotes ownVotes) {
+    private Consumer<Message> messageCheck(LostVoteDetector ownVotes) {
         // A replica that is made Byzantine for a test may send votes that it did not record.
         boolean lies = era.options.corruption().filter(Corruption::lies).isPresent();
         return message -> {
-            monitoring.get().metrics().stages().arrives(message);
+            monitoring.get().metrics().stages().onReceived(message);
             if (!lies) {
                 ownVotes.check(message);
             }
@@ -116,14 +118,14 @@ final class EraCore {
             private boolean begun;
 
             @Override
-            public boolean turn(boolean mayWait) {
+            public boolean runPass(boolean mayWait) {
                 if (!begun) {
                     begun = true;
-                    guarded(EraCore.this::begin);
+                    runGuarded(EraCore.this::sendInitialInputs);
                 }
-                guarded(mayWait ? loop::waitAndPass : loop::pass);
-                guarded(() -> transfers.log(loop.transfer(), System.nanoTime()));
-                return !closing.get() && !driver.halted();
+                runGuarded(mayWait ? loop::waitAndRunPass : loop::runPass);
+                runGuarded(() -> transfers.log(loop.transfer(), System.nanoTime()));
+                return !closing.get() && !driver.isHalted();
             }
 
             @Override
@@ -133,16 +135,16 @@ final class EraCore {
         };
         return era.options.verifierThreads() == 0
                 ? CoreThread.shared(transport.executor(), era.inbox, work)
-                : CoreThread.own(era.name() + "-core", work);
+                : CoreThread.dedicated(era.threadNamePrefix() + "-core", work);
     }
 
-    private void begin() {
+    private void sendInitialInputs() {
         // The core needs the current time before its first message, to validate the timestamp of the first proposal.
         driver.handle(new Input.Tick(System.currentTimeMillis()));
-        outbox.others().forEach(other -> driver.handle(new Input.Absent(other.index())));
+        outbox.peers().forEach(other -> driver.handle(new Input.PeerNotConnected(other.index())));
     }
 
-    private void guarded(Runnable work) {
+    private void runGuarded(Runnable work) {
         try {
             work.run();
         } catch (Throwable cause) {
@@ -158,7 +160,7 @@ final class EraCore {
             signing.run();
             return;
         }
-        replies.execute(signing);
+        replyThread.execute(signing);
     }
 
     ReplicaDriver driver() {
@@ -185,7 +187,7 @@ final class EraCore {
         }
         outbox.stop();
         if (stop()) {
-            guarded(driver::rest);
+            runGuarded(driver::releaseReservation);
         }
         return true;
     }

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.NodeId;
-import io.pbft.replica.server.disk.OpenDisk;
+import io.pbft.replica.server.disk.SharedStorage;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Transport;
@@ -25,12 +25,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EraHandoff implements FrameHandler {
     /** A frame whose connection is paused until the switch completes. */
-    private record Held(Inbound from, Bytes frame) {}
+    private record PausedFrame(Inbound from, Bytes frame) {}
 
-    private record Waiting(NodeId from, Bytes frame) {}
+    private record UnprocessedFrame(NodeId from, Bytes frame) {}
 
     private final Transport transport;
-    private final Map<Integer, PublicKey> served;
+    private final Map<Integer, PublicKey> clientKeys;
     private final Map<NodeId, Bytes> greetings;
 
     /** The greetings of the connections that were opened during the switch. */
@@ -38,31 +38,31 @@ public final class EraHandoff implements FrameHandler {
     private final Map<NodeId, Bytes> newGreetings = new TreeMap<>();
 
     @GuardedBy("this")
-    private final List<Waiting> waiting = new ArrayList<>();
+    private final List<UnprocessedFrame> unprocessedFrames = new ArrayList<>();
 
     @GuardedBy("this")
-    private final List<Held> held = new ArrayList<>();
+    private final List<PausedFrame> pausedFrames = new ArrayList<>();
 
     @GuardedBy("this")
-    private @Nullable FrameHandler next;
+    private @Nullable FrameHandler nextHandler;
 
     @GuardedBy("this")
-    private @Nullable OpenDisk disk;
+    private @Nullable SharedStorage disk;
 
     /**
      * Creates a handoff, which buffers frames once {@link #begin} is called.
      *
-     * @param served the clients of the previous era and their keys, which carry over to the next
+     * @param clientKeys the clients of the previous era and their keys, which carry over to the next
      * @param greetings the last greeting of each replica, which an open connection does not repeat
      */
-    EraHandoff(Transport transport, Map<Integer, PublicKey> served, Map<NodeId, Bytes> greetings) {
+    EraHandoff(Transport transport, Map<Integer, PublicKey> clientKeys, Map<NodeId, Bytes> greetings) {
         this.transport = transport;
-        this.served = served;
+        this.clientKeys = clientKeys;
         this.greetings = greetings;
     }
 
     EraHandoff begin() {
-        transport.handle(this);
+        transport.setHandler(this);
         return this;
     }
 
@@ -70,8 +70,8 @@ public final class EraHandoff implements FrameHandler {
         return transport;
     }
 
-    Map<Integer, PublicKey> served() {
-        return served;
+    Map<Integer, PublicKey> clientKeys() {
+        return clientKeys;
     }
 
     Map<NodeId, Bytes> greetings() {
@@ -79,33 +79,33 @@ public final class EraHandoff implements FrameHandler {
     }
 
     /** Returns the open storage if it is at the next era's initial state. Otherwise, that era must reopen it. */
-    synchronized Optional<OpenDisk> disk() {
+    synchronized Optional<SharedStorage> disk() {
         return Optional.ofNullable(disk);
     }
 
-    synchronized void leave(OpenDisk open) {
+    synchronized void handOverStorage(SharedStorage open) {
         disk = open;
     }
 
     /** Adds a frame that the previous era received but did not process. */
     synchronized void add(NodeId from, Bytes frame) {
-        waiting.add(new Waiting(from, frame));
+        unprocessedFrames.add(new UnprocessedFrame(from, frame));
     }
 
     @Override
     public synchronized void onFrame(Inbound from, Bytes frame) {
-        if (next == null) {
+        if (nextHandler == null) {
             from.pauseReading();
-            held.add(new Held(from, frame));
+            pausedFrames.add(new PausedFrame(from, frame));
         } else {
-            next.onFrame(from, frame);
+            nextHandler.onFrame(from, frame);
         }
     }
 
     @Override
     public synchronized void onGreeting(NodeId peer, Bytes greeting) {
-        if (next != null) {
-            next.onGreeting(peer, greeting);
+        if (nextHandler != null) {
+            nextHandler.onGreeting(peer, greeting);
         } else if (peer.isReplica()) {
             newGreetings.put(peer, greeting);
         }
@@ -119,7 +119,7 @@ public final class EraHandoff implements FrameHandler {
     /** Releases the resources if the next era cannot start. */
     public void close() {
         transport.close();
-        disk().ifPresent(OpenDisk::close);
+        disk().ifPresent(SharedStorage::close);
     }
 
     /**
@@ -128,19 +128,19 @@ public final class EraHandoff implements FrameHandler {
      * @param handler receives all further frames
      * @param before first receives the frames left by the previous era
      */
-    void end(FrameHandler handler, BiConsumer<NodeId, Bytes> before) {
+    void complete(FrameHandler handler, BiConsumer<NodeId, Bytes> before) {
         synchronized (this) {
             newGreetings.forEach(handler::onGreeting);
-            waiting.forEach(each -> before.accept(each.from(), each.frame()));
-            waiting.clear();
-            next = handler;
-            for (Held each : held) {
+            unprocessedFrames.forEach(each -> before.accept(each.from(), each.frame()));
+            unprocessedFrames.clear();
+            nextHandler = handler;
+            for (PausedFrame each : pausedFrames) {
                 // Resume first, because the handler may pause again. Frames read in the meantime wait for the lock.
                 each.from().resumeReading();
                 handler.onFrame(each.from(), each.frame());
             }
-            held.clear();
+            pausedFrames.clear();
         }
-        transport.handle(handler);
+        transport.setHandler(handler);
     }
 }

@@ -16,7 +16,7 @@ import io.pbft.replica.Stage;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.server.disk.EvidenceFolder;
+import io.pbft.replica.server.disk.EvidenceStore;
 import io.pbft.replica.server.net.ConnectionFlow;
 import io.pbft.replica.server.net.TransportOutbox;
 import io.pbft.replica.server.status.HaltCause;
@@ -30,14 +30,14 @@ final class EraListener implements DriverListener {
     private final EraContext era;
     private final EraStorage eraStorage;
     private final Journal journal;
-    private final EvidenceFolder evidence;
+    private final EvidenceStore evidence;
     private final EraNetwork network;
     private final TransportOutbox outbox;
     private final JarVersionCheck jars;
-    private final HandOver handOver;
+    private final PrimaryHandover primaryHandover;
     private final Supplier<EraMonitoring> monitoring;
     private final Consumer<Link> onBoundary;
-    private final FailureLog failures;
+    private final FailureLog failureLog;
 
     /**
      * @param monitoring supplies the monitoring, which is created after the driver
@@ -49,96 +49,97 @@ final class EraListener implements DriverListener {
             EraNetwork network,
             TransportOutbox outbox,
             JarVersionCheck jars,
-            HandOver handOver,
+            PrimaryHandover primaryHandover,
             Supplier<EraMonitoring> monitoring,
             Consumer<Link> onBoundary) {
         this.era = era;
         this.eraStorage = eraStorage;
         this.journal = eraStorage.disk().journal();
-        this.evidence = new EvidenceFolder(era.folder.evidence());
+        this.evidence = new EvidenceStore(era.folder.evidence());
         this.network = network;
         this.outbox = outbox;
         this.jars = jars;
-        this.handOver = handOver;
+        this.primaryHandover = primaryHandover;
         this.monitoring = monitoring;
         this.onBoundary = onBoundary;
-        this.failures = new FailureLog(era.id, System::nanoTime);
+        this.failureLog = new FailureLog(era.id, System::nanoTime);
     }
 
     @Override
-    public void failed(OperationFailure failure) {
-        failures.log(failure);
+    public void onOperationFailed(OperationFailure failure) {
+        failureLog.log(failure);
     }
 
     @Override
-    public void note(Effect.Note note) {
-        era.counters.noted(note.event());
-        handOver.noted(note.event());
-        NoteLog.log(era.id, era.cluster.era().members(), note, era.recentEvents);
+    public void onCoreEvent(Effect.ReportEvent note) {
+        era.counters.countEvent(note.event());
+        primaryHandover.onCoreEvent(note.event());
+        CoreEventLog.log(era.id, era.cluster.era().members(), note, era.recentEvents);
         if (note.event() == CoreEvent.REMOVED) {
-            monitoring.get().watch().ends();
+            monitoring.get().clusterMonitor().stopPolling();
         }
         if (note.event() == CoreEvent.STATUS_CHANGED
                 && era.driver().report().status() != ReplicaReport.Status.REJOINING) {
             eraStorage.finishRejoin(journal);
-            if (era.driver().transfer().isEmpty()) {
+            if (era.driver().transferReport().isEmpty()) {
                 jars.checkState();
             }
         }
     }
 
     @Override
-    public void accuse(Signed<?> first, Signed<?> second) {
-        evidence.keep(first, second);
+    public void onEquivocation(Signed<?> first, Signed<?> second) {
+        evidence.store(first, second);
     }
 
     @Override
-    public void contradicts(int client) {
-        network.verifiers().contradicts(NodeId.client(client));
+    public void onClientEquivocation(int client) {
+        network.verifiers().penalizeEquivocation(NodeId.client(client));
     }
 
     @Override
-    public void completes(NodeId from, Proposal proposal) {
+    public void onProposalReconstructed(NodeId from, Proposal proposal) {
         network.verifiers().submit(from, Codec.frame(proposal), ConnectionFlow.NONE);
     }
 
     @Override
-    public void enters(long seq, Stage stage) {
-        monitoring.get().metrics().stages().enters(seq, stage);
+    public void onStageEntered(long seq, Stage stage) {
+        monitoring.get().metrics().stages().onStageEntered(seq, stage);
     }
 
     @Override
-    public void answered(long seq, int operations) {
-        monitoring.get().metrics().stages().answered(seq, operations);
+    public void onRepliesSent(long seq, int operations) {
+        monitoring.get().metrics().stages().onRepliesSent(seq, operations);
     }
 
     @Override
-    public void stable(CheckpointCertificate checkpoint) {
+    public void onCheckpointStable(CheckpointCertificate checkpoint) {
         jars.checkState();
         eraStorage.setStable(checkpoint);
     }
 
     @Override
-    public void serves(Map<Integer, PublicKey> clients, List<Succession> successions) {
-        network.serve(clients, successions);
+    public void onClientsChanged(Map<Integer, PublicKey> clients, List<Succession> successions) {
+        network.setClients(clients, successions);
     }
 
     @Override
-    public void crosses(Link link) {
+    public void onEraEnded(Link link) {
         onBoundary.accept(link);
     }
 
     @Override
-    public void halted(Throwable cause) {
-        era.ownStatus.halted(cause);
+    public void onHalted(Throwable cause) {
+        era.localStatus.recordHalt(cause);
         outbox.stop();
         if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
-            eraStorage.recordStateDamaged();
+            eraStorage.recordStateCorrupt();
         }
         HaltCause.log(era.id, cause);
         // Use a separate thread, because a handler that exits the process waits for this server, which waits for
         // the core.
-        daemon(() -> era.options.onHalt().accept(cause), era.name() + "-halt").start();
+        daemon(() -> era.options.onHalt().accept(cause), era.threadNamePrefix() + "-halt")
+                .start();
     }
 
     private static Thread daemon(Runnable task, String name) {

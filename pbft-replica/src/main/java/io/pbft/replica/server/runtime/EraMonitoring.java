@@ -6,9 +6,9 @@ import io.pbft.replica.server.admin.AdminEndpoint;
 import io.pbft.replica.server.admin.ServerMetrics;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
-import io.pbft.replica.server.doctor.ClusterPicture;
+import io.pbft.replica.server.doctor.ClusterHealth;
 import io.pbft.replica.server.net.Admission;
-import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
 
@@ -17,17 +17,17 @@ final class EraMonitoring {
     private final EraContext era;
     private final CoreLoop loop;
     private final EraStorage eraStorage;
-    private final PeerConfigTracker neighbours;
+    private final PeerConfigTracker peerConfigs;
     private final ServerMetrics metrics;
-    private final ClusterWatch watch;
+    private final ClusterMonitor clusterMonitor;
     private final AdminEndpoint.Sources sources;
 
     EraMonitoring(
-            EraContext era, CoreLoop loop, EraStorage eraStorage, Transport transport, PeerConfigTracker neighbours) {
+            EraContext era, CoreLoop loop, EraStorage eraStorage, Transport transport, PeerConfigTracker peerConfigs) {
         this.era = era;
         this.loop = loop;
         this.eraStorage = eraStorage;
-        this.neighbours = neighbours;
+        this.peerConfigs = peerConfigs;
         this.metrics = era.resources.add(new ServerMetrics(
                 loop::report,
                 loop::transfer,
@@ -35,14 +35,14 @@ final class EraMonitoring {
                 transport::stats,
                 eraStorage.disk().journal(),
                 eraStorage::status));
-        this.watch = era.resources.add(
-                new ClusterWatch(era.id, era.cluster, transport::send, this::status, era.folder.path()));
-        watch.report(era.driver()::settings);
+        this.clusterMonitor = era.resources.add(
+                new ClusterMonitor(era.id, era.cluster, transport::send, this::status, era.folder.path()));
+        clusterMonitor.setSettingsSource(era.driver()::settings);
         this.sources = new AdminEndpoint.Sources(
                 this::status,
                 metrics::scrape,
-                watch::news,
-                () -> ClusterPicture.of(era.id, era.cluster, watch.sightings()),
+                clusterMonitor::healthReport,
+                () -> ClusterHealth.of(era.id, era.cluster, clusterMonitor.probeResults()),
                 this::checkpoint,
                 () -> metrics.latencyTotals().set("events", era.recentEvents.toJson()));
     }
@@ -50,16 +50,16 @@ final class EraMonitoring {
     /** Registers the meters and starts to poll the peers. */
     void start(Admission admission, InetSocketAddress listenAddress) {
         metrics.register(admission, era.inbox, era.driver()::settings);
-        metrics.add(era.cluster, era.id, watch);
-        watch.start(listenAddress);
+        metrics.registerClusterMetrics(era.cluster, era.id, clusterMonitor);
+        clusterMonitor.start(listenAddress);
     }
 
     ServerMetrics metrics() {
         return metrics;
     }
 
-    ClusterWatch watch() {
-        return watch;
+    ClusterMonitor clusterMonitor() {
+        return clusterMonitor;
     }
 
     AdminEndpoint.Sources sources() {
@@ -68,7 +68,7 @@ final class EraMonitoring {
 
     /** Returns the replica's status, which may be a few hundred milliseconds old. */
     ReplicaStatus status() {
-        return era.ownStatus.of(loop.report(), loop.transfer(), eraStorage.status(), neighbours.differences());
+        return era.localStatus.of(loop.report(), loop.transfer(), eraStorage.status(), peerConfigs.differences());
     }
 
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */

@@ -10,13 +10,13 @@ import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.server.net.Admission;
 import io.pbft.replica.server.net.ConnectionFlow;
-import io.pbft.replica.server.net.EarlyFrames;
-import io.pbft.replica.server.net.FollowFrame;
 import io.pbft.replica.server.net.Inbox;
+import io.pbft.replica.server.net.NextEraFrames;
 import io.pbft.replica.server.net.ReplicaIdentity;
+import io.pbft.replica.server.net.SubscriptionFrame;
 import io.pbft.replica.server.net.VerifierPool;
 import io.pbft.replica.server.net.VoteQuota;
-import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Transport;
@@ -38,76 +38,77 @@ final class EraNetwork {
     private final EraContext era;
     private final JarVersionCheck jars;
     private final PeerConnections peers;
-    private final Supplier<ClusterWatch> watch;
+    private final Supplier<ClusterMonitor> clusterMonitor;
     private final Admission admission = new Admission();
-    private final Frames frames = new Frames();
-    private final EarlyFrames early;
+    private final FrameRouter frameRouter = new FrameRouter();
+    private final NextEraFrames nextEraFrames;
     private final VerifierPool verifiers;
     private final Transport transport;
 
     /** The client keys, if the replicated state defines them. */
-    private final AtomicReference<Map<Integer, PublicKey>> served;
+    private final AtomicReference<Map<Integer, PublicKey>> clientKeys;
 
     /** Whether the connections are handed to the next era instead of being closed. */
-    private volatile boolean leaves;
+    private volatile boolean handingOff;
 
     /**
      * Creates the verifier threads and the transport. No frames are delivered before {@link #start}.
      *
-     * @param served receives the client keys that {@code verifier} reads
-     * @param watch supplies the watch, which is created later because it sends through this network
+     * @param clientKeys receives the client keys that {@code verifier} reads
+     * @param clusterMonitor supplies the watch, which is created later because it sends through this network
      * @param before the handoff from the previous era in this process, or null
      */
     EraNetwork(
             EraContext era,
             Bytes privateKey,
             Verifier verifier,
-            AtomicReference<Map<Integer, PublicKey>> served,
+            AtomicReference<Map<Integer, PublicKey>> clientKeys,
             PeerConnections peers,
             JarVersionCheck jars,
-            Supplier<ClusterWatch> watch,
+            Supplier<ClusterMonitor> clusterMonitor,
             @Nullable EraHandoff before) {
         this.era = era;
-        this.served = served;
+        this.clientKeys = clientKeys;
         this.jars = jars;
-        this.watch = watch;
+        this.clusterMonitor = clusterMonitor;
         this.peers = peers;
-        this.early = new EarlyFrames(era.cluster.era().number());
+        this.nextEraFrames = new NextEraFrames(era.cluster.era().number());
         this.verifiers = era.resources.add(verifierPool(verifier));
-        this.transport = connections(
+        this.transport = openTransport(
                 before,
-                ReplicaIdentity.transport(era.cluster, NodeId.replica(era.id), era.folder, privateKey, era.options)
-                        .withGreeting(peers.ownGreeting()));
+                ReplicaIdentity.transportConfig(
+                                era.cluster, NodeId.replica(era.id), era.folder, privateKey, era.options)
+                        .withGreeting(peers.localGreeting()));
     }
 
     private VerifierPool verifierPool(Verifier verifier) {
         return new VerifierPool(
                 era.options.verifierThreads(),
                 verifier,
-                this::isSpent,
+                this::isObsolete,
                 new VoteQuota(era.cluster.parameters().window(), System::nanoTime),
                 admission,
                 era.inbox,
                 era.counters,
-                early,
-                era::failed,
-                era.name());
+                nextEraFrames,
+                era::halt,
+                era.threadNamePrefix());
     }
 
-    private boolean isSpent(Message message) {
-        return era.driver().spentVotes().has(message);
+    private boolean isObsolete(Message message) {
+        return era.driver().obsoleteVotes().isObsolete(message);
     }
 
-    private Transport connections(@Nullable EraHandoff before, TransportConfig config) {
-        Transport made = before == null ? new Transport(config, frames) : before.transport();
+    private Transport openTransport(@Nullable EraHandoff before, TransportConfig config) {
+        Transport made = before == null ? new Transport(config, frameRouter) : before.transport();
         era.resources.<AutoCloseable>add(() -> {
-            if (!leaves) {
+            if (!handingOff) {
                 made.close();
             }
         });
         if (before != null) {
-            served.set(before.served());
-            made.goOn(config);
+            clientKeys.set(before.clientKeys());
+            made.reconfigure(config);
         }
         return made;
     }
@@ -118,7 +119,7 @@ final class EraNetwork {
             transport.start();
         } else {
             before.greetings().forEach(peers::compareJars);
-            before.end(frames, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
+            before.complete(frameRouter, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
         }
     }
 
@@ -135,60 +136,60 @@ final class EraNetwork {
     }
 
     /** Replaces the clients whose signatures and connections the replica accepts. */
-    void serve(Map<Integer, PublicKey> clients, List<Succession> successions) {
-        served.set(clients);
-        watch.get().shows(successions);
+    void setClients(Map<Integer, PublicKey> clients, List<Succession> successions) {
+        clientKeys.set(clients);
+        clusterMonitor.get().setSuccessions(successions);
         Map<NodeId, PublicKey> keys = new TreeMap<>();
-        clients.forEach((client, key) ->
-                keys.put(Learners.has(client) ? NodeId.replica(Learners.replica(client)) : NodeId.client(client), key));
-        transport.serve(keys);
+        clients.forEach((client, key) -> keys.put(
+                Learners.isLearner(client) ? NodeId.replica(Learners.replicaId(client)) : NodeId.client(client), key));
+        transport.setClients(keys);
     }
 
     /** Redirects further frames to a new handoff, and keeps the connections open when the era's resources close. */
     EraHandoff beginHandoff() {
-        leaves = true;
-        return new EraHandoff(transport, Objects.requireNonNull(served.get()), peers.greetings()).begin();
+        handingOff = true;
+        return new EraHandoff(transport, Objects.requireNonNull(clientKeys.get()), peers.greetings()).begin();
     }
 
     /** Moves the unprocessed frames to the handoff. Must be called after the era's resources have closed. */
     void drainTo(EraHandoff crossing) {
         // Preserve each sender's order by draining the oldest queues first.
-        early.drain(crossing::add);
-        for (Inbox.Arrival arrival = era.inbox.next(); arrival != null; arrival = era.inbox.next()) {
+        nextEraFrames.drain(crossing::add);
+        for (Inbox.ReceivedFrame arrival = era.inbox.next(); arrival != null; arrival = era.inbox.next()) {
             admission.release(arrival.from(), arrival.bytes());
             crossing.add(arrival.from(), arrival.frame());
         }
         verifiers.drain(crossing::add);
-        admission.end();
+        admission.endEra();
     }
 
-    private final class Frames implements FrameHandler {
+    private final class FrameRouter implements FrameHandler {
         @Override
         public void onFrame(Inbound from, Bytes frame) {
             boolean wantsOnlyProofs =
-                    from.peer().isClient() && Learners.has(from.peer().index());
-            if (watch.get().take(from, frame)
+                    from.peer().isClient() && Learners.isLearner(from.peer().index());
+            if (clusterMonitor.get().tryHandleFrame(from, frame)
                     || wantsOnlyProofs
-                    || (from.peer().isReplica() && jars.drops(from.peer().index(), frame))) {
+                    || (from.peer().isReplica() && jars.shouldDrop(from.peer().index(), frame))) {
                 return;
             }
-            if (era.ownStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
+            if (era.localStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
                 // This peer is in a later era and will never accept this replica again. Peers that have not sent a LINK
                 // may still need this replica's vote for the era boundary.
                 transport.stopDialling(from.peer());
             }
-            FollowFrame.id(from.peer(), frame).ifPresent(from::asked);
+            SubscriptionFrame.id(from.peer(), frame).ifPresent(from::recordRequest);
             verifiers.submit(from.peer(), frame, new ConnectionFlow(from));
         }
 
         @Override
-        public void onStranger(InetAddress address) {
-            watch.get().nuisances().stranger(address);
+        public void onHandshakeSlotAbuse(InetAddress address) {
+            clusterMonitor.get().abuseTracker().onUnauthenticatedPeer(address);
         }
 
         @Override
-        public void onUnread(NodeId client) {
-            watch.get().nuisances().deaf(client);
+        public void onClientNotReading(NodeId client) {
+            clusterMonitor.get().abuseTracker().onClientNotReading(client);
         }
 
         @Override

@@ -18,7 +18,7 @@ import io.pbft.replica.StateMachine;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.server.KeptEras;
+import io.pbft.replica.server.EraStore;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ReplicaStatus;
@@ -29,10 +29,10 @@ import io.pbft.replica.server.config.JarServices;
 import io.pbft.replica.server.config.PeerConfigTracker;
 import io.pbft.replica.server.config.PeerJars;
 import io.pbft.replica.server.disk.Storage;
-import io.pbft.replica.server.net.RemovalWatch;
+import io.pbft.replica.server.net.RemovalDetector;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
-import io.pbft.replica.server.status.ClusterWatch;
+import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.replica.server.status.Readiness;
 import io.pbft.transport.Transport;
 import java.net.InetSocketAddress;
@@ -56,7 +56,7 @@ public final class EraServer implements AutoCloseable {
     private final EraNetwork network;
     private final EraCore core;
     private final EraMonitoring monitoring;
-    private final HandOver handOver;
+    private final PrimaryHandover primaryHandover;
 
     /**
      * Starts the replica.
@@ -76,9 +76,10 @@ public final class EraServer implements AutoCloseable {
             Consumer<ClusterConfig> next,
             Consumer<ClusterConfig> missed) {
         this.era = new EraContext(id, cluster, folder, options, this::driver);
-        this.handOver = new HandOver(era.inbox);
-        KeptEras eras = new KeptEras(folder);
-        MissedEras missedEras = era.resources.add(new MissedEras(id, cluster, folder, era.connected, missed));
+        this.primaryHandover = new PrimaryHandover(era.inbox);
+        EraStore eras = new EraStore(folder);
+        MissedEraFinder missedEras =
+                era.resources.add(new MissedEraFinder(id, cluster, folder, era.connectedMembers, missed));
         JarServices services = JarServices.of(stateMachine);
         try {
             Bytes privateKey = ReplicaIdentity.privateKey(cluster, id, folder);
@@ -89,20 +90,17 @@ public final class EraServer implements AutoCloseable {
             Verifier verifier = configuration.verifier(scheme, served::get);
             Config config = configuration.coreConfig(eras);
 
-            this.eraStorage = new EraStorage(id, folder, before, era.inbox, era::failed);
-            if (!era.learns()) {
-                eraStorage.recordMembership();
-            }
-            Recovered recovered = era.resources.add(eraStorage).recover(config, verifier, storage, options);
-            Storage.Opened disk = eraStorage.disk();
+            this.eraStorage = new EraStorage(id, folder, before, era.inbox, era::halt);
+            Recovered recovered = recover(config, verifier, storage, options);
+            Storage.OpenStores disk = eraStorage.disk();
             PeerJars peerJars = configuration.adoptJars(disk.store().state(), recovered, () -> isEmpty(recovered));
             JarVersionCheck jars = new JarVersionCheck(era, eraStorage, services, peerJars);
-            ReplyThread replies = era.resources.add(new ReplyThread(era.name() + "-replies", era::failed));
+            ReplyThread replies = era.resources.add(new ReplyThread(era.threadNamePrefix() + "-replies", era::halt));
 
             PeerConnections peers = new PeerConnections(era, neighbours, jars, missedEras);
             this.network = new EraNetwork(era, privateKey, verifier, served, peers, jars, this::watch, before);
             Transport transport = network.transport();
-            transport.tellFormer(configuration.removalProofs(config));
+            transport.setRetiredKeyFrames(configuration.removalProofs(config));
             if (recovered.holdsStable()) {
                 eraStorage.setStable(recovered.stable());
             }
@@ -115,10 +113,11 @@ public final class EraServer implements AutoCloseable {
                     network,
                     outbox,
                     jars,
-                    handOver,
+                    primaryHandover,
                     this::monitoring,
-                    link -> cross(link, eras, next));
-            EraCore.Start start = new EraCore.Start(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
+                    link -> endEra(link, eras, next));
+            EraCore.StartParameters start =
+                    new EraCore.StartParameters(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
             this.core = new EraCore(era, start, network, outbox, replies, listener, this::monitoring);
             this.monitoring = new EraMonitoring(era, core.loop(), eraStorage, transport, neighbours);
 
@@ -127,12 +126,19 @@ public final class EraServer implements AutoCloseable {
             core.start();
             monitoring.start(network.admission(), transport.listenAddress());
             missedEras.start(transport, neighbours.greeting());
-            era.resources.add(new RemovalWatch(transport, this::mayBeRemoved));
-            announce(scheme.accelerator().orElse("Bouncy Castle"));
+            era.resources.add(new RemovalDetector(transport, this::mayBeRemoved));
+            logStartup(scheme.accelerator().orElse("Bouncy Castle"));
         } catch (RuntimeException | Error e) {
             era.resources.closeAll();
             throw e;
         }
+    }
+
+    private Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {
+        if (!era.isLearner()) {
+            eraStorage.recordMembership();
+        }
+        return era.resources.add(eraStorage).recover(config, verifier, storage, options);
     }
 
     // The parts refer to each other, so the earlier parts get the later parts through these three methods.
@@ -145,8 +151,8 @@ public final class EraServer implements AutoCloseable {
         return monitoring;
     }
 
-    private ClusterWatch watch() {
-        return monitoring.watch();
+    private ClusterMonitor watch() {
+        return monitoring.clusterMonitor();
     }
 
     private Sealer sealer(Ed25519 scheme, Bytes privateKey) {
@@ -160,18 +166,18 @@ public final class EraServer implements AutoCloseable {
     }
 
     private boolean mayBeRemoved() {
-        return !era.ownStatus.isRemoved() && !Readiness.hasQuorum(era.cluster.quorum(), era.connected.size());
+        return !era.localStatus.isRemoved() && !Readiness.hasQuorum(era.cluster.quorum(), era.connectedMembers.size());
     }
 
-    private void cross(Link link, KeptEras eras, Consumer<ClusterConfig> next) {
+    private void endEra(Link link, EraStore eras, Consumer<ClusterConfig> next) {
         ClusterConfig following = era.cluster.next(link);
-        eras.keep(link, following);
+        eras.storeEra(link, following);
         next.accept(following);
     }
 
-    private void announce(String signatures) {
+    private void logStartup(String signatures) {
         ReplicaReport report = core.loop().report();
-        if (era.learns()) {
+        if (era.isLearner()) {
             LOG.info(
                     "replica {} is joining on {}: it fetches the state from replicas {} and then starts voting",
                     era.id,
@@ -219,10 +225,10 @@ public final class EraServer implements AutoCloseable {
      *
      * @param base the checkpoint at which the next era starts
      */
-    public EraHandoff leave(CheckpointCertificate base) {
+    public EraHandoff handOffToNextEra(CheckpointCertificate base) {
         EraHandoff crossing = network.beginHandoff();
         try {
-            leaveTo(crossing, base);
+            fillHandoff(crossing, base);
             return crossing;
         } catch (RuntimeException | Error e) {
             close();
@@ -231,27 +237,27 @@ public final class EraServer implements AutoCloseable {
         }
     }
 
-    private void leaveTo(EraHandoff crossing, CheckpointCertificate base) {
+    private void fillHandoff(EraHandoff crossing, CheckpointCertificate base) {
         boolean ended = core.stop();
         if (ended) {
             eraStorage.handOff(crossing, base, driver().report().lastExecuted());
         }
         close();
-        for (Signed<Request> request : ended ? driver().waiting() : List.<Signed<Request>>of()) {
+        for (Signed<Request> request : ended ? driver().pendingRequests() : List.<Signed<Request>>of()) {
             crossing.add(NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
         }
         network.drainTo(crossing);
     }
 
     /** If this replica is the primary, hands over to the next one before the process exits. */
-    public void handOver() {
-        if (!era.learns() && isConnectedToQuorum()) {
-            handOver.run(driver(), this::isConnectedToQuorum);
+    public void handOverPrimaryRole() {
+        if (!era.isLearner() && isConnectedToQuorum()) {
+            primaryHandover.run(driver(), this::isConnectedToQuorum);
         }
     }
 
     private boolean isConnectedToQuorum() {
-        return era.connected.size() >= era.cluster.quorum().quorum();
+        return era.connectedMembers.size() >= era.cluster.quorum().quorum();
     }
 
     /** Shuts the server down gracefully. All its promises are durable when this method returns. Idempotent. */

@@ -5,17 +5,17 @@ import io.pbft.checkpoint.journal.Journal;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.message.CheckpointCertificate;
-import io.pbft.replica.Recovery;
+import io.pbft.replica.JournalRecovery;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Recovered;
+import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.DiskStatus;
-import io.pbft.replica.server.FolderMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.server.ServerOptions;
-import io.pbft.replica.server.disk.DiskWatch;
-import io.pbft.replica.server.disk.OpenDisk;
-import io.pbft.replica.server.disk.RejoinMark;
+import io.pbft.replica.server.disk.DiskScrubber;
+import io.pbft.replica.server.disk.RejoinMarker;
+import io.pbft.replica.server.disk.SharedStorage;
 import io.pbft.replica.server.disk.StartupRecovery;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.Inbox;
@@ -37,8 +37,8 @@ final class EraStorage implements AutoCloseable {
     private final ReplicaFolder folder;
     private final Inbox inbox;
     private final Consumer<Throwable> onFailure;
-    private final RejoinMark rejoinMark;
-    private final OpenDisk openDisk;
+    private final RejoinMarker rejoinMarker;
+    private final SharedStorage sharedStorage;
     private final boolean inherited;
 
     private volatile boolean handedOff;
@@ -50,16 +50,16 @@ final class EraStorage implements AutoCloseable {
         this.folder = folder;
         this.inbox = inbox;
         this.onFailure = onFailure;
-        this.rejoinMark = new RejoinMark(folder);
-        Optional<OpenDisk> open = before == null ? Optional.empty() : before.disk();
+        this.rejoinMarker = new RejoinMarker(folder);
+        Optional<SharedStorage> open = before == null ? Optional.empty() : before.disk();
         this.inherited = open.isPresent();
-        this.openDisk = open.orElseGet(() -> new OpenDisk(inbox, onFailure));
+        this.sharedStorage = open.orElseGet(() -> new SharedStorage(inbox, onFailure));
     }
 
     /** Records that the replica is a member. If it has no record of becoming ready, it may have voted before. */
     void recordMembership() {
-        if (FolderMarkers.isJoiningButNotReady(folder)) {
-            rejoinMark.set();
+        if (DirectoryMarkers.isJoiningButNotReady(folder)) {
+            rejoinMarker.set();
         }
         folder.setJoined();
     }
@@ -67,24 +67,25 @@ final class EraStorage implements AutoCloseable {
     /** Opens the storage unless it was inherited, routes its callbacks to this era, and returns what it contains. */
     Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {
         Recovered recovered = inherited
-                ? Recovery.atBorder(config, openDisk.disk().store(), rejoinMark.isSet())
-                : open(config, verifier.ofOwnJournal(), storage, options);
-        openDisk.turnTo(inbox, onFailure);
+                ? JournalRecovery.atEraBoundary(config, sharedStorage.disk().store(), rejoinMarker.isSet())
+                : open(config, verifier.forLocalJournal(), storage, options);
+        sharedStorage.switchCore(inbox, onFailure);
         return recovered;
     }
 
     private Recovered open(Config config, Verifier verifier, Storage storage, ServerOptions options) {
-        StartupRecovery.Start start = new StartupRecovery(id, folder, storage, rejoinMark)
-                .start(config, verifier, options.rejoin(), openDisk, openDisk::failed);
-        openDisk.opened(start.disk(), DiskWatch.NONE);
+        StartupRecovery.RecoveredStorage start = new StartupRecovery(id, folder, storage, rejoinMarker)
+                .start(config, verifier, options.rejoin(), sharedStorage, sharedStorage::reportFailure);
+        sharedStorage.setOpened(start.disk(), DiskScrubber.NONE);
         if (!options.scrub().isZero()) {
-            openDisk.opened(start.disk(), storage.watch(start.disk(), options.scrub(), openDisk::failed));
+            sharedStorage.setOpened(
+                    start.disk(), storage.startScrubber(start.disk(), options.scrub(), sharedStorage::reportFailure));
         }
         return start.recovered();
     }
 
-    Storage.Opened disk() {
-        return openDisk.disk();
+    Storage.OpenStores disk() {
+        return sharedStorage.disk();
     }
 
     /** Returns the last stable checkpoint whose state this replica has. */
@@ -97,24 +98,24 @@ final class EraStorage implements AutoCloseable {
     }
 
     DiskStatus status() {
-        return openDisk.watch().status();
+        return sharedStorage.scrubber().status();
     }
 
     /** Removes the rejoin mark, if there is one, now that the replica votes again. */
     void finishRejoin(Journal journal) {
-        if (rejoinMark.isSet()) {
+        if (rejoinMarker.isSet()) {
             // Queue the removal behind the certificate of the checkpoint from which the replica votes.
             journal.append(List::of, () -> {
-                rejoinMark.remove();
+                rejoinMarker.remove();
                 SegmentJournal.deleteSuperseded(folder.path());
             });
         }
     }
 
     /** Records for the next start that the state is damaged. */
-    void recordStateDamaged() {
+    void recordStateCorrupt() {
         try {
-            FolderMarkers.setStateDamaged(folder, true);
+            DirectoryMarkers.setStateCorrupt(folder, true);
         } catch (StorageFailure failure) {
             LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
         }
@@ -125,16 +126,16 @@ final class EraStorage implements AutoCloseable {
      * after the core has stopped.
      */
     void handOff(EraHandoff handoff, CheckpointCertificate base, long lastExecuted) {
-        if (!FolderMarkers.isStateDamaged(folder) && openDisk.isAt(base, lastExecuted)) {
+        if (!DirectoryMarkers.isStateCorrupt(folder) && sharedStorage.isAtCheckpoint(base, lastExecuted)) {
             handedOff = true;
-            handoff.leave(openDisk);
+            handoff.handOverStorage(sharedStorage);
         }
     }
 
     @Override
     public void close() {
         if (!handedOff) {
-            openDisk.close();
+            sharedStorage.close();
         }
     }
 }

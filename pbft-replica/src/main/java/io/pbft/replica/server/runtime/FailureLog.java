@@ -22,14 +22,14 @@ final class FailureLog {
     static final int ORIGINS_MAX = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger("io.pbft.replica.application");
-    private static final Pattern CONTROL = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
+    private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
     private static final int MESSAGE_CHARS_MAX = 1_000;
     private static final int CAUSES_MAX = 8;
     private static final int ORIGIN_FRAMES = 8;
 
     private final int replica;
     private final LongSupplier nanoClock;
-    private final Set<String> origins = new HashSet<>();
+    private final Set<String> loggedOrigins = new HashSet<>();
     private long intervalStart;
 
     FailureLog(int replica, LongSupplier nanoClock) {
@@ -43,11 +43,11 @@ final class FailureLog {
             Level level = level(failure);
             if (LOG.isEnabledForLevel(level)) {
                 LOG.atLevel(level)
-                        .setCause(new Printable(failure.cause(), CAUSES_MAX))
+                        .setCause(new SanitizedException(failure.cause(), CAUSES_MAX))
                         .log(
                                 "replica {}: {} of client {} failed at sequence number {} and changed nothing",
                                 replica,
-                                PlainText.words(failure.kind().name()),
+                                PlainText.toLowerCaseWords(failure.kind().name()),
                                 failure.client(),
                                 failure.seq());
             }
@@ -64,9 +64,9 @@ final class FailureLog {
         long now = nanoClock.getAsLong();
         if (now - intervalStart >= INTERVAL.toNanos()) {
             intervalStart = now;
-            origins.clear();
+            loggedOrigins.clear();
         }
-        if (origins.size() >= ORIGINS_MAX || !origins.add(origin(failure.cause()))) {
+        if (loggedOrigins.size() >= ORIGINS_MAX || !loggedOrigins.add(origin(failure.cause()))) {
             return Level.DEBUG;
         }
         // State machines reject invalid input with exactly this class, which is no reason to alert an operator.
@@ -83,19 +83,21 @@ final class FailureLog {
     }
 
     /** A copy of an exception that is safe to log. Messages often quote client input, which could forge log lines. */
-    private static final class Printable extends Exception {
+    private static final class SanitizedException extends Exception {
         private static final long serialVersionUID = 1;
 
-        Printable(Throwable original, int causes) {
+        SanitizedException(Throwable original, int causes) {
             super(
-                    printable(original.toString()),
-                    causes > 0 && original.getCause() != null ? new Printable(original.getCause(), causes - 1) : null);
+                    sanitize(original.toString()),
+                    causes > 0 && original.getCause() != null
+                            ? new SanitizedException(original.getCause(), causes - 1)
+                            : null);
             setStackTrace(original.getStackTrace());
         }
 
-        private static String printable(String text) {
+        private static String sanitize(String text) {
             String cut = text.length() <= MESSAGE_CHARS_MAX ? text : text.substring(0, MESSAGE_CHARS_MAX) + "...";
-            return CONTROL.matcher(cut).replaceAll("?");
+            return CONTROL_CHARACTERS.matcher(cut).replaceAll("?");
         }
     }
 }

@@ -31,24 +31,24 @@ final class JarVersionCheck {
             return;
         }
         List<ServiceBuild> undetermined =
-                jars.undetermined(eraStorage.disk().store().state());
+                jars.undeterminedBuilds(eraStorage.disk().store().state());
         versionsDetermined = undetermined.isEmpty();
         ReplicaReport report = era.driver().report();
         // The checkpoint of a rejoining replica may precede an activation.
         boolean current = report.lastExecuted() > 0 && report.status() != ReplicaReport.Status.REJOINING;
-        peerJars.stateChanged(undetermined, current).ifPresent(this::jarsConflict);
+        peerJars.stateChanged(undetermined, current).ifPresent(this::haltOnConflict);
     }
 
     void checkGreeting(int replica, Bytes greeting) {
-        peerJars.heard(replica, greeting).ifPresent(this::jarsConflict);
+        peerJars.onGreeting(replica, greeting).ifPresent(this::haltOnConflict);
     }
 
-    /** See {@link PeerJars#drops}. */
-    boolean drops(int replica, Bytes frame) {
-        return peerJars.drops(replica, frame);
+    /** See {@link PeerJars#shouldDrop}. */
+    boolean shouldDrop(int replica, Bytes frame) {
+        return peerJars.shouldDrop(replica, frame);
     }
 
-    private void jarsConflict(String reason) {
-        era.failed(new ConfigException("--service", "", reason));
+    private void haltOnConflict(String reason) {
+        era.halt(new ConfigException("--service", "", reason));
     }
 }

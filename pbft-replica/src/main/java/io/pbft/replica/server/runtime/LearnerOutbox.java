@@ -4,7 +4,7 @@ import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.Outbox;
-import io.pbft.replica.server.FolderMarkers;
+import io.pbft.replica.server.DirectoryMarkers;
 import io.pbft.replica.server.ReplicaFolder;
 
 /**
@@ -14,7 +14,7 @@ import io.pbft.replica.server.ReplicaFolder;
 final class LearnerOutbox implements Outbox {
     private final Outbox out;
     private final ReplicaFolder folder;
-    private boolean said;
+    private boolean readyRecorded;
 
     LearnerOutbox(Outbox out, ReplicaFolder folder) {
         this.out = out;
@@ -28,9 +28,9 @@ final class LearnerOutbox implements Outbox {
 
     @Override
     public void broadcast(Message message) {
-        if (!said && message.type() == MessageType.REQUEST) {
-            FolderMarkers.setReady(folder);
-            said = true;
+        if (!readyRecorded && message.type() == MessageType.REQUEST) {
+            DirectoryMarkers.setReady(folder);
+            readyRecorded = true;
         }
         out.broadcast(message);
     }

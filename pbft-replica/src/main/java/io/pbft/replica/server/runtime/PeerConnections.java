@@ -16,20 +16,20 @@ final class PeerConnections {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
     private final EraContext era;
-    private final PeerConfigTracker neighbours;
+    private final PeerConfigTracker peerConfigs;
     private final JarVersionCheck jars;
-    private final MissedEras missedEras;
+    private final MissedEraFinder missedEras;
     private final Map<NodeId, Bytes> greetings = new ConcurrentHashMap<>();
 
-    PeerConnections(EraContext era, PeerConfigTracker neighbours, JarVersionCheck jars, MissedEras missedEras) {
+    PeerConnections(EraContext era, PeerConfigTracker peerConfigs, JarVersionCheck jars, MissedEraFinder missedEras) {
         this.era = era;
-        this.neighbours = neighbours;
+        this.peerConfigs = peerConfigs;
         this.jars = jars;
         this.missedEras = missedEras;
     }
 
-    Bytes ownGreeting() {
-        return neighbours.greeting();
+    Bytes localGreeting() {
+        return peerConfigs.greeting();
     }
 
     /** Returns the last greeting of each replica. */
@@ -52,9 +52,9 @@ final class PeerConnections {
             missedEras.onGreeting(peer.index(), greeting);
         }
         // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
-        if (!era.learns() && isMember(peer)) {
-            neighbours.heard(peer.index(), greeting);
-            neighbours.conflict().ifPresent(why -> era.failed(new ConfigException("cluster configuration", "", why)));
+        if (!era.isLearner() && isMember(peer)) {
+            peerConfigs.onGreeting(peer.index(), greeting);
+            peerConfigs.conflict().ifPresent(why -> era.halt(new ConfigException("cluster configuration", "", why)));
         }
     }
 
@@ -62,12 +62,12 @@ final class PeerConnections {
         if (!isMember(peer)) {
             return;
         }
-        boolean changed = up ? era.connected.add(peer.index()) : era.connected.remove(peer.index());
+        boolean changed = up ? era.connectedMembers.add(peer.index()) : era.connectedMembers.remove(peer.index());
         if (changed) {
             era.recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
         }
         LOG.debug("replica {}: the connection to {} is {}", era.id, peer, up ? "up" : "down");
-        era.submit(new Input.Connection(peer.index(), up));
+        era.submit(new Input.ConnectionChanged(peer.index(), up));
     }
 
     /** A connection to a removed replica may briefly outlive its era. */

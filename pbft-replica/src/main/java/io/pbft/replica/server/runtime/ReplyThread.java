@@ -12,20 +12,20 @@ import java.util.function.Consumer;
  */
 final class ReplyThread implements AutoCloseable {
     /** The maximum number of batches waiting to be signed. */
-    private static final int WAITING_MAX = 128;
+    private static final int QUEUED_BATCHES_MAX = 128;
 
     private final ExecutorService thread;
-    private final Consumer<Throwable> failed;
+    private final Consumer<Throwable> onFailure;
 
-    /** Creates the thread, which reports exceptions to {@code failed}. */
-    ReplyThread(String name, Consumer<Throwable> failed) {
-        this.failed = failed;
+    /** Creates the thread, which reports exceptions to {@code onFailure}. */
+    ReplyThread(String name, Consumer<Throwable> onFailure) {
+        this.onFailure = onFailure;
         this.thread = new ThreadPoolExecutor(
                 1,
                 1,
                 0,
                 TimeUnit.SECONDS,
-                new ArrayBlockingQueue<>(WAITING_MAX),
+                new ArrayBlockingQueue<>(QUEUED_BATCHES_MAX),
                 task -> {
                     Thread thread = new Thread(task, name);
                     thread.setDaemon(true);
@@ -39,7 +39,7 @@ final class ReplyThread implements AutoCloseable {
             try {
                 signing.run();
             } catch (Throwable cause) {
-                failed.accept(cause);
+                onFailure.accept(cause);
             }
         });
     }

@@ -9,15 +9,15 @@ import org.slf4j.LoggerFactory;
 
 /** Logs the progress of a state transfer every few seconds. Not thread-safe. */
 final class TransferLog {
-    static final long LINE_NANOS = TimeUnit.SECONDS.toNanos(3);
+    static final long LOG_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(3);
 
     private static final Logger LOG = LoggerFactory.getLogger(TransferLog.class);
 
     private final int replica;
     private boolean transferring;
-    private long lineDue;
-    private long lineNanos;
-    private long lineBytes;
+    private long nextLogNanos;
+    private long lastLogNanos;
+    private long lastLogBytes;
 
     TransferLog(int replica) {
         this.replica = replica;
@@ -31,14 +31,14 @@ final class TransferLog {
         TransferReport report = transfer.get();
         if (!transferring) {
             transferring = true;
-            lineDue = nowNanos + LINE_NANOS;
-            lineNanos = nowNanos;
-            lineBytes = report.bytesReceived();
-        } else if (nowNanos - lineDue >= 0) {
-            LOG.info("replica {}: {}", replica, line(report, lineBytes, nowNanos - lineNanos));
-            lineDue = nowNanos + LINE_NANOS;
-            lineNanos = nowNanos;
-            lineBytes = report.bytesReceived();
+            nextLogNanos = nowNanos + LOG_INTERVAL_NANOS;
+            lastLogNanos = nowNanos;
+            lastLogBytes = report.bytesReceived();
+        } else if (nowNanos - nextLogNanos >= 0) {
+            LOG.info("replica {}: {}", replica, formatProgress(report, lastLogBytes, nowNanos - lastLogNanos));
+            nextLogNanos = nowNanos + LOG_INTERVAL_NANOS;
+            lastLogNanos = nowNanos;
+            lastLogBytes = report.bytesReceived();
         }
     }
 
@@ -48,13 +48,14 @@ final class TransferLog {
      * @param bytesBefore the bytes received as of {@code nanos} ago, which may exceed the current count if the target
      *     has changed
      */
-    static String line(TransferReport report, long bytesBefore, long nanos) {
+    static String formatProgress(TransferReport report, long bytesBefore, long nanos) {
         double seconds = nanos / 1e9;
         long rate = Math.round(Math.max(0, report.bytesReceived() - bytesBefore) / seconds);
-        return "state transfer to checkpoint " + report.seq() + " is " + PlainText.words(report.phase()) + ": "
-                + PlainText.megabytes(report.bytesReceived()) + " of about "
-                + PlainText.megabytes(report.bytesExpected())
-                + " received, " + PlainText.megabytes(rate) + "/s, " + report.entriesMissing() + " of "
+        return "state transfer to checkpoint " + report.seq() + " is " + PlainText.toLowerCaseWords(report.phase())
+                + ": "
+                + PlainText.formatMegabytes(report.bytesReceived()) + " of about "
+                + PlainText.formatMegabytes(report.bytesExpected())
+                + " received, " + PlainText.formatMegabytes(rate) + "/s, " + report.entriesMissing() + " of "
                 + report.entries()
                 + " entries missing" + report.timeInWords() + "; sources: " + report.sourcesInWords();
     }

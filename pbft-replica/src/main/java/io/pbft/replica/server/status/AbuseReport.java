@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 @JsonIgnoreProperties(ignoreUnknown = true)
 public record AbuseReport(List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
     /** The maximum length of each list. */
-    static final int NAMED_MAX = 16;
+    static final int LIST_SIZE_MAX = 16;
 
     private static final Pattern ADDRESS = Pattern.compile("[0-9a-f.:]{2,45}(%[\\w.-]{1,16})?");
 
@@ -25,18 +25,19 @@ public record AbuseReport(List<Integer> greedy, List<Integer> deaf, List<String>
 
     /** Sanitizes the lists, because they may come from a faulty replica and are shown to operators. */
     public AbuseReport {
-        greedy = some(greedy);
-        deaf = some(deaf);
-        strangers = some(strangers).stream().filter(ADDRESS.asMatchPredicate()).toList();
+        greedy = sanitize(greedy);
+        deaf = sanitize(deaf);
+        strangers =
+                sanitize(strangers).stream().filter(ADDRESS.asMatchPredicate()).toList();
     }
 
-    private static <T> List<T> some(@Nullable List<T> all) {
+    private static <T> List<T> sanitize(@Nullable List<T> all) {
         return all == null
                 ? List.of()
                 : all.stream()
                         .filter(Objects::nonNull)
                         .distinct()
-                        .limit(NAMED_MAX)
+                        .limit(LIST_SIZE_MAX)
                         .toList();
     }
 }

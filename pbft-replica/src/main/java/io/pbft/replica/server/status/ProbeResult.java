@@ -7,51 +7,51 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address the address that was probed
  * @param news the response, or null if there was none, in which case {@code problem} gives the reason
- * @param silent whether the replica is connected but did not respond, as builds without {@link Inquiry} do
+ * @param silent whether the replica is connected but did not respond, as builds without {@link StatusCodec} do
  * @param clockAheadMillis how far the replica's clock is ahead of the local one, accurate to half of {@code
  *     roundTripMillis}
  */
 public record ProbeResult(
         int id,
         String address,
-        @Nullable ReplicaNews news,
+        @Nullable HealthReport news,
         String problem,
         boolean silent,
         long clockAheadMillis,
         long roundTripMillis) {
     /** The host accepts the TCP connection, but the process does not respond. */
-    public static final String HELD_UP =
+    public static final String UNRESPONSIVE =
             "the connection is accepted but gets no response: the replica is paused, or starved of CPU"
                     + " or memory, or another program listens there";
 
     /** The host neither accepts nor refuses the connection. */
-    public static final String NO_MACHINE =
+    public static final String CONNECT_TIMED_OUT =
             "the connection timed out: the machine is down, or a firewall or network failure blocks it";
 
     /** The problem of a connection for which this machine could not assign a source address and port. */
     public static final String NO_LOCAL_PORT = "this machine has no address or free port for the connection";
 
-    public static final String NOBODY_LISTENS =
+    public static final String CONNECTION_REFUSED =
             "connection refused: the replica is not running, or" + " listens on a different address";
 
     public static final String NO_SUCH_HOST = "the host name cannot be resolved here";
 
     /** A replica with a different key listens on the address. */
-    public static final String OTHER_KEY =
+    public static final String KEY_MISMATCH =
             "the process there has a key that does not match cluster.json: it uses the cluster.json or"
                     + " the key of a different cluster";
 
     /** The process on the address does not complete the handshake. */
-    public static final String NO_REPLICA =
+    public static final String HANDSHAKE_ABORTED =
             "the process there aborts the TLS handshake: it is not a replica, or has a different cluster.json";
 
     /** The replica rejects the probing client's key. */
-    public static final String STRANGER =
+    public static final String CLIENT_KEY_REJECTED =
             "it rejects this client's key: the client was revoked, its key was rotated, or the replica uses a"
                     + " different cluster.json";
 
     /** Returns the result for an unreachable replica. */
-    public static ProbeResult none(int id, String address, String problem) {
+    public static ProbeResult unreachable(int id, String address, String problem) {
         return new ProbeResult(id, address, null, problem, false, 0, 0);
     }
 
@@ -63,12 +63,12 @@ public record ProbeResult(
 
     /** Returns the result for a replica that responded. */
     public static ProbeResult of(
-            int id, String address, ReplicaNews news, long clockAheadMillis, long roundTripMillis) {
+            int id, String address, HealthReport news, long clockAheadMillis, long roundTripMillis) {
         return new ProbeResult(id, address, news, "", false, clockAheadMillis, roundTripMillis);
     }
 
     /** Returns the clock offset reduced by the measurement error, because a paused replica responds late. */
-    public long surelyAheadMillis() {
+    public long certainClockOffsetMillis() {
         long open = roundTripMillis / 2 + 1;
         return clockAheadMillis > 0 ? Math.max(0, clockAheadMillis - open) : Math.min(0, clockAheadMillis + open);
     }
@@ -79,7 +79,7 @@ public record ProbeResult(
     }
 
     /** Returns whether the replica responded and has not halted. */
-    public boolean works() {
+    public boolean reportsRunning() {
         return news != null && news.status().halted() == null;
     }
 }

@@ -27,7 +27,7 @@ public final class Readiness {
      * @param others the recent statuses of peers
      * @param patient whether to keep waiting for peers that have sent no status, which older builds never do
      */
-    static String missing(Quorum quorum, ReplicaStatus own, List<ReplicaStatus> others, boolean patient) {
+    static String notReadyReason(Quorum quorum, ReplicaStatus own, List<ReplicaStatus> others, boolean patient) {
         int connected = own.connectedReplicas().size();
         if (own.halted() != null) {
             return "it halted: " + own.halted();
@@ -54,18 +54,19 @@ public final class Readiness {
         if (others.size() < quorum.weak()) {
             return patient ? "it has not yet received the status of its peers" : "";
         }
-        long view = reached(quorum, others, ReplicaStatus::view);
+        long view = weakQuorumValue(quorum, others, ReplicaStatus::view);
         if (own.view() < view) {
             return "it is in view " + own.view() + ", and its peers are in view " + view;
         }
-        long executed = reached(quorum, others, ReplicaStatus::lastExecuted);
+        long executed = weakQuorumValue(quorum, others, ReplicaStatus::lastExecuted);
         return own.lastExecuted() >= executed
                 ? ""
                 : "it has executed up to " + own.lastExecuted() + ", and its peers up to " + executed;
     }
 
     /** Returns the highest value that f + 1 peers have reached, because one of them is correct. */
-    private static long reached(Quorum quorum, List<ReplicaStatus> others, ToLongFunction<ReplicaStatus> number) {
+    private static long weakQuorumValue(
+            Quorum quorum, List<ReplicaStatus> others, ToLongFunction<ReplicaStatus> number) {
         return others.stream()
                 .map(number::applyAsLong)
                 .sorted(Comparator.reverseOrder())

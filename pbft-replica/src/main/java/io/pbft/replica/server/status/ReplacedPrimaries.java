@@ -8,13 +8,13 @@ import java.util.concurrent.TimeUnit;
 
 /** Tracks the primaries that this replica saw replaced in the last ten minutes. Thread-safe. */
 public final class ReplacedPrimaries {
-    private static final long KEPT_NANOS = TimeUnit.MINUTES.toNanos(10);
-    private static final int KEPT_MAX = 100;
+    private static final long RETENTION_NANOS = TimeUnit.MINUTES.toNanos(10);
+    private static final int ENTRIES_MAX = 100;
 
-    private record Replaced(int replica, long nanos) {}
+    private record Replacement(int replica, long nanos) {}
 
     private final Members members;
-    private final Deque<Replaced> kept = new ArrayDeque<>();
+    private final Deque<Replacement> replacements = new ArrayDeque<>();
     private long view = Long.MAX_VALUE;
 
     public ReplacedPrimaries(Members members) {
@@ -22,24 +22,24 @@ public final class ReplacedPrimaries {
     }
 
     /** Records the current view. All views from the previous one up to it count as ended. */
-    public synchronized void isIn(long now, long nanos) {
-        for (long ended = Math.max(view, now - KEPT_MAX); ended < now; ended++) {
-            kept.add(new Replaced(members.primary(ended), nanos));
+    public synchronized void recordView(long now, long nanos) {
+        for (long ended = Math.max(view, now - ENTRIES_MAX); ended < now; ended++) {
+            replacements.add(new Replacement(members.primary(ended), nanos));
         }
         view = now;
-        forget(nanos);
+        evictExpired(nanos);
     }
 
-    private void forget(long nanos) {
-        while (kept.size() > KEPT_MAX
-                || (!kept.isEmpty() && nanos - kept.element().nanos() > KEPT_NANOS)) {
-            kept.remove();
+    private void evictExpired(long nanos) {
+        while (replacements.size() > ENTRIES_MAX
+                || (!replacements.isEmpty() && nanos - replacements.element().nanos() > RETENTION_NANOS)) {
+            replacements.remove();
         }
     }
 
     /** Returns the replaced primaries in chronological order, possibly with repetitions. */
-    public synchronized List<Integer> lately(long nanos) {
-        forget(nanos);
-        return kept.stream().map(Replaced::replica).toList();
+    public synchronized List<Integer> recent(long nanos) {
+        evictExpired(nanos);
+        return replacements.stream().map(Replacement::replica).toList();
     }
 }

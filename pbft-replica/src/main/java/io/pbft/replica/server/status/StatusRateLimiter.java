@@ -30,52 +30,52 @@ final class StatusRateLimiter<Q> {
     static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
     /** Equals the connection limit per client. If more requests are queued, some of their connections are closed. */
-    static final int WAITING_MAX = TransportConfig.Admission.DEFAULT.connectionsPerClientMax();
+    static final int QUEUED_MAX = TransportConfig.Admission.DEFAULT.connectionsPerClientMax();
 
     /** Runs a task after a delay, on a thread that may block. */
-    interface Later {
+    interface Scheduler {
         void run(long nanos, Runnable task);
     }
 
-    private final Later later;
+    private final Scheduler scheduler;
     private final LongSupplier nanoClock;
-    private final BiConsumer<Inbound, Q> answers;
+    private final BiConsumer<Inbound, Q> responder;
 
     /** The queued requests by node. A node that is still in its pause has an entry even if nothing is queued. */
     @GuardedBy("this")
-    private final Map<NodeId, Map<Inbound, Q>> waiting = new HashMap<>();
+    private final Map<NodeId, Map<Inbound, Q>> queuedRequests = new HashMap<>();
 
-    StatusRateLimiter(Later later, BiConsumer<Inbound, Q> answers) {
-        this(later, System::nanoTime, answers);
+    StatusRateLimiter(Scheduler scheduler, BiConsumer<Inbound, Q> responder) {
+        this(scheduler, System::nanoTime, responder);
     }
 
-    StatusRateLimiter(Later later, LongSupplier nanoClock, BiConsumer<Inbound, Q> answers) {
+    StatusRateLimiter(Scheduler scheduler, LongSupplier nanoClock, BiConsumer<Inbound, Q> responder) {
         this.nanoClock = nanoClock;
-        this.later = later;
-        this.answers = answers;
+        this.scheduler = scheduler;
+        this.responder = responder;
     }
 
-    synchronized void ask(Inbound from, Q question) {
-        Map<Inbound, Q> ofNode = waiting.get(from.peer());
+    synchronized void submit(Inbound from, Q question) {
+        Map<Inbound, Q> ofNode = queuedRequests.get(from.peer());
         if (ofNode == null) {
             ofNode = new LinkedHashMap<>();
-            waiting.put(from.peer(), ofNode);
-            later.run(0, () -> answerNext(from.peer()));
+            queuedRequests.put(from.peer(), ofNode);
+            scheduler.run(0, () -> respondToNext(from.peer()));
         }
         ofNode.put(from, question);
-        if (ofNode.size() > WAITING_MAX) {
+        if (ofNode.size() > QUEUED_MAX) {
             ofNode.remove(ofNode.keySet().iterator().next());
         }
     }
 
-    private void answerNext(NodeId node) {
+    private void respondToNext(NodeId node) {
         Inbound to;
         Q question;
         synchronized (this) {
             Iterator<Map.Entry<Inbound, Q>> ofNode =
-                    waiting.getOrDefault(node, Map.of()).entrySet().iterator();
+                    queuedRequests.getOrDefault(node, Map.of()).entrySet().iterator();
             if (!ofNode.hasNext()) {
-                waiting.remove(node);
+                queuedRequests.remove(node);
                 return;
             }
             Map.Entry<Inbound, Q> next = ofNode.next();
@@ -85,10 +85,10 @@ final class StatusRateLimiter<Q> {
         }
         long started = nanoClock.getAsLong();
         try {
-            answers.accept(to, question);
+            responder.accept(to, question);
         } finally {
             long earned = Math.min(PAUSE_FACTOR * (nanoClock.getAsLong() - started), PAUSE_NANOS_MAX);
-            later.run(Math.max(PAUSE_NANOS, earned), () -> answerNext(node));
+            scheduler.run(Math.max(PAUSE_NANOS, earned), () -> respondToNext(node));
         }
     }
 }

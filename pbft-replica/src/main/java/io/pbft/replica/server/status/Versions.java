@@ -7,7 +7,7 @@ import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
-import io.pbft.replica.server.config.KeptService;
+import io.pbft.replica.server.config.ServiceIdentity;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +66,7 @@ public record Versions(
      *
      * @param after the sequence number after which administrators become active, as known when the replica started
      */
-    static Versions of(ClusterConfig cluster, long after, ReplicaStatus status, KeptService service) {
+    static Versions of(ClusterConfig cluster, long after, ReplicaStatus status, ServiceIdentity service) {
         boolean prepared = cluster.administrators().exist();
         boolean begun = status.lastExecuted() >= after
                 || status.events().getOrDefault(CoreEvent.ADMINISTRATORS_BEGAN.name(), 0L) > 0;

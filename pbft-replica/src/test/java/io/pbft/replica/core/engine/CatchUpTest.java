@@ -9,7 +9,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.Core;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
@@ -24,12 +24,12 @@ import org.junit.jupiter.api.Test;
  * Tests which peers a lagging replica queries (TOCS'02, section 5.2), and proposals that arrive before the first tick.
  */
 class CatchUpTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
 
     /** Returns the recipients of replica 3's matching messages, in order. */
-    private List<Integer> asked(Predicate<CoreWorld.Letter> question) {
+    private List<Integer> asked(Predicate<CoreHarness.Envelope> question) {
         List<Integer> asked = new ArrayList<>();
-        for (CoreWorld.Letter letter : world.sent) {
+        for (CoreHarness.Envelope letter : world.sent) {
             if (letter.from().index() == 3 && question.test(letter)) {
                 asked.add(letter.to());
             }
@@ -51,7 +51,7 @@ class CatchUpTest {
         }
         world.link = letter -> false;
         world.tick(20 * world.ticks(world.parameters.statusIntervalMillis()));
-        List<Integer> forDecisions = asked(letter -> letter.message() instanceof Status status && !status.answer());
+        List<Integer> forDecisions = asked(letter -> letter.message() instanceof Status status && !status.isResponse());
         assertThat(forDecisions).hasSizeGreaterThanOrEqualTo(18);
         for (int i = 0; i + 3 <= forDecisions.size(); i++) {
             assertThat(forDecisions.subList(i, i + 3)).containsExactlyInAnyOrder(0, 1, 2);
@@ -70,12 +70,13 @@ class CatchUpTest {
         Input proposal = new Input.Received(world.verified(NodeId.replica(0), world.proposal(0, 1, batch)));
         Effects out = new Effects();
         core.step(proposal, out);
-        assertThat(out.drain()).noneMatch(Effect.Bind.class::isInstance);
+        assertThat(out.drain()).noneMatch(Effect.JournalAndSend.class::isInstance);
         core.step(new Input.Tick(world.wallMillis()), out);
         out.drain();
         core.step(proposal, out);
         assertThat(out.drain())
-                .anyMatch(effect -> effect instanceof Effect.Bind bind && bind.promise() instanceof Promise.AgreeTo);
+                .anyMatch(effect ->
+                        effect instanceof Effect.JournalAndSend bind && bind.promise() instanceof Promise.SendPrepare);
     }
 
     @Test

@@ -12,10 +12,10 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Events.Standing;
-import io.pbft.protocol.message.client.Follow;
+import io.pbft.protocol.message.client.Events.Availability;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.proof.EventChain;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
@@ -29,23 +29,23 @@ import org.junit.jupiter.api.Test;
 class EventSubscriptionsTest {
     private static final NodeId CLIENT = NodeId.client(5);
 
-    private CoreWorld world = new CoreWorld(4, CoreWorld.PARAMETERS.withEventBytesMax(1 << 20));
+    private CoreHarness world = new CoreHarness(4, CoreHarness.PARAMETERS.withEventBytesMax(1 << 20));
     private long number = 1;
 
     private void run(String... operations) {
         var request = world.request(0, number, operations);
         for (int replica : world.all()) {
-            world.mail.add(new CoreWorld.Letter(NodeId.client(0), replica, request));
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), replica, request));
         }
         number += operations.length;
         world.deliver();
     }
 
-    private static Follow after(long id, Place after, String prefix, long until) {
-        return new Follow(id, 1, Bytes.utf8(prefix), Bytes.EMPTY, after, until, false, true);
+    private static SubscribeRequest after(long id, Place after, String prefix, long until) {
+        return new SubscribeRequest(id, 1, Bytes.utf8(prefix), Bytes.EMPTY, after, until, false, true);
     }
 
-    private void ask(int replica, Follow question) {
+    private void ask(int replica, SubscribeRequest question) {
         world.step(replica, new Input.Received(world.verified(CLIENT, question)));
     }
 
@@ -57,7 +57,7 @@ class EventSubscriptionsTest {
     }
 
     private static List<String> keys(Events answer) {
-        return EventChain.links(answer.content().orElseThrow()).stream()
+        return EventChain.decodeLinks(answer.content().orElseThrow()).stream()
                 .flatMap(link -> link.events().stream())
                 .map(event -> event.key().toUtf8())
                 .toList();
@@ -85,7 +85,7 @@ class EventSubscriptionsTest {
         run("tell a", "tell b");
         run("tell c");
         for (int replica = 0; replica < 4; replica++) {
-            ask(replica, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, new Place(1, 0), 0, false, replica == 2));
+            ask(replica, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, new Place(1, 0), 0, false, replica == 2));
         }
         for (int replica = 0; replica < 4; replica++) {
             assertThat(answers(replica).get(0).marks())
@@ -103,13 +103,13 @@ class EventSubscriptionsTest {
         EventSubscriptions followers = new EventSubscriptions(new ReplicaState(world.config(0), Recovered.nothing()));
         for (int client = 0; client < greedy; client++) {
             for (int id = 0; id < EventSubscriptions.PER_CLIENT_MAX; id++) {
-                followers.onFollow(NodeId.client(client), after(id, Place.START, "", Long.MAX_VALUE));
+                followers.onSubscribe(NodeId.client(client), after(id, Place.START, "", Long.MAX_VALUE));
             }
         }
-        assertThat(followers.waits(greedy)).isZero();
-        followers.onFollow(NodeId.client(greedy), after(1, Place.START, "", Long.MAX_VALUE));
-        assertThat(followers.waits(greedy)).isEqualTo(1);
-        assertThat(followers.waits(0)).isEqualTo(EventSubscriptions.PER_CLIENT_MAX - 1);
+        assertThat(followers.pendingCount(greedy)).isZero();
+        followers.onSubscribe(NodeId.client(greedy), after(1, Place.START, "", Long.MAX_VALUE));
+        assertThat(followers.pendingCount(greedy)).isEqualTo(1);
+        assertThat(followers.pendingCount(0)).isEqualTo(EventSubscriptions.PER_CLIENT_MAX - 1);
     }
 
     @Test
@@ -137,7 +137,7 @@ class EventSubscriptionsTest {
     @Test
     void requestExpiresUnlessResent() {
         ask(1, after(1, Place.START, "", Long.MAX_VALUE));
-        world.tick(world.ticks(EventSubscriptions.FORGOTTEN_MILLIS));
+        world.tick(world.ticks(EventSubscriptions.EXPIRY_MILLIS));
         run("tell a");
         assertThat(answers(1)).isEmpty();
     }
@@ -147,8 +147,8 @@ class EventSubscriptionsTest {
         world.link = letter -> letter.to() != 1 || letter.from().index() == 0;
         run("a");
         assertThat(world.node(1).report().lastExecuted()).isZero();
-        assertThat(world.node(1).promises(Promise.CommitTo.class)).isEmpty();
-        ask(1, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
+        assertThat(world.node(1).promises(Promise.SendCommit.class)).isEmpty();
+        ask(1, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
         assertThat(answers(1)).as("no COMMIT was promised").hasSize(1);
     }
 
@@ -164,41 +164,42 @@ class EventSubscriptionsTest {
                     Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE));
             state.log.slot(promised).accept(new Proposal(prePrepare, Batch.NULL));
             state.log.recordCommitSent(new PreparedCertificate(prePrepare, List.of()));
-            followers.onFollow(CLIENT, new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
-            followers.answer(out);
+            followers.onSubscribe(
+                    CLIENT, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
+            followers.sendResponses(out);
         }
         assertThat(out.drain()).isEmpty();
         state.markExecuted(1);
-        followers.answer(out);
+        followers.sendResponses(out);
         assertThat(out.drain()).hasSize(1);
     }
 
     @Test
     void clusterWithEventsDisabledReportsNone() {
-        world = new CoreWorld(4);
+        world = new CoreHarness(4);
         run("tell a");
         ask(1, after(1, Place.START, "", 0));
         assertThat(answers(1))
                 .singleElement()
-                .satisfies(a -> assertThat(a.standing()).isEqualTo(Standing.NONE));
+                .satisfies(a -> assertThat(a.availability()).isEqualTo(Availability.NONE));
     }
 
     @Test
     void evictedEventsAreReportedAsGone() {
-        world = new CoreWorld(4, CoreWorld.PARAMETERS.withEventBytesMax(1));
+        world = new CoreHarness(4, CoreHarness.PARAMETERS.withEventBytesMax(1));
         for (int i = 0; i < 20; i++) {
             run("tell " + i);
         }
         ask(1, after(1, Place.START, "", 0));
         ask(1, after(2, Place.endOf(16), "", 0));
-        assertThat(answers(1).get(0).standing()).isEqualTo(Standing.GONE);
+        assertThat(answers(1).get(0).availability()).isEqualTo(Availability.GONE);
         assertThat(answers(1).get(0).upTo()).isEqualTo(Place.endOf(16));
         assertThat(keys(answers(1).get(1))).containsExactly("16", "17", "18", "19");
     }
 
     @Test
     void largeResponseIsSplit() {
-        world = new CoreWorld(4, CoreWorld.keeping(64 << 20).withEventBytesMax(1 << 20));
+        world = new CoreHarness(4, CoreHarness.withResultBytesMax(64 << 20).withEventBytesMax(1 << 20));
         String large = "tell " + "x".repeat(200_000);
         run(large, large, large, large);
         run(large, large, large, large);

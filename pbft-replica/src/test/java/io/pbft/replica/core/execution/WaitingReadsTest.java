@@ -16,7 +16,7 @@ class WaitingReadsTest {
         int added = 0;
         for (int nonce = 0; nonce < times; nonce++) {
             ReadRequest request = new ReadRequest(nonce, true, true, operation);
-            added += reads.add(new WaitingReads.Waiting(afterSeq, client, request)) ? 1 : 0;
+            added += reads.add(new WaitingReads.PendingRead(afterSeq, client, request)) ? 1 : 0;
         }
         return added;
     }
@@ -31,7 +31,7 @@ class WaitingReadsTest {
 
     @Test
     void clientAtItsLimitDoesNotAffectOtherClients() {
-        int most = (int) (WaitingReads.CLIENT_BYTES_MAX / (LARGE.size() + WaitingReads.READ_BYTES));
+        int most = (int) (WaitingReads.CLIENT_BYTES_MAX / (LARGE.size() + WaitingReads.READ_OVERHEAD_BYTES));
         assertThat(add(1, 5, LARGE, 1_000)).isEqualTo(most);
         assertThat(add(2, 6, Bytes.utf8("q"), 4_000)).isEqualTo(4_000);
         assertThat(polled(4)).isZero();
@@ -47,7 +47,7 @@ class WaitingReadsTest {
         for (int client = 0; client < 100; client++) {
             added += add(client, 1, LARGE, 100);
         }
-        assertThat(added).isEqualTo((int) (WaitingReads.BYTES_MAX / (LARGE.size() + WaitingReads.READ_BYTES)));
+        assertThat(added).isEqualTo((int) (WaitingReads.BYTES_MAX / (LARGE.size() + WaitingReads.READ_OVERHEAD_BYTES)));
         assertThat(polled(1)).isEqualTo(added);
         assertThat(add(7, 2, LARGE, 1)).isEqualTo(1);
     }

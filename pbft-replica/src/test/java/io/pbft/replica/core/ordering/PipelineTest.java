@@ -33,11 +33,11 @@ class PipelineTest {
     }
 
     private void propose(int operations) {
-        pipeline.proposed(++seq, batch(operations), tick);
+        pipeline.onProposed(++seq, batch(operations), tick);
     }
 
     private boolean worth(long operations) {
-        return pipeline.isWorthABatch(operations, operations, tick);
+        return pipeline.shouldPropose(operations, operations, tick);
     }
 
     /** Runs batches one at a time, each of which takes {@code ticks}. */
@@ -45,7 +45,7 @@ class PipelineTest {
         for (int i = 0; i < batches; i++) {
             propose(1);
             tick += ticks;
-            pipeline.executed(seq, tick);
+            pipeline.onExecuted(seq, tick);
         }
     }
 
@@ -67,15 +67,15 @@ class PipelineTest {
         assertThat(worth(1)).isTrue();
         propose(1);
         assertThat(worth(1)).isFalse();
-        pipeline.executed(seq, tick);
+        pipeline.onExecuted(seq, tick);
         assertThat(worth(1)).isTrue();
     }
 
     @Test
     void concurrentBatchMustReachMinimumAndMatchOperationsInFlight() {
         propose(1);
-        assertThat(worth(Pipeline.WORTH_OPERATIONS - 1)).isFalse();
-        assertThat(worth(Pipeline.WORTH_OPERATIONS)).isTrue();
+        assertThat(worth(Pipeline.OVERLAP_OPERATIONS_MIN - 1)).isFalse();
+        assertThat(worth(Pipeline.OVERLAP_OPERATIONS_MIN)).isTrue();
         propose(100);
         assertThat(worth(100)).isFalse();
         assertThat(worth(101)).isTrue();
@@ -84,8 +84,8 @@ class PipelineTest {
     /** Null requests can follow each other without a gap on the way to an awaited checkpoint. */
     @Test
     void nullRequestsDoNotDelayClients() {
-        pipeline.proposed(++seq, Batch.NULL, tick);
-        pipeline.proposed(++seq, Batch.NULL, tick);
+        pipeline.onProposed(++seq, Batch.NULL, tick);
+        pipeline.onProposed(++seq, Batch.NULL, tick);
         assertThat(worth(1)).isTrue();
         propose(1);
         assertThat(worth(1)).isFalse();
@@ -96,7 +96,7 @@ class PipelineTest {
         propose(OPERATIONS_MAX);
         propose(OPERATIONS_MAX);
         assertThat(worth(OPERATIONS_MAX)).isTrue();
-        assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isTrue();
+        assertThat(pipeline.shouldPropose(1, BYTES_MAX, tick)).isTrue();
     }
 
     @Test
@@ -114,7 +114,7 @@ class PipelineTest {
             propose(100);
             propose(200);
             tick += 50;
-            pipeline.executed(seq, tick);
+            pipeline.onExecuted(seq, tick);
         }
         assertThat(underWayAfter(100)).isEqualTo(1);
     }
@@ -129,20 +129,20 @@ class PipelineTest {
     @Test
     void periodicLoneBatchCorrectsLatencyEstimate() {
         // Everything is slow in the first seconds after startup.
-        oneByOne(1, Pipeline.FAR_TICKS);
+        oneByOne(1, Pipeline.HIGH_LATENCY_TICKS);
         propose(1);
-        while (seq <= Pipeline.ALONE_EVERY) {
+        while (seq <= Pipeline.LONE_BATCH_INTERVAL) {
             tick++;
             assertThat(worth(1)).isTrue();
             propose(1);
             // From now on each batch takes one tick and always overlaps with the next.
-            pipeline.executed(seq - 1, tick);
+            pipeline.onExecuted(seq - 1, tick);
         }
         assertThat(underWayAfter(100)).isZero();
         assertThat(worth(OPERATIONS_MAX))
                 .as("one batch runs alone despite the load")
                 .isFalse();
-        pipeline.executed(seq, tick);
+        pipeline.onExecuted(seq, tick);
         oneByOne(1, 1);
         propose(1);
         assertThat(underWayAfter(100)).isZero();
@@ -151,8 +151,8 @@ class PipelineTest {
     /** Proposes full batches until the pipeline declines, and returns their number. */
     private int fill() {
         int proposed = 0;
-        while (pipeline.isWorthABatch(1, BYTES_MAX, tick)) {
-            pipeline.proposed(++seq, batch(1, Bytes.wrap(new byte[BYTES_MAX])), tick);
+        while (pipeline.shouldPropose(1, BYTES_MAX, tick)) {
+            pipeline.onProposed(++seq, batch(1, Bytes.wrap(new byte[BYTES_MAX])), tick);
             proposed++;
         }
         return proposed;
@@ -163,15 +163,15 @@ class PipelineTest {
         List<Integer> rounds = new ArrayList<>();
         for (int round = 0; round < 4; round++) {
             rounds.add(fill());
-            pipeline.executed(seq, ++tick);
+            pipeline.onExecuted(seq, ++tick);
         }
         assertThat(rounds).containsExactly(2, 2, 4, 8);
 
         assertThat(fill()).isEqualTo(16);
         for (long done = seq - 15; done <= seq; done++) {
             tick += 2 * QUEUE_TICKS;
-            pipeline.executed(done, tick);
-            assertThat(pipeline.isWorthABatch(1, BYTES_MAX, tick)).isEqualTo(done >= seq - 1);
+            pipeline.onExecuted(done, tick);
+            assertThat(pipeline.shouldPropose(1, BYTES_MAX, tick)).isEqualTo(done >= seq - 1);
         }
         assertThat(fill()).isEqualTo(2);
     }
@@ -182,6 +182,6 @@ class PipelineTest {
         pipeline.clear();
         assertThat(worth(1)).isTrue();
         propose(1);
-        assertThat(worth(Pipeline.WORTH_OPERATIONS)).isTrue();
+        assertThat(worth(Pipeline.OVERLAP_OPERATIONS_MIN)).isTrue();
     }
 }

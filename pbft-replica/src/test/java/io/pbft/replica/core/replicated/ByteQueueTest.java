@@ -43,9 +43,9 @@ class ByteQueueTest {
             queue.add(ByteBuffer.wrap(more));
             queue.removeBefore(queue.end() - more.length);
         }
-        assertThat(queue.allocated()).isLessThanOrEqualTo(2L * more.length);
+        assertThat(queue.allocatedBytes()).isLessThanOrEqualTo(2L * more.length);
         queue.removeBefore(queue.end());
-        assertThat(queue.allocated()).isZero();
+        assertThat(queue.allocatedBytes()).isZero();
     }
 
     @Test
@@ -63,10 +63,10 @@ class ByteQueueTest {
         for (int i = 0; i < 3; i++) {
             queue.add(ByteBuffer.wrap(much));
             queue.removeBefore(queue.end() - ByteQueue.CHUNK_BYTES);
-            assertThat(queue.allocated()).isEqualTo(11L * ByteQueue.CHUNK_BYTES);
+            assertThat(queue.allocatedBytes()).isEqualTo(11L * ByteQueue.CHUNK_BYTES);
         }
         queue.add(ByteBuffer.wrap(new byte[ByteQueue.CHUNK_BYTES]));
         queue.removeBefore(queue.end() - ByteQueue.CHUNK_BYTES);
-        assertThat(queue.allocated()).isEqualTo(2L * ByteQueue.CHUNK_BYTES);
+        assertThat(queue.allocatedBytes()).isEqualTo(2L * ByteQueue.CHUNK_BYTES);
     }
 }

@@ -8,7 +8,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.ResultBudget;
 import java.util.ArrayList;
@@ -22,10 +22,10 @@ import org.junit.jupiter.api.Test;
 
 /** Tests exactly-once execution with sessions and windows. */
 class ClientTableTest {
-    private static final long NOW = CoreWorld.START_MILLIS;
+    private static final long NOW = CoreHarness.START_MILLIS;
     private static final int CLIENTS = 16;
 
-    private ClientTable table = new ClientTable(CoreWorld.PARAMETERS, CLIENTS);
+    private ClientTable table = new ClientTable(CoreHarness.PARAMETERS, CLIENTS);
     private long seq;
 
     private static long epoch(long millisAgo) {
@@ -43,15 +43,15 @@ class ClientTableTest {
     /** Executes a request as its own batch, and returns each executed number or the reason for its rejection. */
     private static List<String> run(ClientTable table, long seq, Request request) {
         List<String> ran = new ArrayList<>();
-        for (ClientTable.Planned planned : table.admit(seq, NOW, request)) {
-            if (planned.refused() == null) {
+        for (ClientTable.PlannedOperation planned : table.admit(seq, NOW, request)) {
+            if (planned.rejection() == null) {
                 ran.add(Long.toString(planned.number()));
-                table.executed(
+                table.cacheReply(
                         planned,
-                        new ClientTable.Cached(
+                        new ClientTable.CachedReply(
                                 seq, NOW, Digest.of(planned.operation()), Outcome.EXECUTED, planned.operation()));
             } else {
-                ran.add(planned.number() + " " + planned.refused());
+                ran.add(planned.number() + " " + planned.rejection());
             }
         }
         return ran;
@@ -68,15 +68,15 @@ class ClientTableTest {
         assertThat(run(request(1, epoch, 1, 2, 2))).containsExactly("2", "3");
         assertThat(run(request(1, epoch, 1, 1, 6))).containsExactly("1", "4", "6");
         assertThat(run(request(1, epoch, 1, 1, 6))).isEmpty();
-        assertThat(table.settled(request(1, epoch, 1, 1, 6))).isTrue();
-        assertThat(table.settled(request(1, epoch, 1, 6, 2))).isFalse();
-        assertThat(table.cached(1, epoch, 4)).isNotNull();
+        assertThat(table.isSettled(request(1, epoch, 1, 1, 6))).isTrue();
+        assertThat(table.isSettled(request(1, epoch, 1, 6, 2))).isFalse();
+        assertThat(table.cachedReply(1, epoch, 4)).isNotNull();
     }
 
     @Test
     void numberBeyondWindowIsRejectedWithoutBlockingSession() {
         long epoch = epoch(0);
-        int window = CoreWorld.PARAMETERS.sessionWindow();
+        int window = CoreHarness.PARAMETERS.sessionWindow();
         assertThat(run(request(1, epoch, 1, window + 1L, 1))).containsExactly((window + 1) + " OUT_OF_WINDOW");
         assertThat(run(request(1, epoch, 1, window, 1))).containsExactly(Integer.toString(window));
         assertThat(run(request(1, epoch, 1, 1, 1))).containsExactly("1");
@@ -89,24 +89,24 @@ class ClientTableTest {
         long epoch = epoch(0);
         run(request(1, epoch, 1, 1, 3));
         run(request(1, epoch, 4, 4, 1));
-        assertThat(table.cached(1, epoch, 3)).isNull();
+        assertThat(table.cachedReply(1, epoch, 3)).isNull();
         assertThat(run(request(1, epoch, 1, 1, 3))).isEmpty();
-        assertThat(table.settled(request(1, epoch, 1, 1, 3))).isTrue();
+        assertThat(table.isSettled(request(1, epoch, 1, 1, 3))).isTrue();
     }
 
     @Test
     void leastRecentlyUsedSessionIsEvictedPermanently() {
-        int sessions = CoreWorld.PARAMETERS.sessionsPerClient();
+        int sessions = CoreHarness.PARAMETERS.sessionsPerClient();
         for (int i = 0; i < sessions; i++) {
             assertThat(run(request(1, epoch(100 - i), 1, 1, 1))).containsExactly("1");
         }
         // Use the oldest session again, so that the second oldest is evicted.
         run(request(1, epoch(100), 1, 2, 1));
         assertThat(run(request(1, epoch(0), 1, 1, 1))).containsExactly("1");
-        assertThat(table.sessions()).isEqualTo(sessions);
+        assertThat(table.sessionCount()).isEqualTo(sessions);
         assertThat(run(request(1, epoch(99), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
-        assertThat(table.expired(request(1, epoch(99), 1, 7, 1))).isTrue();
-        assertThat(table.settled(request(1, epoch(99), 1, 7, 1))).isTrue();
+        assertThat(table.isExpired(request(1, epoch(99), 1, 7, 1))).isTrue();
+        assertThat(table.isSettled(request(1, epoch(99), 1, 7, 1))).isTrue();
         assertThat(run(request(1, epoch(100), 1, 1, 3))).containsExactly("3");
         // Sessions of different clients are independent.
         assertThat(run(request(2, epoch(99), 1, 1, 1))).containsExactly("1");
@@ -114,15 +114,15 @@ class ClientTableTest {
 
     @Test
     void sessionMoreThanTwiceTheSkewAheadIsRejected() {
-        long ahead = 2L * CoreWorld.PARAMETERS.clockSkewMillis();
+        long ahead = 2L * CoreHarness.PARAMETERS.clockSkewMillis();
         assertThat(run(request(1, epoch(-ahead - 1), 1, 1, 1))).containsExactly("1 SESSION_IN_FUTURE");
-        assertThat(table.sessions()).isZero();
+        assertThat(table.sessionCount()).isZero();
         assertThat(run(request(1, epoch(-ahead), 1, 1, 1))).containsExactly("1");
     }
 
     @Test
     void olderSessionCannotEvictNewerOnes() {
-        for (int i = 0; i < CoreWorld.PARAMETERS.sessionsPerClient(); i++) {
+        for (int i = 0; i < CoreHarness.PARAMETERS.sessionsPerClient(); i++) {
             run(request(1, epoch(10 - i), 1, 1, 1));
         }
         assertThat(run(request(1, epoch(1_000), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
@@ -131,7 +131,7 @@ class ClientTableTest {
 
     @Test
     void sessionRejectedAsTooOldStaysRejected() {
-        int most = CoreWorld.PARAMETERS.sessionsPerClient();
+        int most = CoreHarness.PARAMETERS.sessionsPerClient();
         run(request(1, epoch(1_000), 1, 1, 1));
         for (int i = 1; i < most; i++) {
             run(request(1, epoch(i), 1, 1, 1));
@@ -139,7 +139,7 @@ class ClientTableTest {
         run(request(1, epoch(1_000), 1, 2, 1));
         Request between = request(1, epoch(500), 1, 1, 1);
         assertThat(run(between)).containsExactly("1 SESSION_EXPIRED");
-        assertThat(table.expired(between)).isTrue();
+        assertThat(table.isExpired(between)).isTrue();
         for (int i = 1; i < most; i++) {
             run(request(1, epoch(i), 1, 2, 1));
         }
@@ -148,21 +148,21 @@ class ClientTableTest {
 
     /** Executes a request whose results have {@code bytes} bytes if they fit the budget, and returns the outcomes. */
     private List<Outcome> keep(long seq, long millis, Request request, int bytes) {
-        List<ClientTable.Planned> planned = table.admit(seq, millis, request);
-        ResultBudget.Meter room = table.room(Set.of(request.client())).meter();
+        List<ClientTable.PlannedOperation> planned = table.admit(seq, millis, request);
+        ResultBudget.Meter room = table.resultBudget(Set.of(request.client())).meter();
         List<Outcome> outcomes = new ArrayList<>();
-        for (ClientTable.Planned operation : planned) {
-            boolean fits = room.take(request.client(), bytes);
+        for (ClientTable.PlannedOperation operation : planned) {
+            boolean fits = room.tryCharge(request.client(), bytes);
             Outcome outcome = fits ? Outcome.EXECUTED : Outcome.RESULTS_FULL;
             Bytes result = fits ? Bytes.wrap(new byte[bytes]) : Bytes.EMPTY;
             Digest digest = Digest.of(operation.operation());
-            table.executed(operation, new ClientTable.Cached(seq, millis, digest, outcome, result));
+            table.cacheReply(operation, new ClientTable.CachedReply(seq, millis, digest, outcome, result));
             outcomes.add(outcome);
         }
         return outcomes;
     }
 
-    private static final int MAX = CoreWorld.PARAMETERS.resultBytesMax();
+    private static final int MAX = CoreHarness.PARAMETERS.resultBytesMax();
 
     /** The limit for a single client. */
     private static final int ALLOWANCE = MAX / 4;
@@ -175,8 +175,8 @@ class ClientTableTest {
         assertThat(table.resultBytes()).isEqualTo(ALLOWANCE);
         // A rejected operation has a cached reply and never runs later. Small results still fit.
         assertThat(keep(2, NOW, request(1, epoch(0), 1, 1, 10), bytes)).isEmpty();
-        assertThat(table.cached(1, epoch(0), 10).outcome()).isEqualTo(Outcome.RESULTS_FULL);
-        assertThat(keep(3, NOW, request(1, epoch(0), 1, 11, 2), ResultBudget.FREE_BYTES))
+        assertThat(table.cachedReply(1, epoch(0), 10).outcome()).isEqualTo(Outcome.RESULTS_FULL);
+        assertThat(keep(3, NOW, request(1, epoch(0), 1, 11, 2), ResultBudget.UNCOUNTED_BYTES_MAX))
                 .containsOnly(Outcome.EXECUTED);
         // Acknowledging three results frees capacity for three more.
         assertThat(keep(4, NOW, request(1, epoch(0), 4, 13, 4), bytes))
@@ -211,9 +211,9 @@ class ClientTableTest {
                 .containsExactly(Outcome.RESULTS_FULL);
         assertThat(keep(3, NOW + ClientTable.IDLE_MILLIS, request(1, epoch(8), 1, 2, 4), bytes))
                 .containsOnly(Outcome.EXECUTED);
-        assertThat(table.cached(1, epoch(9), 1)).isNull();
+        assertThat(table.cachedReply(1, epoch(9), 1)).isNull();
         assertThat(run(request(1, epoch(9), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
-        assertThat(table.cached(1, epoch(8), 2)).isNotNull();
+        assertThat(table.cachedReply(1, epoch(8), 2)).isNotNull();
     }
 
     @Test
@@ -226,10 +226,10 @@ class ClientTableTest {
         long later = NOW + ClientTable.IDLE_MILLIS;
         assertThat(keep(5, later - 1, request(0, epoch(8), 1, 1, 1), share / 4)).containsExactly(Outcome.RESULTS_FULL);
         assertThat(keep(6, later, request(0, epoch(8), 2, 2, 4), share / 4)).containsOnly(Outcome.EXECUTED);
-        assertThat(table.cached(0, epoch(9), 1)).isNull();
+        assertThat(table.cachedReply(0, epoch(9), 1)).isNull();
         assertThat(run(request(0, epoch(9), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
         // The sessions that occupy the pool keep their results.
-        assertThat(table.cached(1, epoch(0), 1)).isNotNull();
+        assertThat(table.cachedReply(1, epoch(0), 1)).isNotNull();
     }
 
     @Test
@@ -237,8 +237,8 @@ class ClientTableTest {
         for (int client = 1; client < CLIENTS; client++) {
             keep(client, NOW, request(client, epoch(0), 1, 1, 1), 100);
         }
-        ResultBudget room = table.room(Set.of(0, 3, 5));
-        assertThat(room.kept()).isEqualTo(Map.of(3, 100L, 5, 100L));
+        ResultBudget room = table.resultBudget(Set.of(0, 3, 5));
+        assertThat(room.usedByClient()).isEqualTo(Map.of(3, 100L, 5, 100L));
     }
 
     @Test
@@ -249,7 +249,7 @@ class ClientTableTest {
         TreeMap<Bytes, Bytes> stored = new TreeMap<>();
         apply(stored, table.checkpoint(NOW));
         int lowered = 64 << 10;
-        table = new ClientTable(CoreWorld.keeping(lowered), CLIENTS);
+        table = new ClientTable(CoreHarness.withResultBytesMax(lowered), CLIENTS);
         table.load(entries(stored));
         int share = lowered / 2 / CLIENTS;
         assertThat(keep(4, NOW, request(1, epoch(0), 1, 2, 1), share)).containsExactly(Outcome.RESULTS_FULL);
@@ -260,10 +260,10 @@ class ClientTableTest {
 
     @Test
     void resultBeyondBudgetViolatesInvariant() {
-        List<ClientTable.Planned> planned = table.admit(1, NOW, request(1, epoch(0), 1, 1, 1));
+        List<ClientTable.PlannedOperation> planned = table.admit(1, NOW, request(1, epoch(0), 1, 1, 1));
         Bytes result = Bytes.wrap(new byte[ALLOWANCE + 1]);
-        assertThatThrownBy(() -> table.executed(
-                        planned.get(0), new ClientTable.Cached(1, NOW, Digest.ZERO, Outcome.EXECUTED, result)))
+        assertThatThrownBy(() -> table.cacheReply(
+                        planned.get(0), new ClientTable.CachedReply(1, NOW, Digest.ZERO, Outcome.EXECUTED, result)))
                 .isInstanceOf(InvariantViolation.class)
                 .hasMessageContaining("the cached results exceed their budget");
     }
@@ -278,21 +278,21 @@ class ClientTableTest {
         assertThat(table.resultBytes()).isEqualTo(before);
         table.checkpoint(NOW + ClientTable.LONG_IDLE_MILLIS);
         assertThat(table.resultBytes()).isZero();
-        assertThat(table.answers()).isZero();
+        assertThat(table.replyCount()).isZero();
     }
 
     @Test
     void clientCachesAtMostTwoWindowsOfReplies() {
-        int window = CoreWorld.PARAMETERS.sessionWindow();
+        int window = CoreHarness.PARAMETERS.sessionWindow();
         run(request(1, epoch(9), 1, 1, window));
         run(request(1, epoch(8), 1, 1, window));
-        assertThat(table.answers()).isEqualTo(2 * window);
+        assertThat(table.replyCount()).isEqualTo(2 * window);
         run(request(1, epoch(9), 1, 1, 1));
         assertThat(run(request(1, epoch(7), 1, 1, window))).hasSize(window);
-        assertThat(table.answers()).isEqualTo(2 * window);
+        assertThat(table.replyCount()).isEqualTo(2 * window);
         // The least recently used session was evicted.
-        assertThat(table.cached(1, epoch(8), 1)).isNull();
-        assertThat(table.cached(1, epoch(9), 1)).isNotNull();
+        assertThat(table.cachedReply(1, epoch(8), 1)).isNull();
+        assertThat(table.cachedReply(1, epoch(9), 1)).isNotNull();
         assertThat(run(request(1, epoch(8), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
     }
 
@@ -308,7 +308,7 @@ class ClientTableTest {
     }
 
     private static ClientTable loaded(Map<Bytes, Bytes> stored) {
-        ClientTable table = new ClientTable(CoreWorld.PARAMETERS, CLIENTS);
+        ClientTable table = new ClientTable(CoreHarness.PARAMETERS, CLIENTS);
         table.load(entries(stored));
         return table;
     }
@@ -318,7 +318,7 @@ class ClientTableTest {
         for (int round = 0; round < 60; round++) {
             Random random = new Random(round);
             TreeMap<Bytes, Bytes> stored = new TreeMap<>();
-            ClientTable lived = new ClientTable(CoreWorld.PARAMETERS, CLIENTS);
+            ClientTable lived = new ClientTable(CoreHarness.PARAMETERS, CLIENTS);
             ClientTable other = lived;
             TreeMap<Bytes, Bytes> othersStore = new TreeMap<>();
             for (int step = 1; step <= 200; step++) {

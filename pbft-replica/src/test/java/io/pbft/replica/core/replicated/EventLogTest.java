@@ -26,7 +26,7 @@ class EventLogTest {
 
     private static EventLog kept(int bytesMax) {
         EventLog log = new EventLog(BLOCK);
-        log.under(bytesMax, 1);
+        log.setRetention(bytesMax, 1);
         return log;
     }
 
@@ -41,7 +41,7 @@ class EventLogTest {
         if (seq % INTERVAL == 0) {
             log.trim();
         }
-        log.drain(changes);
+        log.drainChanges(changes);
         changes.forEach((key, value) -> value.ifPresentOrElse(v -> into.put(key, v), () -> into.remove(key)));
     }
 
@@ -53,13 +53,13 @@ class EventLogTest {
         log.load(from.entrySet().stream()
                 .map(entry -> new StateView.Entry(entry.getKey(), entry.getValue()))
                 .toList());
-        log.under(bytesMax, next);
+        log.setRetention(bytesMax, next);
         return log;
     }
 
     private static List<Emitted> all(EventLog log) {
         List<Emitted> all = new ArrayList<>();
-        log.from(0).forEach(all::addAll);
+        log.batchesFrom(0).forEach(all::addAll);
         return all;
     }
 
@@ -70,7 +70,7 @@ class EventLogTest {
         assertThat(all(log))
                 .extracting(Emitted::place)
                 .containsExactly(new Place(2, 0), new Place(2, 1), new Place(5, 0));
-        assertThat(log.from(3)).hasSize(1);
+        assertThat(log.batchesFrom(3)).hasSize(1);
     }
 
     @Test
@@ -84,7 +84,7 @@ class EventLogTest {
 
     @Test
     void oldestBlocksAreEvictedAtLimit() {
-        log = kept(3 * (EventLog.BLOCK_BYTES + 140));
+        log = kept(3 * (EventLog.BLOCK_OVERHEAD_BYTES + 140));
         for (long seq = 1; seq <= 5 * INTERVAL; seq++) {
             if (seq % INTERVAL == 1) {
                 add(log, seq, "x".repeat(100));
@@ -93,7 +93,7 @@ class EventLogTest {
                 checkpoint(log, seq, state);
             }
         }
-        assertThat(log.gone()).isEqualTo(2 * INTERVAL);
+        assertThat(log.lastEvictedSeq()).isEqualTo(2 * INTERVAL);
         assertThat(all(log)).extracting(event -> event.place().seq()).containsExactly(9L, 13L, 17L);
         assertThat(all(loaded(state, 1_000, 21))).isEqualTo(all(log));
     }
@@ -117,7 +117,7 @@ class EventLogTest {
         add(log, 5, "x".repeat(100_000), "y".repeat(200_000));
         checkpoint(log, 8, state);
         assertThat(all(log)).hasSize(2);
-        assertThat(log.gone()).isEqualTo(4);
+        assertThat(log.lastEvictedSeq()).isEqualTo(4);
         assertThat(all(loaded(state, 100, 9))).as("in several parts").isEqualTo(all(log));
     }
 
@@ -125,16 +125,16 @@ class EventLogTest {
     void retentionFollowsExecutionParameters() {
         log = new EventLog(BLOCK);
         add(log, 1, "before");
-        log.under(10_000, 3);
+        log.setRetention(10_000, 3);
         add(log, 3, "kept");
         checkpoint(log, 4, state);
-        assertThat(log.gone()).isEqualTo(2);
+        assertThat(log.lastEvictedSeq()).isEqualTo(2);
         assertThat(all(log)).hasSize(1);
-        log.under(0, 5);
+        log.setRetention(0, 5);
         add(log, 5, "after");
         checkpoint(log, 8, state);
         assertThat(state).isEmpty();
-        assertThat(log.isKept()).isFalse();
+        assertThat(log.isEnabled()).isFalse();
     }
 
     /** A lagging replica installs its peers' state, regardless of its own events. */
@@ -177,7 +177,7 @@ class EventLogTest {
                     checkpoint(lived, seq, livedState);
                     checkpoint(other, seq, otherState);
                     assertThat(otherState).as("seed %s at %s", seed, seq).isEqualTo(livedState);
-                    assertThat(other.gone()).isEqualTo(lived.gone());
+                    assertThat(other.lastEvictedSeq()).isEqualTo(lived.lastEvictedSeq());
                 } else if (random.nextInt(4) == 0) {
                     checkpoint(other, seq, otherState);
                 } else {

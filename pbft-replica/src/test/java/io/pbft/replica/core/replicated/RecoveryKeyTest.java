@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the limits of a recovery key that the simulator's thief does not probe. */
 class RecoveryKeyTest {
     private static final long NOW = 1_000_000;
-    private static final int AGENT = RecoveryAgents.client(3);
+    private static final int AGENT = RecoveryAgents.clientId(3);
 
     private final Signer administrator = signer("administrator");
     private final Signer agent = signer("agent");
@@ -89,7 +89,7 @@ class RecoveryKeyTest {
         assertThat(execute(before, Administrators.FIRST_ID, adopt(enabling, administrator)))
                 .isEqualTo(Verdict.DONE);
         Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
-        before.drain(320, changes);
+        before.drainChanges(320, changes);
         Registry after = registry(first.era().next(enabling, new CheckpointCertificate(320, Digest.ZERO, List.of())));
         after.load(changes.entrySet().stream()
                 .map(entry ->
@@ -99,7 +99,7 @@ class RecoveryKeyTest {
     }
 
     private AdminOperation adopt(Plan plan, Signer signer) {
-        return new AdminOperation.Adopt(plan.approve(first.clusterId(), List.of(signer)));
+        return new AdminOperation.AdoptPlan(plan.approve(first.clusterId(), List.of(signer)));
     }
 
     private AdminOperation renewal(String key, int leader, long timeMillis) {
@@ -107,7 +107,7 @@ class RecoveryKeyTest {
     }
 
     private static Verdict execute(Registry registry, int client, AdminOperation operation) {
-        return ((AdminResult.Made) AdminResult.decode(registry.execute(330, client, operation.encode(), NOW, 0)
+        return ((AdminResult.ChangeResult) AdminResult.decode(registry.execute(330, client, operation.encode(), NOW, 0)
                         .result()))
                 .verdict();
     }
@@ -125,11 +125,12 @@ class RecoveryKeyTest {
         assertThat(execute(
                         registry,
                         Administrators.FIRST_ID,
-                        new AdminOperation.Await(adding.approveWaiting(first.clusterId(), List.of(administrator)))))
+                        new AdminOperation.AwaitLearners(
+                                adding.approveWaiting(first.clusterId(), List.of(administrator)))))
                 .isEqualTo(Verdict.DONE);
 
         assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.BORDER_AHEAD);
-        assertThat(registry.learners()).hasSize(1);
+        assertThat(registry.learnerKeys()).hasSize(1);
     }
 
     @Test
@@ -149,8 +150,8 @@ class RecoveryKeyTest {
     @ValueSource(booleans = {false, true})
     void renewalCannotTakeAFormerKeyOfAClient(boolean loadedFromCheckpoint) {
         Registry registry = loadedFromCheckpoint
-                ? enabled(rotateClientTwice(registry(first.era()), GenesisRegistry.FIRST_NUMBER + 1))
-                : rotateClientTwice(enabled(), GenesisRegistry.FIRST_NUMBER + 2);
+                ? enabled(rotateClientTwice(registry(first.era()), GenesisRegistry.FIRST_CONFIGURATION + 1))
+                : rotateClientTwice(enabled(), GenesisRegistry.FIRST_CONFIGURATION + 2);
 
         assertThat(execute(registry, AGENT, renewal("client", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
         assertThat(execute(registry, AGENT, renewal("second", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
@@ -158,14 +159,15 @@ class RecoveryKeyTest {
     }
 
     private Registry rotateClientTwice(Registry registry, long nextNumber) {
-        rotateClient(registry, "second", GenesisRegistry.FIRST_NUMBER);
+        rotateClient(registry, "second", GenesisRegistry.FIRST_CONFIGURATION);
         rotateClient(registry, "third", nextNumber);
         return registry;
     }
 
     private void rotateClient(Registry registry, String key, long replaced) {
         Change change = new Change(new Registration(0, signer(key).publicKey(), "", Rights.ALL, true, replaced), NOW);
-        AdminOperation make = new AdminOperation.Make(change.approve(first.clusterId(), List.of(administrator)));
+        AdminOperation make =
+                new AdminOperation.ChangeRegistration(change.approve(first.clusterId(), List.of(administrator)));
         assertThat(execute(registry, Administrators.FIRST_ID, make)).isEqualTo(Verdict.DONE);
     }
 
@@ -173,8 +175,8 @@ class RecoveryKeyTest {
     void verifierRejectsEveryOtherOperationOfAnAgent() {
         assertThat(isAccepted(renewal("next", 0, NOW))).isTrue();
         assertThat(isAccepted(new AdminOperation.ListTimers(Bytes.EMPTY))).isFalse();
-        assertThat(isAccepted(new AdminOperation.Registered(0))).isFalse();
-        assertThat(isAccepted(new AdminOperation.Begin())).isFalse();
+        assertThat(isAccepted(new AdminOperation.ListRegistrations(0))).isFalse();
+        assertThat(isAccepted(new AdminOperation.ActivateRegistry())).isFalse();
     }
 
     private boolean isAccepted(AdminOperation operation) {

@@ -30,12 +30,12 @@ import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Follow;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Request;
+import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.CoreEvent;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ExecutionParameters;
 import io.pbft.replica.core.GenesisRegistry;
@@ -55,14 +55,14 @@ class RegistryTest {
     private static final long HOUR = 3_600_000;
 
     /** The cluster has clients 0 and 1 and two administrators. A change needs one signature. */
-    private final CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne(), founders());
+    private final CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters(), founders());
 
     private long asked;
 
     private static GenesisRegistry founders() {
-        CoreWorld keys = new CoreWorld(4);
+        CoreHarness keys = new CoreHarness(4);
         List<Registration> registered = IntStream.of(0, 1, ADMIN, ADMIN + 1)
-                .mapToObj(id -> registration(id, key(keys, "key " + id), GenesisRegistry.FIRST_NUMBER))
+                .mapToObj(id -> registration(id, key(keys, "key " + id), GenesisRegistry.FIRST_CONFIGURATION))
                 .toList();
         return new GenesisRegistry(1, registered, List.of(key(keys, "replica 0")));
     }
@@ -71,23 +71,23 @@ class RegistryTest {
         return new Registration(id, key, "", Rights.ALL, true, number);
     }
 
-    private static Signer signer(CoreWorld world, String seed) {
+    private static Signer signer(CoreHarness world, String seed) {
         return world.scheme.signer(Digest.of(Bytes.utf8(seed)).toBytes());
     }
 
-    private static PublicKey key(CoreWorld world, String seed) {
+    private static PublicKey key(CoreHarness world, String seed) {
         return signer(world, seed).publicKey();
     }
 
     private Signed<Request> request(int client, String key, long number, Bytes operation) {
-        return new Sealer(CoreWorld.CLUSTER, NodeId.client(client), signer(world, key))
-                .seal(new Request(client, CoreWorld.EPOCH, 1, number, -1, List.of(operation)))
+        return new Sealer(CoreHarness.CLUSTER, NodeId.client(client), signer(world, key))
+                .seal(new Request(client, CoreHarness.EPOCH, 1, number, -1, List.of(operation)))
                 .message();
     }
 
     private void send(Signed<Request> request, int... replicas) {
         for (int replica : replicas) {
-            world.mail.add(new CoreWorld.Letter(request.statement().signer(), replica, request));
+            world.inFlight.add(new CoreHarness.Envelope(request.statement().signer(), replica, request));
         }
         world.deliver();
     }
@@ -97,13 +97,15 @@ class RegistryTest {
         send(request(client, key, number, Bytes.utf8(key + " " + number)), world.all());
     }
 
-    private AdminResult.Made make(Registration next, long untilMillis, String... administrators) {
+    private AdminResult.ChangeResult make(Registration next, long untilMillis, String... administrators) {
         List<Signer> signers =
                 List.of(administrators).stream().map(key -> signer(world, key)).toList();
-        Change.Approved change = new Change(next, untilMillis).approve(CoreWorld.CLUSTER, signers);
+        Change.Approved change = new Change(next, untilMillis).approve(CoreHarness.CLUSTER, signers);
         asked++;
-        send(request(ADMIN, "key " + ADMIN, asked, new AdminOperation.Make(change).encode()), world.all());
-        return (AdminResult.Made) AdminResult.decode(answer(ADMIN, asked));
+        send(
+                request(ADMIN, "key " + ADMIN, asked, new AdminOperation.ChangeRegistration(change).encode()),
+                world.all());
+        return (AdminResult.ChangeResult) AdminResult.decode(answer(ADMIN, asked));
     }
 
     private Verdict make(Registration next) {
@@ -113,8 +115,8 @@ class RegistryTest {
     /** Returns the result of an operation and asserts that all replies agree on it. */
     private Bytes answer(int client, long number) {
         List<Bytes> answers = world.nodes.stream()
-                .flatMap(node -> node.effects(Effect.Reply.class).stream())
-                .flatMap(reply -> reply.answers().stream())
+                .flatMap(node -> node.effects(Effect.SendReplies.class).stream())
+                .flatMap(reply -> reply.replies().stream())
                 .filter(answer -> answer.client() == client && answer.number() == number)
                 .filter(answer -> answer.outcome() == Outcome.EXECUTED)
                 .map(Effect.UnsignedReply::result)
@@ -141,7 +143,7 @@ class RegistryTest {
         ask(2, "new", 2);
         ask(0, "key 0", 1);
         allExecuted("new 1", "key 0 1");
-        assertThat(world.node(0).served).containsOnlyKeys(0, 1, ADMIN, ADMIN + 1);
+        assertThat(world.node(0).publishedKeys).containsOnlyKeys(0, 1, ADMIN, ADMIN + 1);
         world.tick(world.ticks(5_000));
         allExecuted("new 1", "key 0 1");
     }
@@ -149,7 +151,7 @@ class RegistryTest {
     @Test
     void replacedKeyIsRejected() {
         ask(0, "key 0", 1);
-        assertThat(make(registration(0, key(world, "next"), GenesisRegistry.FIRST_NUMBER)))
+        assertThat(make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION)))
                 .isEqualTo(Verdict.DONE);
         ask(0, "key 0", 2);
         // An operation that was executed under the old key is not executed again.
@@ -165,17 +167,18 @@ class RegistryTest {
         // The reads arrive after replica 3 has promised a COMMIT for the change, but before it has executed the change.
         world.link = letter -> letter.to() != 3
                 || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
-        assertThat(make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_NUMBER)))
+        assertThat(make(new Registration(
+                        1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_CONFIGURATION)))
                 .isEqualTo(Verdict.DONE);
         read(3, 1);
         read(3, 0);
-        assertThat(world.node(3).effects(Effect.Query.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.RunQuery.class)).isEmpty();
         world.link = letter -> true;
         world.tick(world.ticks(1_000));
         read(3, 1);
         read(3, 0);
-        assertThat(world.node(3).effects(Effect.Query.class))
-                .extracting(Effect.Query::client)
+        assertThat(world.node(3).effects(Effect.RunQuery.class))
+                .extracting(Effect.RunQuery::client)
                 .containsExactly(0, 0);
         for (int number = 2; number <= 6; number++) {
             ask(0, "key 0", number);
@@ -188,15 +191,15 @@ class RegistryTest {
 
     @Test
     void revokedClientsSubscriptionIsRejected() {
-        Follow question = new Follow(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 2, false, true);
+        SubscribeRequest question = new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 2, false, true);
         for (int client = 0; client < 2; client++) {
             world.step(0, new Input.Received(world.verified(NodeId.client(client), question)));
         }
-        make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_NUMBER));
+        make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_CONFIGURATION));
         ask(0, "key 0", 1);
         assertThat(world.node(0).effects(Effect.Send.class).stream()
                         .filter(send -> send.message() instanceof Events)
-                        .map(send -> send.to() + " " + ((Events) send.message()).standing()))
+                        .map(send -> send.to() + " " + ((Events) send.message()).availability()))
                 .containsExactly("client-1 REFUSED", "client-0 KEPT");
     }
 
@@ -237,15 +240,15 @@ class RegistryTest {
     @Test
     void requestVerifiedBeforeKeyChangeIsNotProposed() {
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("early"));
-        CoreWorld.Letter letter = new CoreWorld.Letter(NodeId.client(0), 0, request);
-        Accepted early = (Accepted) world.verdict(letter, world.node(0).served);
-        make(registration(0, key(world, "next"), GenesisRegistry.FIRST_NUMBER));
+        CoreHarness.Envelope letter = new CoreHarness.Envelope(NodeId.client(0), 0, request);
+        Accepted early = (Accepted) world.verdict(letter, world.node(0).publishedKeys);
+        make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION));
         // The request was delayed between the verifier and the core. If the primary proposed it under the new key, the
         // backups would reject the proposal and suspect the primary.
         world.step(0, new Input.Received(early.message()));
         world.deliver();
         allExecuted();
-        assertThat(world.node(0).report().queued()).isZero();
+        assertThat(world.node(0).report().queuedRequests()).isZero();
     }
 
     @Test
@@ -259,7 +262,7 @@ class RegistryTest {
         world.tick(world.ticks(5_000));
         for (int backup = 1; backup < 4; backup++) {
             assertThat(world.node(backup).executed).containsExactly("real");
-            assertThat(world.node(backup).report().queued()).isZero();
+            assertThat(world.node(backup).report().queuedRequests()).isZero();
         }
     }
 
@@ -272,7 +275,7 @@ class RegistryTest {
         make(registration(2, key(world, "new"), 0));
         ask(2, "new", 1);
         assertThat(world.node(3).executed).isEmpty();
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).hasSize(2);
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(2);
         assertThat(world.node(0).executed).containsExactly("new 1");
         assertThat(world.node(0).report().view()).isZero();
     }
@@ -295,24 +298,24 @@ class RegistryTest {
         ask(2, "new", 2);
         assertThat(world.nodes).allSatisfy(node -> {
             assertThat(node.executed).hasSize(22).endsWith("new 2");
-            assertThat(node.served).containsKey(2);
+            assertThat(node.publishedKeys).containsKey(2);
             assertThat(node.notes(CoreEvent.CHECKPOINT_DIVERGED)).isEmpty();
         });
-        AdminOperation.Proof question = new AdminOperation.Proof(2);
+        AdminOperation.ReadProof question = new AdminOperation.ReadProof(2);
         send(request(ADMIN, "key " + ADMIN, ++asked, question.encode()), world.all());
-        AdminResult.Proof proof = (AdminResult.Proof) AdminResult.decode(answer(ADMIN, asked));
-        assertThat(proof.change().orElseThrow().change().next().id()).isEqualTo(2);
+        AdminResult.ChangeProof proof = (AdminResult.ChangeProof) AdminResult.decode(answer(ADMIN, asked));
+        assertThat(proof.change().orElseThrow().change().registration().id()).isEqualTo(2);
     }
 
     @Test
     void storedInitialRegistrationDoesNotCollideWithSessionEntries() {
-        assertThat(make(registration(1, key(world, "other"), GenesisRegistry.FIRST_NUMBER)))
+        assertThat(make(registration(1, key(world, "other"), GenesisRegistry.FIRST_CONFIGURATION)))
                 .isEqualTo(Verdict.DONE);
         for (long session = 0; session <= 2L * world.parameters.sessionsPerClient(); session++) {
-            long epoch = CoreWorld.EPOCH + (session << ClientTable.EPOCH_RANDOM_BITS);
+            long epoch = CoreHarness.EPOCH + (session << ClientTable.EPOCH_RANDOM_BITS);
             Request request = new Request(1, epoch, 1, 1, -1, List.of(Bytes.utf8("session " + session)));
             send(
-                    new Sealer(CoreWorld.CLUSTER, NodeId.client(1), signer(world, "other"))
+                    new Sealer(CoreHarness.CLUSTER, NodeId.client(1), signer(world, "other"))
                             .seal(request)
                             .message(),
                     world.all());
@@ -329,11 +332,11 @@ class RegistryTest {
                         .doesNotHaveDuplicates());
     }
 
-    private AdminResult.Page registeredAt(long number, int from) {
+    private AdminResult.RegistrationPage registeredAt(long number, int from) {
         send(
-                request(ADMIN, "key " + ADMIN, ++asked, new AdminOperation.RegisteredAt(number, from).encode()),
+                request(ADMIN, "key " + ADMIN, ++asked, new AdminOperation.ListRegistrationsAt(number, from).encode()),
                 world.all());
-        return (AdminResult.Page) AdminResult.decode(answer(ADMIN, asked));
+        return (AdminResult.RegistrationPage) AdminResult.decode(answer(ADMIN, asked));
     }
 
     @Test
@@ -350,16 +353,18 @@ class RegistryTest {
             world.restart(id);
             world.tick(world.ticks(1_000));
         }
-        assertThat(registeredAt(1, 0).registered()).isEqualTo(founders().registered());
-        assertThat(registeredAt(2, 0).registered())
+        assertThat(registeredAt(1, 0).registrations()).isEqualTo(founders().registrations());
+        assertThat(registeredAt(2, 0).registrations())
                 .extracting(Registration::id)
                 .containsExactly(0, 1, 2, ADMIN, ADMIN + 1);
-        assertThat(registeredAt(3, 0).registered())
+        assertThat(registeredAt(3, 0).registrations())
                 .contains(registration(0, key(world, "next"), 3), registration(2, key(world, "new"), 2));
-        assertThat(registeredAt(4, 1).registered()).extracting(Registration::id).doesNotContain(0);
-        assertThat(registeredAt(4, 0).registered().get(0).active()).isFalse();
-        assertThat(registeredAt(5, 0).registered()).isEmpty();
-        assertThat(registeredAt(0, 0).registered()).isEmpty();
+        assertThat(registeredAt(4, 1).registrations())
+                .extracting(Registration::id)
+                .doesNotContain(0);
+        assertThat(registeredAt(4, 0).registrations().get(0).active()).isFalse();
+        assertThat(registeredAt(5, 0).registrations()).isEmpty();
+        assertThat(registeredAt(0, 0).registrations()).isEmpty();
     }
 
     private static Registry registry(GenesisRegistry founders) {
@@ -371,21 +376,21 @@ class RegistryTest {
     @Test
     void listingRespectsPageSizeAndReturnsAtLeastOneEntry() {
         Registry registry = registry(founders());
-        AdminResult.Page page = (AdminResult.Page) AdminResult.decode(
-                registry.execute(1, Administrators.FIRST_ID, new AdminOperation.Registered(0).encode(), 1, 100)
+        AdminResult.RegistrationPage page = (AdminResult.RegistrationPage) AdminResult.decode(
+                registry.execute(1, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(0).encode(), 1, 100)
                         .result());
-        assertThat(page.registered()).extracting(Registration::id).containsExactly(0);
-        assertThat(page.more()).isTrue();
-        AdminResult.Page next = (AdminResult.Page) AdminResult.decode(
-                registry.execute(2, Administrators.FIRST_ID, new AdminOperation.Registered(1).encode(), 1, 1 << 10)
-                        .result());
-        assertThat(next.registered()).hasSize(3);
-        assertThat(next.more()).isFalse();
+        assertThat(page.registrations()).extracting(Registration::id).containsExactly(0);
+        assertThat(page.hasMore()).isTrue();
+        AdminResult.RegistrationPage next = (AdminResult.RegistrationPage) AdminResult.decode(registry.execute(
+                        2, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(1).encode(), 1, 1 << 10)
+                .result());
+        assertThat(next.registrations()).hasSize(3);
+        assertThat(next.hasMore()).isFalse();
     }
 
     @Test
     void batchesCarryKeysOnlyAfterActivation() {
-        GenesisRegistry later = founders().after(10);
+        GenesisRegistry later = founders().activatedAfter(10);
         assertThat(later.keys().of(1)).containsExactly(key(world, "key 1"));
         assertThat(later.keys().of(2)).isEmpty();
         assertThat(later.keys().of(ADMIN))
@@ -393,59 +398,61 @@ class RegistryTest {
                 .containsExactly(key(world, "key " + ADMIN));
         Registry registry = registry(later);
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("op"));
-        Batch old = registry.batch(10, 1, List.of(request));
-        Batch named = registry.batch(11, 1, List.of(request));
+        Batch old = registry.buildBatch(10, 1, List.of(request));
+        Batch named = registry.buildBatch(11, 1, List.of(request));
         assertThat(old.keys()).isEmpty();
         assertThat(named.keys()).containsExactly(key(world, "key 0"));
-        assertThat(registry.admits(10, old, 0)).isTrue();
-        assertThat(registry.admits(11, named, 0)).isTrue();
+        assertThat(registry.isSignedWithCurrentKey(10, old, 0)).isTrue();
+        assertThat(registry.isSignedWithCurrentKey(11, named, 0)).isTrue();
         // A Byzantine primary uses each batch format on the wrong side of the activation point.
-        assertThat(registry.admits(10, named, 0)).isFalse();
-        assertThat(registry.admits(11, old, 0)).isFalse();
-        assertThat(registry.awaited(9)).isEqualTo(10);
-        assertThat(registry.awaited(10)).isZero();
+        assertThat(registry.isSignedWithCurrentKey(10, named, 0)).isFalse();
+        assertThat(registry.isSignedWithCurrentKey(11, old, 0)).isFalse();
+        assertThat(registry.pendingActivationSeq(9)).isEqualTo(10);
+        assertThat(registry.pendingActivationSeq(10)).isZero();
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
-        registry.drain(8, changes);
+        registry.drainChanges(8, changes);
         assertThat(changes).isEmpty();
-        registry.drain(12, changes);
+        registry.drainChanges(12, changes);
         assertThat(changes).hasSize(1 + 4);
     }
 
     @Test
     void activationPointIsPartOfReplicatedState() {
-        Registry registry = registry(founders().after(GenesisRegistry.NOT_YET));
+        Registry registry = registry(founders().activatedAfter(GenesisRegistry.NOT_ACTIVATED));
         int window = ProtocolParameters.DEFAULT.window();
-        assertThat(registry.awaited(40)).isZero();
+        assertThat(registry.pendingActivationSeq(40)).isZero();
         assertThat(registry.acceptsAdminRequests(40)).isTrue();
         TreeMap<Bytes, Optional<Bytes>> changes = new TreeMap<>();
-        registry.drain(40, changes);
+        registry.drainChanges(40, changes);
         assertThat(changes)
                 .as("a replica that is not prepared has the same state")
                 .isEmpty();
-        Bytes begin = new AdminOperation.Begin().encode();
+        Bytes begin = new AdminOperation.ActivateRegistry().encode();
         registry.execute(41, Administrators.FIRST_ID, begin, 1, 1 << 10);
         registry.execute(42, Administrators.FIRST_ID, begin, 1, 1 << 10);
-        assertThat(registry.awaited(42)).isEqualTo(41 + window);
-        assertThat(registry.isInForce(41 + window)).isFalse();
-        assertThat(registry.isInForce(42 + window)).isTrue();
+        assertThat(registry.pendingActivationSeq(42)).isEqualTo(41 + window);
+        assertThat(registry.isActiveAt(41 + window)).isFalse();
+        assertThat(registry.isActiveAt(42 + window)).isTrue();
         assertThat(registry.acceptsAdminRequests(42)).isFalse();
-        registry.drain(50, changes);
+        registry.drainChanges(50, changes);
         List<StateView.Entry> entries = changes.entrySet().stream()
                 .map(entry ->
                         new StateView.Entry(entry.getKey(), entry.getValue().orElseThrow()))
                 .toList();
         assertThat(entries).hasSize(1);
 
-        Registry restarted = registry(founders().after(GenesisRegistry.NOT_YET));
+        Registry restarted = registry(founders().activatedAfter(GenesisRegistry.NOT_ACTIVATED));
         restarted.load(entries);
-        assertThat(restarted.awaited(50)).isEqualTo(41 + window);
+        assertThat(restarted.pendingActivationSeq(50)).isEqualTo(41 + window);
         restarted.load(List.of());
-        assertThat(restarted.awaited(50)).as("a state from before Begin").isZero();
+        assertThat(restarted.pendingActivationSeq(50))
+                .as("a state from before Begin")
+                .isZero();
     }
 
     private static Bytes cancellation(long untilMillis, Signer signer) {
         return new AdminOperation.CancelTimers(
-                        new TimerCancellation(0, "", untilMillis).approve(CoreWorld.CLUSTER, List.of(signer)))
+                        new TimerCancellation(0, "", untilMillis).approve(CoreHarness.CLUSTER, List.of(signer)))
                 .encode();
     }
 
@@ -459,16 +466,16 @@ class RegistryTest {
         assertThat(registry.isForService(1, byClient, 10)).isFalse();
         assertThat(AdminResult.decode(
                         registry.execute(1, ADMIN, approved, 11, 1 << 10).result()))
-                .isEqualTo(new AdminResult.Made(Verdict.TOO_LATE, 1));
+                .isEqualTo(new AdminResult.ChangeResult(Verdict.TOO_LATE, 1));
         assertThat(AdminResult.decode(
                         registry.execute(1, ADMIN, byClient, 10, 1 << 10).result()))
-                .isEqualTo(new AdminResult.Made(Verdict.NOT_APPROVED, 1));
+                .isEqualTo(new AdminResult.ChangeResult(Verdict.NOT_APPROVED, 1));
     }
 
     @Test
     void timerCancellationWithAnInvalidSignatureIsRejected() {
         TimerCancellation.Approved signed =
-                new TimerCancellation(0, "", 10).approve(CoreWorld.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+                new TimerCancellation(0, "", 10).approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
         TimerCancellation.Approved altered =
                 new TimerCancellation.Approved(new TimerCancellation(1, "", 10), signed.approvals());
         Signed<Request> request = request(ADMIN, "key " + ADMIN, 1, new AdminOperation.CancelTimers(altered).encode());
@@ -480,8 +487,8 @@ class RegistryTest {
     @Test
     void settingsChangeNeedsValidSignaturesOfAdministratorsInTime() {
         SettingsChange change = new SettingsChange(0, 1_000, Set.of(), 10);
-        SettingsChange.Approved signed = change.approve(CoreWorld.CLUSTER, List.of(signer(world, "key " + ADMIN)));
-        SettingsChange.Approved byClient = change.approve(CoreWorld.CLUSTER, List.of(signer(world, "key 0")));
+        SettingsChange.Approved signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
+        SettingsChange.Approved byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
         Registry registry = registry(founders());
         assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(signed).encode(), 10))
                 .isTrue();

@@ -94,40 +94,44 @@ class RenewalHistoryTest {
     }
 
     private Verdict verdict(int client, AdminOperation operation) {
-        return ((AdminResult.Made) execute(client, operation)).verdict();
+        return ((AdminResult.ChangeResult) execute(client, operation)).verdict();
     }
 
     private void adopt(int client, Plan next, Signer signer) {
-        assertThat(verdict(client, new AdminOperation.Adopt(next.approve(first.clusterId(), List.of(signer)))))
+        assertThat(verdict(client, new AdminOperation.AdoptPlan(next.approve(first.clusterId(), List.of(signer)))))
                 .isEqualTo(Verdict.DONE);
-        long border = registry.plans().border();
+        long boundary = registry.plans().boundary();
         Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
-        registry.drain(border, changes);
+        registry.drainChanges(boundary, changes);
         changes.forEach((key, value) -> state.compute(key, (same, before) -> value.orElse(null)));
         plan = next;
-        era = era.next(next, new CheckpointCertificate(border, Digest.ZERO, List.of()));
+        era = era.next(next, new CheckpointCertificate(boundary, Digest.ZERO, List.of()));
         load();
     }
 
     private void renew(int times) {
         for (int i = 0; i < times; i++) {
             now += 60_000;
-            adopt(RecoveryAgents.client(3), Renewal.plan(plan, 3, key("key " + now), 0, now), agent);
+            adopt(RecoveryAgents.clientId(3), Renewal.plan(plan, 3, key("key " + now), 0, now), agent);
         }
     }
 
     private void rotateAdministrator(String name) {
-        AdminResult.Page page = (AdminResult.Page) execute(ADMIN, new AdminOperation.Registered(ADMIN));
-        long replaced = page.registered().get(0).number();
+        AdminResult.RegistrationPage page =
+                (AdminResult.RegistrationPage) execute(ADMIN, new AdminOperation.ListRegistrations(ADMIN));
+        long replaced = page.registrations().get(0).configuration();
         Change change = new Change(new Registration(ADMIN, key(name), "", Rights.ALL, true, replaced), now);
-        assertThat(verdict(ADMIN, new AdminOperation.Make(change.approve(first.clusterId(), List.of(administrator)))))
+        assertThat(verdict(
+                        ADMIN,
+                        new AdminOperation.ChangeRegistration(
+                                change.approve(first.clusterId(), List.of(administrator)))))
                 .isEqualTo(Verdict.DONE);
         administrator = signer(name);
     }
 
     private Verdict activate(Signer signer) {
         ServiceChange change = new ServiceChange(Renewal.PRUNING_SERVICE, 1, 2, now);
-        return verdict(ADMIN, new AdminOperation.Serve(change.approve(first.clusterId(), List.of(signer))));
+        return verdict(ADMIN, new AdminOperation.ActivateService(change.approve(first.clusterId(), List.of(signer))));
     }
 
     @Test
@@ -136,13 +140,13 @@ class RenewalHistoryTest {
         rotateAdministrator("second");
         renew(5);
         rotateAdministrator("third");
-        renew(RenewalHistory.RETAINED);
+        renew(RenewalHistory.RETAINED_RENEWALS);
         int entries = state.size();
 
         renew(20);
 
         assertThat(state).hasSize(entries);
-        assertThat(execute(ADMIN, new AdminOperation.Proof(2))).isInstanceOf(AdminResult.PlanProof.class);
+        assertThat(execute(ADMIN, new AdminOperation.ReadProof(2))).isInstanceOf(AdminResult.PlanProof.class);
         assertThat(StoredSuccessions.read(key -> Optional.ofNullable(state.get(key))))
                 .hasSize(2)
                 .isEqualTo(registry.successions());
@@ -155,12 +159,12 @@ class RenewalHistoryTest {
         create(Digest.of(Bytes.utf8("older")));
         int entries = state.size();
         assertThat(activate(signer("stranger"))).isEqualTo(Verdict.NOT_APPROVED);
-        renew(RenewalHistory.RETAINED + 10);
-        assertThat(state).hasSize(entries + 2 * (RenewalHistory.RETAINED + 10));
+        renew(RenewalHistory.RETAINED_RENEWALS + 10);
+        assertThat(state).hasSize(entries + 2 * (RenewalHistory.RETAINED_RENEWALS + 10));
 
         assertThat(activate(administrator)).isEqualTo(Verdict.DONE);
         renew(3);
 
-        assertThat(state).hasSize(entries + 2 * RenewalHistory.RETAINED + 1);
+        assertThat(state).hasSize(entries + 2 * RenewalHistory.RETAINED_RENEWALS + 1);
     }
 }

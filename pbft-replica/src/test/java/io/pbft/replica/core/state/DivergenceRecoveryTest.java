@@ -6,7 +6,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Status;
 import io.pbft.replica.core.CoreEvent;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.RestartTest;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests {@link DivergenceRecovery}, which applies if more than f replicas have a different state than the rest. */
 class DivergenceRecoveryTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private int operations;
 
     private void order(int count) {
@@ -96,13 +96,13 @@ class DivergenceRecoveryTest {
         split();
         long free = 4L + world.parameters.window() - 1;
         int refused = 0;
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             ReplicaReport report = node.report();
             if (report.status() == ReplicaReport.Status.NORMAL && !report.primary()) {
-                int before = node.promises(Promise.AgreeTo.class).size();
+                int before = node.promises(Promise.SendPrepare.class).size();
                 int primary = (int) (report.view() % world.n);
                 world.receive(node.id, primary, world.proposal(report.view(), free, Batch.NULL));
-                assertThat(node.promises(Promise.AgreeTo.class)).hasSize(before);
+                assertThat(node.promises(Promise.SendPrepare.class)).hasSize(before);
                 refused++;
             }
         }
@@ -135,7 +135,7 @@ class DivergenceRecoveryTest {
     @Test
     void replicaThatCrashesDuringExtraCheckpointRecovers() {
         splitWithoutThree();
-        world.node(2).promisesToLive = 2;
+        world.node(2).promisesUntilCrash = 2;
         run("", 1);
         waitIntervals(10);
         assertThat(world.node(2).up).isFalse();

@@ -8,7 +8,7 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.PreparedCertificate;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.InvariantViolation;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** Builds inconsistent states from individually legal transitions, and expects the check to reject each. */
 class InvariantsTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
     private final Invariants invariants = new Invariants(state);
     private final Slot slot = state.log.slot(1);
@@ -122,7 +122,7 @@ class InvariantsTest {
                 Digest.ZERO,
                 List.of(),
                 false);
-        Input input = new Input.WallTime(CoreWorld.START_MILLIS);
+        Input input = new Input.WallTime(CoreHarness.START_MILLIS);
         assertThatCode(() -> new Replica(world.config(1), recovered).step(input, new Effects()))
                 .doesNotThrowAnyException();
         assertThatThrownBy(() ->

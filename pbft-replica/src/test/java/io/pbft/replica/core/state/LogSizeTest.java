@@ -11,10 +11,10 @@ import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.execution.Execution;
-import io.pbft.replica.core.monitor.PrimaryWatch;
+import io.pbft.replica.core.monitor.PrimaryMonitor;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -24,11 +24,11 @@ class LogSizeTest {
     private static final ProtocolParameters PARAMETERS = parameters(8, 2 * INTERVAL);
 
     /** An operation whose request counts as exactly the maximum operation size in the log. */
-    private static final String LARGE = "x".repeat(Limits.OPERATION_BYTES_MAX - LogSize.REQUEST_BYTES);
+    private static final String LARGE = "x".repeat(Limits.OPERATION_BYTES_MAX - LogSize.REQUEST_OVERHEAD_BYTES);
 
     private static final int FILL_THE_LOG = (int) (Limits.LOG_BYTES_MAX / Limits.OPERATION_BYTES_MAX);
 
-    private final CoreWorld world = new CoreWorld(4, PARAMETERS);
+    private final CoreHarness world = new CoreHarness(4, PARAMETERS);
 
     private static ProtocolParameters parameters(int pipeline, int window) {
         return new ProtocolParameters(
@@ -41,8 +41,8 @@ class LogSizeTest {
     }
 
     private List<Batch> proposedBy(int id) {
-        return world.node(id).promises(Promise.Propose.class).stream()
-                .map(Promise.Propose::batch)
+        return world.node(id).promises(Promise.SendPrePrepare.class).stream()
+                .map(Promise.SendPrePrepare::batch)
                 .toList();
     }
 
@@ -79,7 +79,7 @@ class LogSizeTest {
         world.tick(5);
         assertThat(proposed()).hasSize(INTERVAL);
         world.nodes.forEach(node -> node.store = true);
-        world.nodes.forEach(world::keepSnapshots);
+        world.nodes.forEach(world::persistSnapshots);
         world.deliver();
         world.tick(5);
         assertThat(world.node(0).executed).hasSize(FILL_THE_LOG + 5);
@@ -91,7 +91,7 @@ class LogSizeTest {
         world.nodes.forEach(node -> node.store = false);
         submit(1, FILL_THE_LOG);
         world.submit(1, 1, "waits", world.all());
-        world.tick(PrimaryWatch.LATE_PATIENCE * timeout);
+        world.tick(PrimaryMonitor.LAGGING_TIMEOUTS * timeout);
         assertThat(world.node(2).report().view()).isZero();
         world.tick(timeout + 1);
         assertThat(world.node(2).report().view()).isOne();
@@ -105,11 +105,12 @@ class LogSizeTest {
         for (int seq = 1; seq <= most + 10; seq++) {
             world.receive(3, 0, world.proposal(0, seq, large));
         }
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(most);
-        assertThat(world.node(3).report().ignored()).containsEntry("PRE-PREPARE beyond what the log may hold", 10L);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(most);
+        assertThat(world.node(3).report().ignoredMessages())
+                .containsEntry("PRE-PREPARE beyond what the log may hold", 10L);
         // A null request is still accepted, because it helps to free the log.
         world.receive(3, 0, world.proposal(0, most + 11, Batch.NULL));
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(most + 1);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(most + 1);
 
         // The batches of the Byzantine primary do not count against the next primary.
         List<Signed<ViewChange>> proof = List.of(
@@ -120,14 +121,14 @@ class LogSizeTest {
         assertThat(world.node(3).report().view()).isEqualTo(1);
         world.receive(3, 1, world.proposal(1, 1, world.batch("small")));
         world.receive(3, 1, world.proposal(1, 2, large));
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(most + 3);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(most + 3);
     }
 
     /** A request uses memory even if its operation is empty. */
     @Test
     void emptyOperationsFillTheLogToo() {
         Batch empty = world.batch("", "", "");
-        assertThat(LogSize.bytes(empty)).isEqualTo(3L * LogSize.REQUEST_BYTES);
+        assertThat(LogSize.bytes(empty)).isEqualTo(3L * LogSize.REQUEST_OVERHEAD_BYTES);
         assertThat(LogSize.bytes(Batch.NULL)).isZero();
     }
 
@@ -144,7 +145,7 @@ class LogSizeTest {
         world.deliver();
         int timeout = world.ticks(PARAMETERS.requestTimeoutMillis());
         int seq = full;
-        for (int halves = 1; halves <= 2 * Execution.ROOM_TIMEOUTS; halves++) {
+        for (int halves = 1; halves <= 2 * Execution.NULL_PROGRESS_TIMEOUTS; halves++) {
             world.receive(3, 0, world.decision(0, ++seq, Batch.NULL));
             world.tick(timeout / 2);
             assertThat(world.node(3).report().view()).isZero();
@@ -167,8 +168,9 @@ class LogSizeTest {
         world.submit(1, 2, "waits", 3);
         world.deliver();
         int timeout = world.ticks(PARAMETERS.requestTimeoutMillis());
-        for (int halves = 1; halves <= 2 * Execution.ROOM_TIMEOUTS; halves++) {
-            world.receive(3, 0, world.decision(0, ++seq, halves == Execution.ROOM_TIMEOUTS ? served : Batch.NULL));
+        for (int halves = 1; halves <= 2 * Execution.NULL_PROGRESS_TIMEOUTS; halves++) {
+            world.receive(
+                    3, 0, world.decision(0, ++seq, halves == Execution.NULL_PROGRESS_TIMEOUTS ? served : Batch.NULL));
             world.tick(timeout / 2);
             assertThat(world.node(3).report().view()).isZero();
         }
@@ -194,7 +196,7 @@ class LogSizeTest {
         for (int seq = 1; seq <= most + 10; seq++) {
             world.receive(3, 1, world.proposal(1, INTERVAL + seq, large));
         }
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(2 * most);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(2 * most);
     }
 
     @Test
@@ -231,16 +233,16 @@ class LogSizeTest {
         world.crash(3);
         world.restart(3);
         world.tick(1);
-        int before = world.node(3).promises(Promise.AgreeTo.class).size();
+        int before = world.node(3).promises(Promise.SendPrepare.class).size();
         world.receive(3, 1, world.proposal(1, 1, large));
         assertThat(world.node(3).report().view()).isEqualTo(1);
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(before + 1);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(before + 1);
     }
 
     @Test
     void proposalsThatAreNotYetDurableCountTowardLimit() {
-        CoreWorld deep = new CoreWorld(4, parameters(2 * INTERVAL, 2 * INTERVAL));
-        CoreWorld.Node primary = deep.node(0);
+        CoreHarness deep = new CoreHarness(4, parameters(2 * INTERVAL, 2 * INTERVAL));
+        CoreHarness.Node primary = deep.node(0);
         // Build up throughput first, because the bytes in flight are limited to the bytes executed recently.
         int before = 3 * FILL_THE_LOG / 4;
         for (int number = 1; number <= before; number++) {
@@ -249,22 +251,22 @@ class LogSizeTest {
         }
         primary.disk = false;
         int clients = 6;
-        int each = 4 * RequestQueue.UNDER_WAY_MAX;
+        int each = 4 * RequestQueue.IN_FLIGHT_MAX;
         for (int number = 1; number <= each; number += 4) {
             for (int client = 0; client < clients; client++) {
-                deep.mail.add(new CoreWorld.Letter(
+                deep.inFlight.add(new CoreHarness.Envelope(
                         NodeId.client(client), 0, deep.request(client, number, LARGE, LARGE, LARGE, LARGE)));
                 deep.deliver();
             }
         }
         deep.tick(1);
-        long bytes = primary.promises(Promise.Propose.class).stream()
+        long bytes = primary.promises(Promise.SendPrePrepare.class).stream()
                 .mapToLong(propose -> LogSize.bytes(propose.batch()))
                 .sum();
         assertThat(bytes).isBetween(Limits.LOG_BYTES_MAX, Limits.LOG_BYTES_MAX + PARAMETERS.batchBytesMax());
         primary.disk = true;
-        while (!primary.unkept.isEmpty()) {
-            deep.keepNext(primary);
+        while (!primary.pendingPromises.isEmpty()) {
+            deep.persistNextPromise(primary);
         }
         deep.tick(5);
         assertThat(primary.executed).hasSize(before + clients * each);
@@ -273,19 +275,19 @@ class LogSizeTest {
 
     @Test
     void noNullRequestsAreOrderedWhileCheckpointIsPending() {
-        CoreWorld wide = new CoreWorld(4, parameters(8, 3 * INTERVAL));
+        CoreHarness wide = new CoreHarness(4, parameters(8, 3 * INTERVAL));
         wide.nodes.forEach(node -> node.store = false);
         for (int number = 1; number <= INTERVAL + 20; number++) {
             wide.submit(0, number, number <= 60 ? "small" : LARGE, 0);
             wide.deliver();
         }
         wide.tick(5);
-        assertThat(wide.node(0).promises(Promise.Propose.class)).hasSize(INTERVAL + 20);
+        assertThat(wide.node(0).promises(Promise.SendPrePrepare.class)).hasSize(INTERVAL + 20);
         wide.submit(1, 1, "later", 0);
         wide.tick(5);
-        assertThat(wide.node(0).promises(Promise.Propose.class)).hasSize(INTERVAL + 20);
+        assertThat(wide.node(0).promises(Promise.SendPrePrepare.class)).hasSize(INTERVAL + 20);
         wide.nodes.forEach(node -> node.store = true);
-        wide.nodes.forEach(wide::keepSnapshots);
+        wide.nodes.forEach(wide::persistSnapshots);
         wide.tick(5);
         assertThat(wide.node(3).executed).hasSize(INTERVAL + 21);
     }

@@ -10,7 +10,7 @@ import io.pbft.protocol.message.CommitCertificate;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effects;
 import io.pbft.replica.core.InvariantViolation;
 import io.pbft.replica.core.Recovered;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks that the transitions of {@link ReplicaState}, {@link MessageLog} and {@link Slot} reject illegal calls. */
 class ReplicaStateTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
     private final Effects out = new Effects();
     private final CheckpointCertificate checkpoint =

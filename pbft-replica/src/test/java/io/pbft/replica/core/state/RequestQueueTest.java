@@ -7,7 +7,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.replicated.ClientTable;
 import java.util.Collections;
 import java.util.List;
@@ -17,23 +17,24 @@ import org.junit.jupiter.api.Test;
 class RequestQueueTest {
     private static final int MANY = 10_000;
 
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final RequestQueue queue = new RequestQueue();
-    private final ClientTable table = new ClientTable(CoreWorld.PARAMETERS, 4);
+    private final ClientTable table = new ClientTable(CoreHarness.PARAMETERS, 4);
 
     private Signed<Request> request(int client, long number) {
         return world.request(client, number, "op");
     }
 
     private List<String> take(int operationsMax) {
-        return queue.take(operationsMax, 1 << 20, table).stream()
-                .map(r -> r.statement().client() + "/" + r.statement().first())
+        return queue.takeBatch(operationsMax, 1 << 20, table).stream()
+                .map(r -> r.statement().client() + "/" + r.statement().firstNumber())
                 .toList();
     }
 
     private void execute(Request request) {
-        for (ClientTable.Planned planned : table.admit(1, CoreWorld.START_MILLIS, request)) {
-            table.executed(planned, new ClientTable.Cached(1, 1, request.digest(), Outcome.EXECUTED, Bytes.EMPTY));
+        for (ClientTable.PlannedOperation planned : table.admit(1, CoreHarness.START_MILLIS, request)) {
+            table.cacheReply(
+                    planned, new ClientTable.CachedReply(1, 1, request.digest(), Outcome.EXECUTED, Bytes.EMPTY));
         }
     }
 
@@ -57,41 +58,41 @@ class RequestQueueTest {
         queue.offer(request(1, 2), 0);
         queue.offer(request(1, 3), 2, 0);
         queue.offer(request(2, 1), 0);
-        assertThat(queue.broughtBy(1)).isEqualTo(2);
-        queue.executed(request(1, 1).statement(), 0);
-        assertThat(queue.broughtBy(1)).isEqualTo(1);
-        assertThat(queue.broughtBy(3)).isZero();
+        assertThat(queue.directRequestCount(1)).isEqualTo(2);
+        queue.onExecuted(request(1, 1).statement(), 0);
+        assertThat(queue.directRequestCount(1)).isEqualTo(1);
+        assertThat(queue.directRequestCount(3)).isZero();
     }
 
     @Test
     void fullQuotaOfOneClientDoesNotAffectAnother() {
         int taken = 0;
         for (int i = 1; i <= MANY; i++) {
-            taken += queue.offer(request(1, i), 0) == RequestQueue.Offer.TAKEN ? 1 : 0;
+            taken += queue.offer(request(1, i), 0) == RequestQueue.OfferResult.ADDED ? 1 : 0;
         }
         assertThat(taken).isEqualTo(RequestQueue.CLIENT_REQUESTS_MAX);
-        assertThat(queue.offer(request(2, 1), 0)).isEqualTo(RequestQueue.Offer.TAKEN);
-        assertThat(queue.offer(request(1, 1), 0)).isEqualTo(RequestQueue.Offer.KNOWN);
+        assertThat(queue.offer(request(2, 1), 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
+        assertThat(queue.offer(request(1, 1), 0)).isEqualTo(RequestQueue.OfferResult.DUPLICATE);
         assertThat(take(2)).containsExactly("1/1", "2/1");
     }
 
     @Test
     void requestsInFlightAreLimitedWhileOtherClientsAreActive() {
-        int most = RequestQueue.UNDER_WAY_MAX;
+        int most = RequestQueue.IN_FLIGHT_MAX;
         for (int i = 1; i <= 3 * most; i++) {
             queue.offer(request(1, i), 0);
         }
         queue.offer(request(2, 1), 0);
-        assertThat(queue.ready().operations()).isEqualTo(most + 1);
+        assertThat(queue.eligibleWork().operations()).isEqualTo(most + 1);
         assertThat(take(MANY)).hasSize(most + 1).contains("2/1", "1/" + most);
-        assertThat(queue.ready()).isEqualTo(new RequestQueue.Ready(0, 0));
+        assertThat(queue.eligibleWork()).isEqualTo(new RequestQueue.EligibleWork(0, 0));
         assertThat(take(MANY)).isEmpty();
-        queue.executed(request(1, 1).statement(), 1);
-        queue.executed(request(2, 1).statement(), 1);
-        assertThat(queue.ready().operations()).isEqualTo(1);
+        queue.onExecuted(request(1, 1).statement(), 1);
+        queue.onExecuted(request(2, 1).statement(), 1);
+        assertThat(queue.eligibleWork().operations()).isEqualTo(1);
         assertThat(take(MANY)).containsExactly("1/" + (most + 1));
-        queue.viewBegins(2);
-        assertThat(queue.ready().operations()).isEqualTo(most);
+        queue.onViewStarted(2);
+        assertThat(queue.eligibleWork().operations()).isEqualTo(most);
         // A client that recently sent a request still counts as active.
         queue.offer(request(1, MANY), RequestQueue.ACTIVE_TICKS - 1);
         assertThat(take(MANY)).hasSize(most);
@@ -104,7 +105,7 @@ class RequestQueueTest {
         for (int i = 1; i <= 1_000; i++) {
             queue.offer(request(1, i), 0);
         }
-        assertThat(queue.ready().operations()).isEqualTo(1_000);
+        assertThat(queue.eligibleWork().operations()).isEqualTo(1_000);
         assertThat(take(1_000)).hasSize(1_000);
     }
 
@@ -114,16 +115,16 @@ class RequestQueueTest {
         int taken = 0;
         Request last = null;
         for (int i = 0; i < 32; i++) {
-            Request request = new Request(1, CoreWorld.EPOCH, 1, 1 + 4L * i, -1, large);
-            if (queue.offer(world.request(request), 0) == RequestQueue.Offer.TAKEN) {
+            Request request = new Request(1, CoreHarness.EPOCH, 1, 1 + 4L * i, -1, large);
+            if (queue.offer(world.request(request), 0) == RequestQueue.OfferResult.ADDED) {
                 taken++;
                 last = request;
             }
         }
         assertThat(taken).isEqualTo(15);
-        queue.executed(last, 1);
-        Request next = new Request(1, CoreWorld.EPOCH, 1, 1_000, -1, large);
-        assertThat(queue.offer(world.request(next), 0)).isEqualTo(RequestQueue.Offer.TAKEN);
+        queue.onExecuted(last, 1);
+        Request next = new Request(1, CoreHarness.EPOCH, 1, 1_000, -1, large);
+        assertThat(queue.offer(world.request(next), 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
     }
 
     @Test
@@ -151,24 +152,24 @@ class RequestQueueTest {
         queue.offer(request(1, 1), 0);
         queue.offer(request(2, 1), 0);
         assertThat(take(10)).hasSize(2);
-        queue.viewBegins(5);
-        queue.proposed(request(1, 1).statement());
-        assertThat(queue.unproposed()).containsExactly(request(2, 1));
+        queue.onViewStarted(5);
+        queue.onProposed(request(1, 1).statement());
+        assertThat(queue.unproposedRequests()).containsExactly(request(2, 1));
         assertThat(take(10)).containsExactly("2/1");
     }
 
     @Test
     void clientIsStarvedIfLaterRequestExecutesDuringLongWait() {
         queue.offer(request(1, 1), 0);
-        assertThat(queue.passedOver(1_000, 10, table))
+        assertThat(queue.hasStarvedClient(1_000, 10, table))
                 .as("nothing else is executed either")
                 .isFalse();
         queue.offer(request(2, 1), 1);
-        queue.executed(request(2, 1).statement(), 2);
-        assertThat(queue.passedOver(9, 10, table)).as("not yet").isFalse();
-        assertThat(queue.passedOver(10, 10, table)).isTrue();
-        queue.viewBegins(10);
-        assertThat(queue.passedOver(100, 10, table))
+        queue.onExecuted(request(2, 1).statement(), 2);
+        assertThat(queue.hasStarvedClient(9, 10, table)).as("not yet").isFalse();
+        assertThat(queue.hasStarvedClient(10, 10, table)).isTrue();
+        queue.onViewStarted(10);
+        assertThat(queue.hasStarvedClient(100, 10, table))
                 .as("the new primary has done nothing yet")
                 .isFalse();
     }
@@ -176,20 +177,20 @@ class RequestQueueTest {
     @Test
     void executedRequestThatWasNeverQueuedCountsAsLater() {
         queue.offer(request(1, 1), 0);
-        queue.executed(request(2, 1).statement(), 5);
-        assertThat(queue.passedOver(10, 10, table)).isTrue();
+        queue.onExecuted(request(2, 1).statement(), 5);
+        assertThat(queue.hasStarvedClient(10, 10, table)).isTrue();
     }
 
     @Test
     void servedOrSettledClientIsNotStarved() {
         queue.offer(request(1, 1), 0);
         queue.offer(request(1, 2), 0);
-        queue.executed(request(2, 1).statement(), 1);
-        queue.executed(request(1, 2).statement(), 8);
-        assertThat(queue.passedOver(12, 10, table)).as("served at 8").isFalse();
-        assertThat(queue.passedOver(18, 10, table)).isTrue();
+        queue.onExecuted(request(2, 1).statement(), 1);
+        queue.onExecuted(request(1, 2).statement(), 8);
+        assertThat(queue.hasStarvedClient(12, 10, table)).as("served at 8").isFalse();
+        assertThat(queue.hasStarvedClient(18, 10, table)).isTrue();
         execute(request(1, 1).statement());
-        assertThat(queue.passedOver(18, 10, table)).isFalse();
+        assertThat(queue.hasStarvedClient(18, 10, table)).isFalse();
         assertThat(queue.isEmpty()).isTrue();
     }
 
@@ -199,10 +200,10 @@ class RequestQueueTest {
         queue.offer(request(1, 2), 0);
         queue.offer(request(2, 1), 3);
         queue.offer(request(3, 1), 0);
-        queue.proposed(request(3, 1).statement());
-        assertThat(queue.overdue(5, 5, 10)).containsExactly(request(1, 1));
-        assertThat(queue.overdue(8, 5, 10)).containsExactly(request(1, 1), request(2, 1));
-        assertThat(queue.overdue(8, 5, 1)).hasSize(1);
+        queue.onProposed(request(3, 1).statement());
+        assertThat(queue.overdueRequests(5, 5, 10)).containsExactly(request(1, 1));
+        assertThat(queue.overdueRequests(8, 5, 10)).containsExactly(request(1, 1), request(2, 1));
+        assertThat(queue.overdueRequests(8, 5, 1)).hasSize(1);
     }
 
     @Test
@@ -214,7 +215,7 @@ class RequestQueueTest {
         for (int client = 0; client < greedy; client++) {
             taken = 0;
             for (int i = 1; i <= each; i++) {
-                taken += queue.offer(world.request(client, i, large), 0) == RequestQueue.Offer.TAKEN ? 1 : 0;
+                taken += queue.offer(world.request(client, i, large), 0) == RequestQueue.OfferResult.ADDED ? 1 : 0;
             }
         }
         // The queue is full when the last client starts, so its share comes from evicting the earlier clients'
@@ -223,13 +224,13 @@ class RequestQueueTest {
         assertThat((long) taken).isBetween(share - 1, share + 1);
         // Proposed requests cannot be evicted.
         int waits = queue.size();
-        queue.all().forEach(request -> queue.proposed(request.statement()));
+        queue.all().forEach(request -> queue.onProposed(request.statement()));
         Signed<Request> late = world.request(greedy, 1, large);
-        assertThat(queue.offer(late, 0)).isEqualTo(RequestQueue.Offer.REFUSED);
-        assertThat(queue.passedOver(MANY, 1, table)).isFalse();
-        assertThat(queue.overdue(MANY, 1, MANY)).isEmpty();
-        queue.viewBegins(0);
-        assertThat(queue.offer(late, 0)).isEqualTo(RequestQueue.Offer.TAKEN);
+        assertThat(queue.offer(late, 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
+        assertThat(queue.hasStarvedClient(MANY, 1, table)).isFalse();
+        assertThat(queue.overdueRequests(MANY, 1, MANY)).isEmpty();
+        queue.onViewStarted(0);
+        assertThat(queue.offer(late, 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
         assertThat(queue.size()).isEqualTo(waits);
     }
 
@@ -237,19 +238,20 @@ class RequestQueueTest {
     void forwardedRequestsGetFairShareOfClientQuota() {
         int max = RequestQueue.CLIENT_REQUESTS_MAX;
         for (int i = 1; i <= max; i++) {
-            assertThat(queue.offer(request(1, i), 0)).isEqualTo(RequestQueue.Offer.TAKEN);
+            assertThat(queue.offer(request(1, i), 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
         }
-        assertThat(queue.offer(request(1, max + 1), 0)).isEqualTo(RequestQueue.Offer.REFUSED);
+        assertThat(queue.offer(request(1, max + 1), 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
         for (int i = 1; i <= max; i++) {
             int passedOn = 2 * max + i;
-            RequestQueue.Offer fair = i <= max / 2 ? RequestQueue.Offer.TAKEN : RequestQueue.Offer.REFUSED;
+            RequestQueue.OfferResult fair =
+                    i <= max / 2 ? RequestQueue.OfferResult.ADDED : RequestQueue.OfferResult.REJECTED;
             assertThat(queue.offer(request(1, passedOn), 2, 0)).as("%d", i).isEqualTo(fair);
         }
         // The newest requests of the source with the most requests are evicted, whichever source that is.
         assertThat(queue.size()).isEqualTo(max);
-        assertThat(queue.offer(request(1, max), 0)).isEqualTo(RequestQueue.Offer.REFUSED);
-        assertThat(queue.offer(request(1, 5L * max), 3, 0)).isEqualTo(RequestQueue.Offer.TAKEN);
-        assertThat(queue.offer(request(1, 1), 3, 0)).isEqualTo(RequestQueue.Offer.KNOWN);
+        assertThat(queue.offer(request(1, max), 0)).isEqualTo(RequestQueue.OfferResult.REJECTED);
+        assertThat(queue.offer(request(1, 5L * max), 3, 0)).isEqualTo(RequestQueue.OfferResult.ADDED);
+        assertThat(queue.offer(request(1, 1), 3, 0)).isEqualTo(RequestQueue.OfferResult.DUPLICATE);
         assertThat(queue.size()).isEqualTo(max);
     }
 }

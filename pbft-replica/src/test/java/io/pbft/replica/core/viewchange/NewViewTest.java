@@ -19,7 +19,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.CoreEvent;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.NewViewPlan;
 import io.pbft.replica.core.Promise;
@@ -34,10 +34,10 @@ import org.junit.jupiter.api.Test;
 class NewViewTest {
     private static final CheckpointCertificate START = CheckpointCertificate.GENESIS;
 
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private final Batch batch = world.batch("carried");
 
-    private static boolean carries(CoreWorld.Letter letter, Class<? extends Statement> kind) {
+    private static boolean carries(CoreHarness.Envelope letter, Class<? extends Statement> kind) {
         return letter.message() instanceof Signed<?> signed && kind.isInstance(signed.statement());
     }
 
@@ -106,7 +106,7 @@ class NewViewTest {
                 world.newView(1, v, 1, batch.digest(), NewViewPlan.NULL_DIGEST),
                 world.newView(1, v, 1, batch.digest(), other));
         for (Signed<NewView> newView : wrong) {
-            CoreWorld fresh = new CoreWorld(4);
+            CoreHarness fresh = new CoreHarness(4);
             fresh.receive(3, 0, fresh.proposal(0, 1, batch));
             fresh.receive(3, 1, newView);
             assertThat(fresh.node(3).report().view()).isEqualTo(2);
@@ -126,7 +126,7 @@ class NewViewTest {
         world.receive(3, 1, world.newView(1, preparedAtOne(), 1, batch.digest()));
         assertThat(world.node(3).report().view()).isEqualTo(2);
         assertThat(world.node(3).promises(Promise.EnterView.class)).isEmpty();
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(1);
     }
 
     @Test
@@ -142,11 +142,12 @@ class NewViewTest {
                 List.of(world.viewChange(1, 1, START), world.viewChange(2, 1, START), world.viewChange(3, 1, START));
 
         world.receive(3, 1, first);
-        assertThat(world.node(3).effects(Effect.Accuse.class)).isEmpty();
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class)).isEmpty();
         Signed<NewView> second = world.newView(1, others, 1);
         world.receive(3, 1, second);
 
-        assertThat(world.node(3).effects(Effect.Accuse.class)).containsExactly(new Effect.Accuse(first, second));
+        assertThat(world.node(3).effects(Effect.StoreEvidence.class))
+                .containsExactly(new Effect.StoreEvidence(first, second));
         assertThat(world.node(3).promises(Promise.EnterView.class)).hasSize(1);
         assertThat(world.node(3).report().view()).isEqualTo(1);
     }
@@ -182,7 +183,7 @@ class NewViewTest {
 
     @Test
     void batchFetchContinuesWithoutWaitingForTicks() {
-        CoreWorld wide = new CoreWorld(
+        CoreHarness wide = new CoreHarness(
                 4,
                 new ProtocolParameters(
                         100, 200, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20));
@@ -203,7 +204,7 @@ class NewViewTest {
         wide.receive(3, 1, wide.newView(1, v, 1, digests.toArray(Digest[]::new)));
         int questions = 0;
         for (int next = 0; next < wide.sent.size(); next++) {
-            CoreWorld.Letter letter = wide.sent.get(next);
+            CoreHarness.Envelope letter = wide.sent.get(next);
             if (letter.message() instanceof BatchFetch fetch && letter.to() == 0) {
                 questions++;
                 for (Digest digest : fetch.digests()) {
@@ -233,10 +234,11 @@ class NewViewTest {
         world.receive(1, 0, preparedAtOne().get(0));
         world.receive(1, 2, preparedAtOne().get(2));
         assertThat(world.node(1).report().view()).isEqualTo(1);
-        assertThat(world.node(1).promises(Promise.LeadView.class)).isEmpty();
+        assertThat(world.node(1).promises(Promise.SendNewView.class)).isEmpty();
         world.receive(1, 0, new BatchBody(batch));
-        assertThat(world.node(1).promises(Promise.LeadView.class)).hasSize(1);
-        Promise.LeadView lead = world.node(1).promises(Promise.LeadView.class).get(0);
+        assertThat(world.node(1).promises(Promise.SendNewView.class)).hasSize(1);
+        Promise.SendNewView lead =
+                world.node(1).promises(Promise.SendNewView.class).get(0);
         assertThat(lead.batches()).containsExactly(batch);
         assertThat(lead.proposals().get(0).digest()).isEqualTo(batch.digest());
         assertThat(world.node(1).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
@@ -265,8 +267,8 @@ class NewViewTest {
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
         world.receive(3, 2, world.prepare(2, 0, 1, batch));
         world.receive(3, 0, world.proposal(0, 2, world.batch("next")));
-        assertThat(world.node(3).promises(Promise.AgreeTo.class)).hasSize(1);
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).isEmpty();
+        assertThat(world.node(3).promises(Promise.SendPrepare.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).isEmpty();
     }
 
     @Test
@@ -290,7 +292,7 @@ class NewViewTest {
 
     @Test
     void requestsAreEitherCarriedOverOrRequeued() {
-        CoreWorld world = new CoreWorld(4, CoreWorld.oneByOne());
+        CoreHarness world = new CoreHarness(4, CoreHarness.unbatchedParameters());
         // "a" prepares at 1, "b" is proposed at 2 and reaches only replica 1, and "c" is never proposed.
         world.link = letter -> !carries(letter, Commit.class)
                 && !(letter.message() instanceof Proposal p
@@ -310,8 +312,8 @@ class NewViewTest {
                     .containsExactlyInAnyOrder("a", "b", "c")
                     .startsWith("a");
         }
-        List<Batch> proposed = world.node(1).promises(Promise.Propose.class).stream()
-                .map(Promise.Propose::batch)
+        List<Batch> proposed = world.node(1).promises(Promise.SendPrePrepare.class).stream()
+                .map(Promise.SendPrePrepare::batch)
                 .toList();
         assertThat(proposed.stream()
                         .flatMap(b -> b.requests().stream())
@@ -328,7 +330,7 @@ class NewViewTest {
             world.receive(id, 0, world.proposal(0, 2, batch));
         }
         world.crash(0);
-        world.mail.clear();
+        world.inFlight.clear();
         world.receive(1, 0, world.viewChange(0, 1, START, world.preparedCertificate(0, 2, batch)));
         world.receive(1, 2, world.viewChange(2, 1, START));
         world.deliver();
@@ -343,7 +345,7 @@ class NewViewTest {
         world.link = letter -> letter.from().isClient();
         world.receive(3, 0, world.proposal(0, 1, batch));
         world.receive(3, 1, world.prepare(1, 0, 1, batch));
-        assertThat(world.node(3).promises(Promise.CommitTo.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendCommit.class)).hasSize(1);
         Batch second = world.batch("second");
         world.receive(3, 0, world.proposal(0, 2, second));
         List<Signed<ViewChange>> v = List.of(
@@ -384,22 +386,22 @@ class NewViewTest {
     @DisplayName("A rejected request that is resent gets a new batch, although its old batch is carried over")
     void resentRequestIsNotMatchedToExecutedCarriedOverBatch() {
         Signed<Request> refused = world.request(
-                new Request(0, CoreWorld.EPOCH, 1, 1L << 40, -1, List.of(Bytes.utf8("beyond any window"))));
+                new Request(0, CoreHarness.EPOCH, 1, 1L << 40, -1, List.of(Bytes.utf8("beyond any window"))));
         for (int id : world.all()) {
-            world.mail.add(new CoreWorld.Letter(NodeId.client(0), id, refused));
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), id, refused));
         }
         world.deliver();
         world.crash(0);
         for (int id = 1; id < 4; id++) {
-            world.mail.add(new CoreWorld.Letter(NodeId.client(0), id, refused));
+            world.inFlight.add(new CoreHarness.Envelope(NodeId.client(0), id, refused));
         }
         world.deliver();
         world.tick(requestTicks() + 2);
         for (int id = 1; id < 4; id++) {
             assertThat(world.node(id).report().view()).isEqualTo(1);
             assertThat(world.node(id).report().lastExecuted()).isEqualTo(2);
-            assertThat(world.node(id).effects(Effect.Reply.class)).hasSize(2);
-            assertThat(world.node(id).report().queued()).isZero();
+            assertThat(world.node(id).effects(Effect.SendReplies.class)).hasSize(2);
+            assertThat(world.node(id).report().queuedRequests()).isZero();
         }
     }
 }

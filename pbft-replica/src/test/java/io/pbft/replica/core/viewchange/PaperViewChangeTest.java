@@ -8,7 +8,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
 import java.util.List;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests each rule of the view change (OSDI'99, section 4.4; TOCS'02, section 2.3.5). */
 class PaperViewChangeTest {
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
 
     private void order(int first, int last) {
         for (int number = first; number <= last; number++) {
@@ -34,7 +34,7 @@ class PaperViewChangeTest {
     }
 
     private ViewChange viewChangeOf(int replica) {
-        return world.node(replica).promises(Promise.LeaveView.class).get(0).viewChange();
+        return world.node(replica).promises(Promise.SendViewChange.class).get(0).viewChange();
     }
 
     @Test
@@ -63,7 +63,7 @@ class PaperViewChangeTest {
         order(7, 7);
         world.link = letter -> true;
         world.crash(0);
-        world.mail.clear();
+        world.inFlight.clear();
         thePrimaryLeavesUnheard();
         assertThat(viewChangeOf(2).prepared())
                 .extracting(PreparedCertificate::seq)
@@ -72,7 +72,7 @@ class PaperViewChangeTest {
 
     /** Delivers only VIEW-CHANGEs, so that nothing prepares late. */
     private void thePrimaryLeavesUnheard() {
-        world.link = letter -> CoreWorld.carries(letter, ViewChange.class);
+        world.link = letter -> CoreHarness.carries(letter, ViewChange.class);
         world.tick(world.ticks(world.parameters.requestTimeoutMillis()) + 2);
     }
 
@@ -87,7 +87,7 @@ class PaperViewChangeTest {
                 .extracting(proposal -> proposal.statement().seq())
                 .containsExactly(5L, 6L);
         for (int replica = 1; replica < 4; replica++) {
-            CoreWorld.Node node = world.node(replica);
+            CoreHarness.Node node = world.node(replica);
             assertThat(node.commits)
                     .filteredOn(vote -> vote.statement().view() == 1)
                     .extracting(vote -> vote.statement().seq())
@@ -101,7 +101,7 @@ class PaperViewChangeTest {
     void newRequestsFollowCarriedOverBatches() {
         order(1, 6);
         thePrimaryDies();
-        assertThat(world.node(1).promises(Promise.Propose.class))
+        assertThat(world.node(1).promises(Promise.SendPrePrepare.class))
                 .extracting(propose -> propose.prePrepare().seq())
                 .containsExactly(7L);
     }
@@ -113,13 +113,14 @@ class PaperViewChangeTest {
         CheckpointCertificate start = CheckpointCertificate.GENESIS;
         world.receive(1, 3, world.viewChange(3, 2, start));
         world.receive(1, 2, world.viewChange(2, 1, start));
-        assertThat(world.node(1).promises(Promise.LeaveView.class)).hasSize(1);
-        assertThat(world.node(1).promises(Promise.LeadView.class))
+        assertThat(world.node(1).promises(Promise.SendViewChange.class)).hasSize(1);
+        assertThat(world.node(1).promises(Promise.SendNewView.class))
                 .as("the third VIEW-CHANGE is for a later view")
                 .isEmpty();
         world.node(1).disk = false;
         world.receive(1, 0, world.viewChange(0, 1, start));
-        Promise.LeadView lead = world.node(1).promises(Promise.LeadView.class).get(0);
+        Promise.SendNewView lead =
+                world.node(1).promises(Promise.SendNewView.class).get(0);
         assertThat(lead.viewChanges())
                 .extracting(vote -> vote.statement().replica())
                 .containsExactly(0, 1, 2);
@@ -127,7 +128,7 @@ class PaperViewChangeTest {
                 .as("in the view once the NEW-VIEW is durable")
                 .isEqualTo(ReplicaReport.Status.VIEW_CHANGE);
         world.node(1).disk = true;
-        world.keepNext(world.node(1));
+        world.persistNextPromise(world.node(1));
         assertThat(world.node(1).report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
     }
 

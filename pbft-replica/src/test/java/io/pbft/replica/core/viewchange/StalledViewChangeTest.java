@@ -6,7 +6,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.ReplicaReport;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -19,11 +19,11 @@ class StalledViewChangeTest {
      */
     @Test
     void replicasFollowPeerThatTimedOutFirst() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.crash(0);
         world.link = letter -> !letter.from().equals(NodeId.replica(3));
         world.submit(0, 1, "a", 1, 2, 3);
-        world.mail.add(new CoreWorld.Letter(
+        world.inFlight.add(new CoreHarness.Envelope(
                 NodeId.replica(0), 3, world.signed(0, new ViewChange(1, CheckpointCertificate.GENESIS, List.of(), 0))));
         int patience = world.ticks(world.parameters.requestTimeoutMillis());
         int wait = world.ticks(world.parameters.viewChangeTimeoutMillis());
@@ -45,7 +45,7 @@ class StalledViewChangeTest {
      */
     @Test
     void laggingReplicaDoesNotSuspectPrimary() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.link = letter -> letter.to() != 3 || letter.from().isClient() || letter.message() instanceof Status;
         int patience = world.ticks(world.parameters.requestTimeoutMillis());
         for (int number = 1; number <= 3; number++) {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.protocol.MessageType;
 import io.pbft.replica.core.CoreEvent;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import org.junit.jupiter.api.Test;
@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class StoppingPrimaryTest {
     @Test
     void stoppingPrimaryHandsOverViewAndPendingRequests() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.submit(0, 1, "a", world.all());
         world.deliver();
         // Only the primary has this request, and its proposal is lost.
@@ -24,9 +24,9 @@ class StoppingPrimaryTest {
         world.submit(0, 2, "b", 0);
         world.deliver();
         world.link = letter -> true;
-        world.step(0, new Input.Stopping());
+        world.step(0, new Input.ShutdownRequested());
         world.deliver();
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             assertThat(node.report().status()).isEqualTo(ReplicaReport.Status.NORMAL);
             assertThat(node.report().view()).isEqualTo(1);
             assertThat(node.notes(CoreEvent.REQUEST_TIMED_OUT)).isEmpty();
@@ -40,8 +40,8 @@ class StoppingPrimaryTest {
 
     @Test
     void stoppingBackupCausesNoViewChange() {
-        CoreWorld world = new CoreWorld(4);
-        world.step(2, new Input.Stopping());
+        CoreHarness world = new CoreHarness(4);
+        world.step(2, new Input.ShutdownRequested());
         world.deliver();
         assertThat(world.nodes)
                 .allSatisfy(node -> assertThat(node.report().view()).isZero());
@@ -49,8 +49,8 @@ class StoppingPrimaryTest {
 
     @Test
     void primaryThatKeepsRunningVotesInNextView() {
-        CoreWorld world = new CoreWorld(4);
-        world.step(0, new Input.Stopping());
+        CoreHarness world = new CoreHarness(4);
+        world.step(0, new Input.ShutdownRequested());
         world.deliver();
         world.crash(3);
         world.submit(0, 1, "a", 0, 1, 2);

@@ -8,11 +8,11 @@ import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.replica.core.CoreEvent;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
-import io.pbft.replica.core.monitor.PrimaryWatch;
+import io.pbft.replica.core.monitor.PrimaryMonitor;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -22,19 +22,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests when a replica leaves a view and which view it requests (OSDI'99, section 4.5.2; TOCS'02, section 2.3.5). */
 class ViewChangeTimersTest {
-    private static int ticks(CoreWorld world, int millis) {
+    private static int ticks(CoreHarness world, int millis) {
         return world.ticks(millis);
     }
 
-    private static int request(CoreWorld world) {
+    private static int request(CoreHarness world) {
         return ticks(world, world.parameters.requestTimeoutMillis());
     }
 
-    private static boolean carries(CoreWorld.Letter letter, Class<? extends Statement> kind) {
+    private static boolean carries(CoreHarness.Envelope letter, Class<? extends Statement> kind) {
         return letter.message() instanceof Signed<?> signed && kind.isInstance(signed.statement());
     }
 
-    private static void ticks(CoreWorld world, int replica, int times) {
+    private static void ticks(CoreHarness world, int replica, int times) {
         for (int i = 0; i < times; i++) {
             world.step(replica, new Input.Tick(world.wallMillis()));
         }
@@ -42,7 +42,7 @@ class ViewChangeTimersTest {
 
     @Test
     void requestTimerRunsOnlyWhileRequestIsWaiting() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.tick(5 * request(world));
         assertThat(world.node(1).report().view()).as("idle").isZero();
         world.submit(0, 1, "a", 1);
@@ -57,7 +57,7 @@ class ViewChangeTimersTest {
 
     @Test
     void executionRestartsRequestTimer() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.submit(1, 1, "waits", 1);
         world.link = letter -> !(letter.to() == 0
                 && letter.message() instanceof Signed<?> s
@@ -70,14 +70,14 @@ class ViewChangeTimersTest {
             world.deliver();
         }
         assertThat(world.node(1).report().view()).isZero();
-        assertThat(world.node(1).report().queued()).isEqualTo(1);
+        assertThat(world.node(1).report().queuedRequests()).isEqualTo(1);
         world.tick(request(world) + 1);
-        assertThat(world.node(1).promises(Promise.LeaveView.class)).isNotEmpty();
+        assertThat(world.node(1).promises(Promise.SendViewChange.class)).isNotEmpty();
     }
 
     @Test
     void newViewTimerDoesNotStartWithoutQuorum() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.submit(0, 1, "a", 1);
         world.link = letter -> letter.from().isClient();
         world.deliver();
@@ -85,12 +85,12 @@ class ViewChangeTimersTest {
         assertThat(world.node(1).report().view()).isEqualTo(1);
         ticks(world, 1, 50 * request(world));
         assertThat(world.node(1).report().view()).isEqualTo(1);
-        assertThat(world.node(1).promises(Promise.LeaveView.class)).hasSize(1);
+        assertThat(world.node(1).promises(Promise.SendViewChange.class)).hasSize(1);
     }
 
     @Test
     void quorumForThisOrLaterViewStartsTimer() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.crash(0);
         // Replica 3's VIEW-CHANGE for view 1 is lost. It receives its peers' messages, times out and moves to view 2.
         world.link = letter -> letter.from().isClient() || letter.from().index() != 3;
@@ -109,7 +109,7 @@ class ViewChangeTimersTest {
     }
 
     /** Returns the ticks that replica {@code id} spends in each view while no view starts successfully. */
-    private static List<Integer> waits(CoreWorld world, int id, int failures) {
+    private static List<Integer> waits(CoreHarness world, int id, int failures) {
         List<Integer> waits = new ArrayList<>();
         int since = 0;
         long view = world.node(id).report().view();
@@ -127,7 +127,7 @@ class ViewChangeTimersTest {
 
     @Test
     void newViewTimeoutDoublesUpToLimitAndResetsOnProgress() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.link = letter -> !carries(letter, NewView.class);
         world.node(1).disk = true;
         // All NEW-VIEWs are lost, so each primary enters its view alone and the backups move on.
@@ -163,7 +163,7 @@ class ViewChangeTimersTest {
                 .report()
                 .view();
         world.tick(request(world) + 2);
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             if (node.up) {
                 assertThat(node.report().view()).isGreaterThan(view);
             }
@@ -173,19 +173,19 @@ class ViewChangeTimersTest {
     @Test
     @DisplayName("A replica joins the smallest later view once f + 1 peers request later views")
     void weakQuorumIsJoinedAtTheSmallestView() {
-        CoreWorld world = new CoreWorld(7);
+        CoreHarness world = new CoreHarness(7);
         for (int sender = 4; sender < 6; sender++) {
             world.receive(3, sender, world.viewChange(sender, sender, CheckpointCertificate.GENESIS));
         }
         assertThat(world.node(3).report().view()).as("f are not enough").isZero();
         world.receive(3, 6, world.viewChange(6, 9, CheckpointCertificate.GENESIS));
         assertThat(world.node(3).report().view()).isEqualTo(4);
-        assertThat(world.node(3).promises(Promise.LeaveView.class)).hasSize(1);
+        assertThat(world.node(3).promises(Promise.SendViewChange.class)).hasSize(1);
     }
 
     @Test
     void manyViewChangesFromOneReplicaCountOnce() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         for (int view = 1; view < 20; view++) {
             world.receive(1, 3, world.viewChange(3, view, CheckpointCertificate.GENESIS));
         }
@@ -194,7 +194,7 @@ class ViewChangeTimersTest {
 
     @Test
     void lostViewChangeAndNewViewAreResent() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.crash(0);
         world.submit(0, 1, "a", 1, 2, 3);
         world.link = letter -> letter.from().isClient() || !carries(letter, ViewChange.class);
@@ -216,7 +216,7 @@ class ViewChangeTimersTest {
     @ParameterizedTest
     @ValueSource(ints = {7, 10, 13})
     void faultyConsecutivePrimariesAreReplaced(int n) {
-        CoreWorld world = new CoreWorld(n);
+        CoreHarness world = new CoreHarness(n);
         int f = new io.pbft.protocol.Quorum(n).faulty();
         world.submit(0, 1, "a", 0);
         world.deliver();
@@ -241,7 +241,7 @@ class ViewChangeTimersTest {
 
     @Test
     void longProcessPauseCausesNoViewChange() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         world.submit(0, 1, "a", 0);
         world.link = letter -> letter.to() != 3;
         world.deliver();
@@ -255,10 +255,10 @@ class ViewChangeTimersTest {
     @Test
     @DisplayName("A closed connection shortens the timeout, but causes no view change while requests execute")
     void disconnectedPrimaryGetsShorterTimeout() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         int early = ticks(world, world.parameters.disconnectedTimeoutMillis());
         for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.Connection(0, false));
+            world.step(id, new Input.ConnectionChanged(0, false));
         }
         // One request stays queued throughout, while other requests are executed.
         world.link = letter -> letter.to() != 0
@@ -288,11 +288,11 @@ class ViewChangeTimersTest {
         assertThat(world.node(1).executed).endsWith("b");
     }
 
-    private static CoreWorld withoutItsPrimary() {
-        CoreWorld world = new CoreWorld(4);
+    private static CoreHarness withoutItsPrimary() {
+        CoreHarness world = new CoreHarness(4);
         world.crash(0);
         for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.Absent(0));
+            world.step(id, new Input.PeerNotConnected(0));
         }
         world.submit(0, 1, "a", 1, 2, 3);
         world.deliver();
@@ -301,11 +301,11 @@ class ViewChangeTimersTest {
 
     @Test
     void primaryThatStartsLateKeepsItsView() {
-        CoreWorld world = withoutItsPrimary();
+        CoreHarness world = withoutItsPrimary();
         world.tick(2 * request(world) - 1);
         world.restart(0);
         for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.Connection(0, true));
+            world.step(id, new Input.ConnectionChanged(0, true));
         }
         world.link = letter -> letter.to() != 0;
         world.tick(request(world) - 1);
@@ -322,14 +322,14 @@ class ViewChangeTimersTest {
 
     @Test
     void absentOrSilentPrimaryIsReplaced() {
-        CoreWorld never = withoutItsPrimary();
-        never.tick(PrimaryWatch.ABSENT_PATIENCE * request(never) + 2);
+        CoreHarness never = withoutItsPrimary();
+        never.tick(PrimaryMonitor.UNCONNECTED_TIMEOUTS * request(never) + 2);
         assertThat(never.node(1).report().view()).isEqualTo(1);
         assertThat(never.node(1).executed).containsExactly("a");
 
-        CoreWorld silent = withoutItsPrimary();
+        CoreHarness silent = withoutItsPrimary();
         for (int id = 1; id < 4; id++) {
-            silent.step(id, new Input.Connection(0, true));
+            silent.step(id, new Input.ConnectionChanged(0, true));
         }
         silent.tick(request(silent) + 2);
         assertThat(silent.node(1).report().view()).isEqualTo(1);
@@ -337,12 +337,12 @@ class ViewChangeTimersTest {
 
     @Test
     void reconnectingDoesNotRestartTimer() {
-        CoreWorld world = withoutItsPrimary();
+        CoreHarness world = withoutItsPrimary();
         for (int tick = 0; tick < request(world) + 2; tick++) {
             for (int id = 1; id < 4; id++) {
-                world.step(id, new Input.Connection(0, true));
-                world.step(id, new Input.Connection(0, false));
-                world.step(id, new Input.Connection(0, true));
+                world.step(id, new Input.ConnectionChanged(0, true));
+                world.step(id, new Input.ConnectionChanged(0, false));
+                world.step(id, new Input.ConnectionChanged(0, true));
             }
             world.tick(1);
         }
@@ -351,13 +351,13 @@ class ViewChangeTimersTest {
 
     @Test
     void reconnectedPrimaryGetsFullTimeout() {
-        CoreWorld world = new CoreWorld(4);
+        CoreHarness world = new CoreHarness(4);
         for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.Connection(0, false));
+            world.step(id, new Input.ConnectionChanged(0, false));
         }
         world.tick(2 * ticks(world, world.parameters.disconnectedTimeoutMillis()));
         for (int id = 1; id < 4; id++) {
-            world.step(id, new Input.Connection(0, true));
+            world.step(id, new Input.ConnectionChanged(0, true));
         }
         world.link = letter -> letter.to() != 0 && letter.from().isClient();
         world.submit(0, 1, "a", 1, 2, 3);

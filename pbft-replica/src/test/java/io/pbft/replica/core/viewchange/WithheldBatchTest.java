@@ -14,7 +14,7 @@ import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.replica.core.CoreWorld;
+import io.pbft.replica.core.CoreHarness;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Promise;
 import io.pbft.replica.core.ReplicaReport;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 class WithheldBatchTest {
     private static final CheckpointCertificate START = CheckpointCertificate.GENESIS;
 
-    private final CoreWorld world = new CoreWorld(4);
+    private final CoreHarness world = new CoreHarness(4);
     private PreparedCertificate certificate;
 
     /**
@@ -39,7 +39,7 @@ class WithheldBatchTest {
      */
     private void onlyHeldBy(int liar) {
         world.node(liar).up = false;
-        world.link = letter -> !CoreWorld.carries(letter, Prepare.class);
+        world.link = letter -> !CoreHarness.carries(letter, Prepare.class);
         Batch withheld = world.batch("withheld");
         if (liar == 0) {
             for (int id = 1; id < 4; id++) {
@@ -48,7 +48,8 @@ class WithheldBatchTest {
         } else {
             world.submit(7, 1, "withheld", 0);
             world.deliver();
-            withheld = world.node(0).promises(Promise.Propose.class).get(0).batch();
+            withheld =
+                    world.node(0).promises(Promise.SendPrePrepare.class).get(0).batch();
         }
         certificate = world.preparedCertificate(0, 1, withheld);
         world.submit(1, 1, "wanted", world.all());
@@ -59,7 +60,7 @@ class WithheldBatchTest {
             world.tick(1);
             assertThat(ticks++).isLessThan(2_000);
         }
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             if (node.up) {
                 assertThat(node.report().view()).isEqualTo(1);
                 assertThat(node.prepared).isEmpty();
@@ -68,7 +69,7 @@ class WithheldBatchTest {
     }
 
     private void assertCorrectReplicasExecutedRequest() {
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             if (node.up) {
                 assertThat(node.executed).as("replica %d", node.id).contains("wanted");
             }
@@ -90,7 +91,7 @@ class WithheldBatchTest {
             shown = Math.max(shown, next);
             // Votes arrive again once view 1 has failed.
             boolean lost = next <= 2;
-            world.link = letter -> !lost || !CoreWorld.carries(letter, Prepare.class);
+            world.link = letter -> !lost || !CoreHarness.carries(letter, Prepare.class);
             world.tick(1);
         }
         assertCorrectReplicasExecutedRequest();
@@ -100,7 +101,7 @@ class WithheldBatchTest {
     void waitForBatchesOfNewViewTimesOut() {
         onlyHeldBy(2);
         // The VIEW-CHANGEs of replicas 0 and 3 reach only replica 1 and the Byzantine primary of view 2.
-        world.link = letter -> letter.to() == 1 && !CoreWorld.carries(letter, Prepare.class);
+        world.link = letter -> letter.to() == 1 && !CoreHarness.carries(letter, Prepare.class);
         int ticks = 0;
         while (world.nodes.stream().anyMatch(node -> node.up && node.report().view() < 2)) {
             world.tick(1);
@@ -110,7 +111,7 @@ class WithheldBatchTest {
                 world.node(0).viewChange.orElseThrow(),
                 world.node(1).viewChange.orElseThrow(),
                 world.viewChange(2, 2, START, certificate));
-        for (CoreWorld.Node node : world.nodes) {
+        for (CoreHarness.Node node : world.nodes) {
             if (node.up) {
                 assertThat(node.report().status()).isEqualTo(ReplicaReport.Status.VIEW_CHANGE);
                 world.receive(node.id, 2, world.newView(2, v, 1, certificate.digest()));
@@ -121,7 +122,7 @@ class WithheldBatchTest {
         assertCorrectReplicasExecutedRequest();
     }
 
-    private static List<Digest> askedBy(CoreWorld.Node node) {
+    private static List<Digest> askedBy(CoreHarness.Node node) {
         return node.effects(Effect.Send.class).stream()
                 .filter(send -> send.message() instanceof BatchFetch)
                 .flatMap(send -> ((BatchFetch) send.message()).digests().stream())
@@ -135,11 +136,11 @@ class WithheldBatchTest {
         world.receive(1, 0, world.viewChange(0, 1, START, world.preparedCertificate(0, 1, world.batch("withheld"))));
         world.receive(1, 2, world.viewChange(2, 1, START));
         world.receive(1, 3, world.viewChange(3, 1, START, world.preparedCertificate(0, 2, held)));
-        assertThat(world.node(1).promises(Promise.LeadView.class)).isEmpty();
+        assertThat(world.node(1).promises(Promise.SendNewView.class)).isEmpty();
         assertThat(askedBy(world.node(1))).contains(Codec.digest(held));
         world.receive(1, 3, new BatchBody(held));
-        assertThat(world.node(1).promises(Promise.LeadView.class)).hasSize(1);
-        assertThat(world.node(1).promises(Promise.LeadView.class).get(0).viewChanges())
+        assertThat(world.node(1).promises(Promise.SendNewView.class)).hasSize(1);
+        assertThat(world.node(1).promises(Promise.SendNewView.class).get(0).viewChanges())
                 .extracting(vote -> vote.statement().replica())
                 .containsExactly(1, 2, 3);
     }
@@ -147,7 +148,7 @@ class WithheldBatchTest {
     @Test
     void withheldBatchesDoNotBlockOtherFetches() {
         int many = 3 * Limits.FETCH_BATCHES_MAX;
-        CoreWorld wide = new CoreWorld(
+        CoreHarness wide = new CoreHarness(
                 4,
                 new ProtocolParameters(
                         100, 400, 4, 100, 1 << 20, 10, 500, 100, 2_000, 500, 8_000, 100, 5_000, 64, 4, 1 << 20));

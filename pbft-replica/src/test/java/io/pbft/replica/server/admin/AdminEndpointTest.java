@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.disk.CertifiedCheckpoint;
-import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.HealthReport;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -26,7 +26,7 @@ class AdminEndpointTest {
     @BeforeEach
     void open(@TempDir Path directory) throws IOException {
         ReplicaStatus status = ReplicaStatus.parse("{\"id\":0,\"state\":\"NORMAL\"}");
-        ReplicaNews news = new ReplicaNews(status, false, "no quorum", "1", 0, 0, List.of());
+        HealthReport news = new HealthReport(status, false, "no quorum", "1", 0, 0, List.of());
         AdminEndpoint.Sources sources = new AdminEndpoint.Sources(
                 () -> status,
                 () -> "pbft_ready 0\n",

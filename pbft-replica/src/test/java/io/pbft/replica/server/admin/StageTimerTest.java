@@ -9,7 +9,7 @@ import io.pbft.protocol.message.PrePrepare;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.DriverBench;
+import io.pbft.replica.DriverFixture;
 import io.pbft.replica.Stage;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -25,12 +25,12 @@ class StageTimerTest {
 
     private void at(long nanos, long seq, Stage stage) {
         now = nanos;
-        timer.enters(seq, stage);
+        timer.onStageEntered(seq, stage);
     }
 
     private void answered(long nanos, long seq, int operations) {
         now = nanos;
-        timer.answered(seq, operations);
+        timer.onRepliesSent(seq, operations);
     }
 
     /** Returns the total time of each stage that has samples. */
@@ -55,13 +55,13 @@ class StageTimerTest {
     }
 
     private static Signed<Request> request(int client, long first, int operations) {
-        return DriverBench.signed(
+        return DriverFixture.signed(
                 new Request(client, 1L << 20, 1, first, -1, Collections.nCopies(operations, Bytes.utf8("put"))));
     }
 
     private static Proposal proposal(List<Signed<Request>> requests) {
         Batch batch = new Batch(1_000, requests);
-        return new Proposal(DriverBench.signed(new PrePrepare(0, 1, batch.digest(), 0)), batch);
+        return new Proposal(DriverFixture.signed(new PrePrepare(0, 1, batch.digest(), 0)), batch);
     }
 
     @Test
@@ -154,17 +154,17 @@ class StageTimerTest {
         Signed<Request> second = request(0, 4, 1);
         Signed<Request> unseen = request(0, 5, 7);
         now = 0;
-        timer.arrives(first);
+        timer.onReceived(first);
         now = 8;
         // The client retransmits to all replicas, which forward the request.
-        timer.arrives(first);
-        timer.arrives(second);
+        timer.onReceived(first);
+        timer.onReceived(second);
         now = 10;
-        timer.leaves(proposal(List.of(first, second, unseen)));
+        timer.onSent(proposal(List.of(first, second, unseen)));
         assertThat(timer.operations(Stage.QUEUE)).isEqualTo(4);
         assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(32);
         now = 100;
-        timer.leaves(proposal(List.of(first, second, unseen)));
+        timer.onSent(proposal(List.of(first, second, unseen)));
         assertThat(timer.operations(Stage.QUEUE)).isEqualTo(4);
     }
 
@@ -173,19 +173,19 @@ class StageTimerTest {
     void retransmittedRequestIsCountedOnce() {
         Signed<Request> request = request(0, 1, 3);
         now = 0;
-        timer.arrives(request);
+        timer.onReceived(request);
         now = 10;
-        timer.leaves(proposal(List.of(request)));
+        timer.onSent(proposal(List.of(request)));
         now = 1_000;
-        timer.arrives(request);
+        timer.onReceived(request);
         now = 1_001;
-        timer.leaves(proposal(List.of(request)));
+        timer.onSent(proposal(List.of(request)));
         assertThat(timer.operations(Stage.QUEUE)).isEqualTo(3);
         assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(30);
         Signed<Request> next = request(0, 1 + 4_096, 1);
-        timer.arrives(next);
+        timer.onReceived(next);
         now = 1_006;
-        timer.leaves(proposal(List.of(next)));
+        timer.onSent(proposal(List.of(next)));
         assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(35);
     }
 
@@ -195,20 +195,20 @@ class StageTimerTest {
         Signed<Request> one = request(0, 1, 1);
         Signed<Request> other = request(1, 1, 1);
         now = 0;
-        timer.arrives(one);
+        timer.onReceived(one);
         now = 5;
-        timer.arrives(other);
+        timer.onReceived(other);
         now = 7;
-        timer.leaves(proposal(List.of(other)));
+        timer.onSent(proposal(List.of(other)));
         assertThat(timer.operations(Stage.QUEUE)).isZero();
-        timer.leaves(proposal(List.of(one)));
+        timer.onSent(proposal(List.of(one)));
         assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(7);
 
-        timer.arrives(one);
+        timer.onReceived(one);
         now = TimeUnit.SECONDS.toNanos(11);
-        timer.arrives(other);
+        timer.onReceived(other);
         now += 2;
-        timer.leaves(proposal(List.of(other)));
+        timer.onSent(proposal(List.of(other)));
         assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(9);
     }
 

@@ -3,7 +3,7 @@ package io.pbft.replica.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.replica.server.status.ReplicaNews;
+import io.pbft.replica.server.status.HealthReport;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -31,7 +31,7 @@ class BuildVersionTest {
     @ParameterizedTest
     @CsvSource({"0.1.0,0.2.0", "0.3.0-SNAPSHOT,0.3.0-SNAPSHOT"})
     void statusFromTheSecondReleaseShowsItsRealNumber(String reported, String shown) throws IOException {
-        ReplicaNews news = new ObjectMapper().readValue("{\"version\":\"" + reported + "\"}", ReplicaNews.class);
+        HealthReport news = new ObjectMapper().readValue("{\"version\":\"" + reported + "\"}", HealthReport.class);
         assertThat(news.version()).isEqualTo(shown);
     }
 }

@@ -43,9 +43,9 @@ class FormerMembersTest {
         Plan plan = new Plan(era, replicas(keyOf3), ProtocolParameters.DEFAULT, 2, 1_000);
         Digest state = Digest.of(Bytes.utf8("state"));
         Signature signature = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
-        Optional<Checkpoint.Border> border = Optional.of(new Checkpoint.Border(320 * era, plan.digest()));
+        Optional<Checkpoint.Boundary> boundary = Optional.of(new Checkpoint.Boundary(320 * era, plan.digest()));
         List<Signed<Checkpoint>> proof = IntStream.range(0, 3)
-                .mapToObj(id -> new Signed<>(new Checkpoint(320 * era, state, id, era - 1, border), signature))
+                .mapToObj(id -> new Signed<>(new Checkpoint(320 * era, state, id, era - 1, boundary), signature))
                 .toList();
         return new Link(new Plan.Approved(plan, List.of()), new CheckpointCertificate(320 * era, state, proof));
     }
@@ -66,7 +66,7 @@ class FormerMembersTest {
         }
         List<PublicKey> first =
                 IntStream.range(0, 4).mapToObj(FormerMembersTest::key).toList();
-        Map<PublicKey, List<Bytes>> told = FormerMembers.told(now, first, links);
+        Map<PublicKey, List<Bytes>> told = FormerMembers.proofsByRetiredKey(now, first, links);
         assertThat(told).containsOnlyKeys(OLD);
         assertThat(told.get(OLD).stream()
                         .map(frame -> ((Link) Codec.decode(frame)).plan().plan().era()))

@@ -38,24 +38,25 @@ class PeerJarsTest {
     @Test
     void replicaHaltsOnlyWhileMoreThanFPeersAreIncompatible() {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
-        assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
-        assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
-        assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
-        assertThat(peers.heard(2, Bytes.EMPTY)).isEmpty();
-        assertThat(peers.heard(3, Bytes.EMPTY).orElseThrow()).contains("replica 2 has no service jar", "replica 3");
+        assertThat(peers.onGreeting(1, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.onGreeting(1, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.onGreeting(1, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
+        assertThat(peers.onGreeting(2, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.onGreeting(3, Bytes.EMPTY).orElseThrow())
+                .contains("replica 2 has no service jar", "replica 3");
     }
 
     @Test
     void replicaWithACheckpointExecutesOnlyAfterMoreThanFPeersStartAnEmptyServiceAtItsVersion() {
         PeerJars peers = new PeerJars(0, 1, 1, WITHOUT_FIRST, () -> false, false);
         assertThat(peers.stateChanged(WITHOUT_FIRST, true)).isEmpty();
-        assertThat(peers.heard(1, greeting("jars=bank SAME 2"))).isEmpty();
-        assertThat(peers.heard(2, greeting("jars=bank OTHER 1 2"))).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.DECISION))).isTrue();
-        assertThat(peers.heard(3, greeting("jars=bank SAME 2"))).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.DECISION))).isFalse();
-        assertThat(peers.heard(3, greeting("jars=bank OTHER 1 2")).orElseThrow())
+        assertThat(peers.onGreeting(1, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 1 2"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.DECISION))).isTrue();
+        assertThat(peers.onGreeting(3, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.DECISION))).isFalse();
+        assertThat(peers.onGreeting(3, greeting("jars=bank OTHER 1 2")).orElseThrow())
                 .contains("has not activated");
     }
 
@@ -64,66 +65,66 @@ class PeerJarsTest {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
         assertThat(peers.stateChanged(OWN, true)).isEmpty();
         for (int peer = 1; peer <= 3; peer++) {
-            assertThat(peers.heard(peer, greeting("jars=bank OTHER 2"))).isEmpty();
+            assertThat(peers.onGreeting(peer, greeting("jars=bank OTHER 2"))).isEmpty();
         }
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isTrue();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isTrue();
         assertThat(peers.stateChanged(List.of(), true)).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
     }
 
     @Test
     void replicaWithoutJarsAcceptsAPeerOfAnEarlierRelease() {
         PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, false);
-        assertThat(peers.heard(1, Bytes.EMPTY)).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
+        assertThat(peers.onGreeting(1, Bytes.EMPTY)).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
     }
 
     @Test
     void peerWithoutTheFirstVersionIsAcceptedAfterTheFirstCheckpoint() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
         PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, false);
-        assertThat(peers.heard(1, greeting("jars=bank OTHER 2"))).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isTrue();
+        assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isTrue();
         emptyState.set(false);
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
     }
 
     @Test
     void recoveredReplicaAcceptsPeersThatHaveDroppedTheFirstVersion() {
         PeerJars peers = new PeerJars(0, 1, 2, OWN, () -> true, false);
-        assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
-        assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.COMMIT))).isFalse();
+        assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
     }
 
     @Test
     void replicaThatLostItsStateFetchesOneButExecutesNothingBefore() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
         PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
-        assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
-        assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
 
         assertThat(MessageType.values())
-                .filteredOn(type -> peers.drops(1, frame(type)))
+                .filteredOn(type -> peers.shouldDrop(1, frame(type)))
                 .containsExactly(MessageType.COMMIT, MessageType.DECISION);
         emptyState.set(false);
-        assertThat(MessageType.values()).noneMatch(type -> peers.drops(1, frame(type)));
+        assertThat(MessageType.values()).noneMatch(type -> peers.shouldDrop(1, frame(type)));
     }
 
     @Test
     void faultyPeerCannotRelayDecisionsToAReplicaThatStartsAtADifferentVersion() {
         AtomicBoolean emptyState = new AtomicBoolean(true);
         PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
-        assertThat(peers.heard(3, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.drops(3, frame(MessageType.DECISION))).isTrue();
-        assertThat(peers.heard(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
-        assertThat(peers.heard(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.onGreeting(3, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isTrue();
+        assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 2 3"))).isEmpty();
 
         assertThat(MessageType.values())
-                .filteredOn(type -> peers.drops(3, frame(type)))
+                .filteredOn(type -> peers.shouldDrop(3, frame(type)))
                 .containsExactly(MessageType.COMMIT, MessageType.DECISION);
         emptyState.set(false);
-        assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+        assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isFalse();
     }
 
     /** Even matching jars with version 1 prove nothing, because the service may have been added later. */
@@ -132,45 +133,45 @@ class PeerJarsTest {
         AtomicBoolean emptyState = new AtomicBoolean(true);
         PeerJars peers = new PeerJars(0, 1, 0, OWN, emptyState::get, true);
         for (int peer = 1; peer <= 3; peer++) {
-            assertThat(peers.heard(peer, greeting("jars=bank SAME 1 2"))).isEmpty();
+            assertThat(peers.onGreeting(peer, greeting("jars=bank SAME 1 2"))).isEmpty();
         }
 
         assertThat(MessageType.values())
-                .filteredOn(type -> peers.drops(3, frame(type)))
+                .filteredOn(type -> peers.shouldDrop(3, frame(type)))
                 .containsExactly(MessageType.COMMIT, MessageType.DECISION);
         emptyState.set(false);
-        assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+        assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isFalse();
     }
 
     @Test
     void replicaWithoutJarsReplaysTheLogAfterItLostItsState() {
         PeerJars peers = new PeerJars(0, 1, 0, List.of(), () -> true, true);
-        assertThat(MessageType.values()).noneMatch(type -> peers.drops(3, frame(type)));
+        assertThat(MessageType.values()).noneMatch(type -> peers.shouldDrop(3, frame(type)));
     }
 
     @Test
     void newReplicaExecutesOnlyAfterMoreThanFPeersStartAtItsVersion() {
         PeerJars peers = new PeerJars(0, 1, 0, WITHOUT_FIRST, () -> true, false);
-        assertThat(peers.heard(3, greeting("jars=bank SAME 2"))).isEmpty();
-        assertThat(peers.drops(3, frame(MessageType.DECISION))).isTrue();
-        assertThat(peers.heard(1, greeting("jars=bank SAME 2"))).isEmpty();
-        assertThat(peers.drops(3, frame(MessageType.DECISION))).isFalse();
+        assertThat(peers.onGreeting(3, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isTrue();
+        assertThat(peers.onGreeting(1, greeting("jars=bank SAME 2"))).isEmpty();
+        assertThat(peers.shouldDrop(3, frame(MessageType.DECISION))).isFalse();
     }
 
     @Test
     void faultyPeerCannotBlockANewReplicaThatStartsAtTheSameVersion() {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, false);
-        assertThat(peers.heard(3, greeting("jars=bank OTHER 2 3"))).isEmpty();
-        assertThat(peers.heard(1, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.heard(2, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.drops(1, frame(MessageType.DECISION))).isFalse();
+        assertThat(peers.onGreeting(3, greeting("jars=bank OTHER 2 3"))).isEmpty();
+        assertThat(peers.onGreeting(1, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.onGreeting(2, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.shouldDrop(1, frame(MessageType.DECISION))).isFalse();
     }
 
     @Test
     void everyFrameOfAPeerWithIncompatibleJarsIsDropped() {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> true, true);
-        assertThat(peers.heard(1, greeting("jars=bank OTHER 1 2"))).isEmpty();
-        assertThat(MessageType.values()).allMatch(type -> peers.drops(1, frame(type)));
+        assertThat(peers.onGreeting(1, greeting("jars=bank OTHER 1 2"))).isEmpty();
+        assertThat(MessageType.values()).allMatch(type -> peers.shouldDrop(1, frame(type)));
     }
 
     private static Bytes frame(MessageType type) {
@@ -179,10 +180,10 @@ class PeerJarsTest {
 
     private static boolean ignores(String greeting, boolean emptyState) {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> emptyState, false);
-        assertThat(peers.heard(2, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.heard(3, greeting("jars=bank SAME 1 2"))).isEmpty();
-        assertThat(peers.heard(1, greeting(greeting))).isEmpty();
-        return peers.drops(1, frame(MessageType.COMMIT));
+        assertThat(peers.onGreeting(2, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.onGreeting(3, greeting("jars=bank SAME 1 2"))).isEmpty();
+        assertThat(peers.onGreeting(1, greeting(greeting))).isEmpty();
+        return peers.shouldDrop(1, frame(MessageType.COMMIT));
     }
 
     private static Bytes greeting(String text) {

@@ -26,31 +26,31 @@ public final class MemoryStorage implements Storage {
     public volatile boolean broken;
 
     @Override
-    public boolean wasBegun(ReplicaFolder folder) {
+    public boolean hasJournal(ReplicaFolder folder) {
         return true;
     }
 
     @Override
-    public DiskWatch watch(Opened disk, Duration pass, Consumer<Throwable> failed) {
-        return DiskWatch.NONE;
+    public DiskScrubber startScrubber(OpenStores disk, Duration pass, Consumer<Throwable> failed) {
+        return DiskScrubber.NONE;
     }
 
     @Override
-    public void putAside(ReplicaFolder folder, StorageFailure.Part part) {
+    public void quarantine(ReplicaFolder folder, StorageFailure.Part part) {
         throw new IllegalStateException("nothing is ever damaged here");
     }
 
     @Override
-    public Opened open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed) {
-        return new Opened(new JournalOfItsThread(core, failed), new MemoryStateStore(states));
+    public OpenStores open(ReplicaFolder folder, Executor core, Consumer<Throwable> failed) {
+        return new OpenStores(new ThreadedJournal(core, failed), new MemoryStateStore(states));
     }
 
-    private final class JournalOfItsThread implements Journal {
+    private final class ThreadedJournal implements Journal {
         private final Executor core;
         private final Consumer<Throwable> failed;
         private final ExecutorService thread = Executors.newSingleThreadExecutor();
 
-        JournalOfItsThread(Executor core, Consumer<Throwable> failed) {
+        ThreadedJournal(Executor core, Consumer<Throwable> failed) {
             this.core = core;
             this.failed = failed;
         }

@@ -11,9 +11,9 @@ import io.pbft.replica.TransferReport;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.Readiness;
-import io.pbft.replica.server.status.ReplicaNews;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +51,7 @@ class DiagnosisTest {
         return ProbeResult.of(
                 status.id(),
                 "host" + status.id(),
-                new ReplicaNews(status, true, "", "1", 0, freeBytes, List.of()),
+                new HealthReport(status, true, "", "1", 0, freeBytes, List.of()),
                 clockAhead,
                 2);
     }
@@ -82,10 +82,10 @@ class DiagnosisTest {
 
     @Test
     void oneUnreachableReplicaWarnsAndTwoBlock() {
-        seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
+        seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.CONNECTION_REFUSED));
         assertThat(said())
                 .containsExactly("The loss of one more replica would stop the cluster.", "Replica 3 is unreachable.");
-        seen.set(2, ProbeResult.none(2, "host2", ProbeResult.HELD_UP));
+        seen.set(2, ProbeResult.unreachable(2, "host2", ProbeResult.UNRESPONSIVE));
         seen.set(0, sighting(status(0, Readiness.NO_QUORUM, 3, List.of(1), SOUND, null, null), 0, 1L << 40));
         seen.set(1, sighting(status(1, Readiness.NO_QUORUM, 3, List.of(0), SOUND, null, null), 0, 1L << 40));
         List<Finding> findings = Diagnosis.of(cluster, seen);
@@ -97,8 +97,8 @@ class DiagnosisTest {
 
     @Test
     void widespreadTimeoutsBlameOnlyReplicasThatAreCertainlyDown() {
-        seen.replaceAll(one -> ProbeResult.none(one.id(), one.address(), ProbeResult.HELD_UP));
-        seen.set(3, ProbeResult.none(3, "host3", ProbeResult.NOBODY_LISTENS));
+        seen.replaceAll(one -> ProbeResult.unreachable(one.id(), one.address(), ProbeResult.UNRESPONSIVE));
+        seen.set(3, ProbeResult.unreachable(3, "host3", ProbeResult.CONNECTION_REFUSED));
         assertThat(said())
                 .containsExactly(
                         "All probes timed out, possibly because this machine is overloaded.",
@@ -108,15 +108,15 @@ class DiagnosisTest {
 
     @Test
     void stoppedLocalClusterSuggestsPbftUp() {
-        seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:7000", ProbeResult.NOBODY_LISTENS));
+        seen.replaceAll(one -> ProbeResult.unreachable(one.id(), "127.0.0.1:7000", ProbeResult.CONNECTION_REFUSED));
         assertThat(Diagnosis.of(cluster, seen).get(0).todo()).startsWith("Start all of them with: pbft up --dir D.");
-        seen.replaceAll(one -> ProbeResult.none(one.id(), "a.example:7000", ProbeResult.NOBODY_LISTENS));
+        seen.replaceAll(one -> ProbeResult.unreachable(one.id(), "a.example:7000", ProbeResult.CONNECTION_REFUSED));
         assertThat(Diagnosis.of(cluster, seen).get(0).todo()).startsWith("Bring back 3 of them");
     }
 
     @Test
     void foreignProcessOnTheAddressIsReported() {
-        seen.replaceAll(one -> ProbeResult.none(one.id(), "127.0.0.1:700" + one.id(), ProbeResult.OTHER_KEY));
+        seen.replaceAll(one -> ProbeResult.unreachable(one.id(), "127.0.0.1:700" + one.id(), ProbeResult.KEY_MISMATCH));
         List<Finding> findings = Diagnosis.of(cluster, seen);
         assertThat(findings.get(0).todo()).startsWith("Bring back 3 of them");
         assertThat(findings.get(2).todo()).startsWith("If another program uses 127.0.0.1:7001, stop it");

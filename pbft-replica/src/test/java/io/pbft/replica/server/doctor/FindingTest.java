@@ -8,9 +8,9 @@ import io.pbft.replica.server.NewCluster;
 import io.pbft.replica.server.ReplicaStatus;
 import io.pbft.replica.server.doctor.Finding.Kind;
 import io.pbft.replica.server.status.AbuseReport;
+import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.ReplacedPrimaries;
-import io.pbft.replica.server.status.ReplicaNews;
 import io.pbft.replica.server.status.SettingsStatus;
 import io.pbft.replica.server.status.Versions;
 import java.io.IOException;
@@ -55,7 +55,7 @@ class FindingTest {
         return ProbeResult.of(
                 id,
                 "host" + id,
-                new ReplicaNews(ReplicaStatus.parse(whole.replace('\'', '"')), true, "", version, 0, 1L << 40, liars),
+                new HealthReport(ReplicaStatus.parse(whole.replace('\'', '"')), true, "", version, 0, 1L << 40, liars),
                 0,
                 2);
     }
@@ -65,26 +65,26 @@ class FindingTest {
     }
 
     private void withClock(int id, long aheadMillis) {
-        ReplicaNews news = seen.get(id).news();
+        HealthReport news = seen.get(id).news();
         assertThat(news).isNotNull();
         seen.set(id, ProbeResult.of(id, "host" + id, news, aheadMillis, 2));
     }
 
     private void away(int id) {
-        seen.set(id, ProbeResult.none(id, "host" + id, ProbeResult.NOBODY_LISTENS));
+        seen.set(id, ProbeResult.unreachable(id, "host" + id, ProbeResult.CONNECTION_REFUSED));
     }
 
     private void hasFreeBytes(int id, long bytes) {
-        ReplicaNews news = seen.get(id).news();
+        HealthReport news = seen.get(id).news();
         assertThat(news).isNotNull();
         seen.set(
                 id,
                 ProbeResult.of(
-                        id, "host" + id, new ReplicaNews(news.status(), true, "", "1", 0, bytes, List.of()), 0, 2));
+                        id, "host" + id, new HealthReport(news.status(), true, "", "1", 0, bytes, List.of()), 0, 2));
     }
 
     private void usesOfLimit(int id, long percent) {
-        ReplicaNews news = new ReplicaNews(
+        HealthReport news = new HealthReport(
                 Diagnosis.status(seen.get(id)),
                 true,
                 "",
@@ -107,18 +107,18 @@ class FindingTest {
     }
 
     private void sawPrimariesReplaced(int id, int times) {
-        ReplicaNews news = seen.get(id).news();
+        HealthReport news = seen.get(id).news();
         assertThat(news).isNotNull();
         ReplacedPrimaries replaced = new ReplacedPrimaries(cluster.era().members());
         for (int view = 0; view <= times; view++) {
-            replaced.isIn(view, view);
+            replaced.recordView(view, view);
         }
         seen.set(
                 id,
                 ProbeResult.of(
                         id,
                         "host" + id,
-                        new ReplicaNews(
+                        new HealthReport(
                                 news.status(),
                                 true,
                                 "",
@@ -127,7 +127,7 @@ class FindingTest {
                                 1L << 40,
                                 List.of(),
                                 news.versions(),
-                                replaced.lately(times),
+                                replaced.recent(times),
                                 AbuseReport.NONE),
                         0,
                         2));
@@ -136,8 +136,8 @@ class FindingTest {
     private void bears(int id, List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
         ReplicaStatus status = Diagnosis.status(seen.get(id));
         AbuseReport nuisances = new AbuseReport(greedy, deaf, strangers);
-        ReplicaNews news =
-                new ReplicaNews(status, true, "", "1", 0, 1L << 40, List.of(), Versions.FIRST, List.of(), nuisances);
+        HealthReport news =
+                new HealthReport(status, true, "", "1", 0, 1L << 40, List.of(), Versions.FIRST, List.of(), nuisances);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 
@@ -171,13 +171,14 @@ class FindingTest {
 
     /** Sets up the scenario for a kind, usually on replica 3, and returns the expected summary. */
     private Finding.Summary scene(Kind kind) {
-        return kind.about(
+        return kind.summary(
                 switch (kind) {
                     case NO_QUORUM -> after(() -> each(2, this::away));
                     case STATE_NEAR_LIMIT -> after(() -> each(2, id -> usesOfLimit(id, 90)));
                     case NO_FAULT_MARGIN -> after(() -> away(3));
                     case PROBES_TIMED_OUT ->
-                        after(() -> each(4, id -> seen.set(id, ProbeResult.none(id, "", ProbeResult.HELD_UP))));
+                        after(() ->
+                                each(4, id -> seen.set(id, ProbeResult.unreachable(id, "", ProbeResult.UNRESPONSIVE))));
                     case REPLICA_UNREACHABLE -> after(() -> away(3), 3);
                     case STATUS_UNAVAILABLE -> after(() -> seen.set(3, ProbeResult.silent(3, "host3")), 3);
                     case REPLICA_HALTED -> after(() -> says(3, "'state':'HALTED','halted':'its disk failed'"), 3);

@@ -23,14 +23,14 @@ class AdmissionTest {
         assertThat(admission.admit(NodeId.client(1), 10, new CountingFlow())).isTrue();
         admission.release(NodeId.replica(1), 10);
         assertThat(admission.admit(NodeId.replica(1), 10, new CountingFlow())).isTrue();
-        assertThat(admission.messages()).isEqualTo(Admission.REPLICA_MESSAGES_MAX + 2);
+        assertThat(admission.pendingMessageCount()).isEqualTo(Admission.REPLICA_MESSAGES_MAX + 2);
     }
 
     @Test
     void heldSenderIsResumedWhenReleased() {
         CountingFlow held = new CountingFlow();
         CountingFlow other = new CountingFlow();
-        admission.hold(NodeId.client(1));
+        admission.throttle(NodeId.client(1));
         assertThat(admission.admit(NodeId.client(1), 10, held)).isTrue();
         assertThat(admission.admit(NodeId.client(1), 10, held)).isTrue();
         assertThat(admission.admit(NodeId.client(2), 10, other)).isTrue();
@@ -39,7 +39,7 @@ class AdmissionTest {
         assertThat(held.paused).isEqualTo(1);
         assertThat(held.resumed).isZero();
         assertThat(other.paused).isZero();
-        admission.letGo(NodeId.client(1));
+        admission.unthrottle(NodeId.client(1));
         assertThat(held.resumed).isEqualTo(1);
         assertThat(admission.admit(NodeId.client(1), 10, held)).isTrue();
         assertThat(held.paused).isEqualTo(1);
@@ -49,7 +49,7 @@ class AdmissionTest {
     @Test
     void closedConnectionsOfAHeldClientAreDiscarded() {
         NodeId client = NodeId.client(1);
-        admission.hold(client);
+        admission.throttle(client);
         List<CountingFlow> ended = new ArrayList<>();
         for (int i = 0; i < 1_000; i++) {
             CountingFlow flow = new CountingFlow();
@@ -62,7 +62,7 @@ class AdmissionTest {
         CountingFlow open = new CountingFlow();
         assertThat(admission.admit(client, 10, open)).isTrue();
         admission.release(client, 10);
-        admission.letGo(client);
+        admission.unthrottle(client);
         assertThat(open.resumed).isEqualTo(1);
         assertThat(ended).allMatch(flow -> flow.resumed == 0);
     }
@@ -87,7 +87,7 @@ class AdmissionTest {
     @Test
     void totalClientLimitDoesNotAffectReplicas() {
         int share = (int) Admission.CLIENT_BYTES_MAX;
-        int clients = (int) (Admission.CLIENTS_BYTES_MAX / share);
+        int clients = (int) (Admission.ALL_CLIENTS_BYTES_MAX / share);
         for (int i = 0; i < clients; i++) {
             assertThat(admission.admit(NodeId.client(i), share, new CountingFlow()))
                     .isTrue();
@@ -150,21 +150,21 @@ class AdmissionTest {
             admission.admit(sender, 1, flow);
         }
         assertThat(flow.paused).isEqualTo(1);
-        admission.shutOut(sender);
-        assertThat(admission.isShutOut(sender)).isTrue();
-        assertThat(admission.isShutOut(NodeId.client(1))).isFalse();
+        admission.block(sender);
+        assertThat(admission.isBlocked(sender)).isTrue();
+        assertThat(admission.isBlocked(NodeId.client(1))).isFalse();
         // Releasing the pending messages does not end the block early.
         for (int i = 0; i < half; i++) {
             admission.release(sender, 1);
         }
         assertThat(flow.resumed).isZero();
         assertThat(admission.admit(sender, 1, flow)).isFalse();
-        admission.letIn(1_000);
-        admission.letIn(1_000 + Admission.SHUT_OUT_NANOS - 1);
+        admission.expirePenalties(1_000);
+        admission.expirePenalties(1_000 + Admission.BLOCK_NANOS - 1);
         assertThat(flow.resumed).isZero();
-        admission.letIn(1_000 + Admission.SHUT_OUT_NANOS);
+        admission.expirePenalties(1_000 + Admission.BLOCK_NANOS);
         assertThat(flow.resumed).isEqualTo(1);
-        assertThat(admission.isShutOut(sender)).isFalse();
+        assertThat(admission.isBlocked(sender)).isFalse();
         assertThat(admission.admit(sender, 1, flow)).isTrue();
     }
 
@@ -172,27 +172,27 @@ class AdmissionTest {
     void watchedSenderIsTemporarilyRateLimited() {
         NodeId sender = NodeId.client(0);
         CountingFlow flow = new CountingFlow();
-        admission.shutOutAndWatch(sender);
+        admission.blockAndRateLimit(sender);
         assertThat(admission.admit(sender, 1, flow)).isFalse();
         long now = 0;
-        admission.letIn(now);
-        for (int turn = 0; turn < Admission.WATCHED_TURNS; turn++) {
+        admission.expirePenalties(now);
+        for (int turn = 0; turn < Admission.RATE_LIMITED_PERIODS; turn++) {
             assertThat(flow.paused - flow.resumed).isEqualTo(1);
-            now += Admission.SHUT_OUT_NANOS;
-            admission.letIn(now);
+            now += Admission.BLOCK_NANOS;
+            admission.expirePenalties(now);
             assertThat(flow.paused).isEqualTo(flow.resumed);
-            assertThat(admission.isShutOut(sender))
+            assertThat(admission.isBlocked(sender))
                     .as("admitted messages are processed")
                     .isFalse();
-            for (int i = 0; i < Admission.WATCHED_MESSAGES_MAX; i++) {
+            for (int i = 0; i < Admission.RATE_LIMITED_MESSAGES_MAX; i++) {
                 assertThat(flow.paused).isEqualTo(flow.resumed);
                 assertThat(admission.admit(sender, 1, flow)).isTrue();
                 admission.release(sender, 1);
             }
             assertThat(admission.admit(sender, 1, flow)).isFalse();
         }
-        admission.letIn(now + Admission.SHUT_OUT_NANOS);
-        for (int i = 0; i <= Admission.WATCHED_MESSAGES_MAX; i++) {
+        admission.expirePenalties(now + Admission.BLOCK_NANOS);
+        for (int i = 0; i <= Admission.RATE_LIMITED_MESSAGES_MAX; i++) {
             assertThat(admission.admit(sender, 1, flow)).isTrue();
         }
         assertThat(flow.paused).isEqualTo(flow.resumed);
@@ -202,18 +202,18 @@ class AdmissionTest {
     void watchedSenderIsBlockedAgainIfItMisbehaves() {
         NodeId sender = NodeId.client(0);
         CountingFlow flow = new CountingFlow();
-        admission.shutOutAndWatch(sender);
-        admission.letIn(0);
-        admission.letIn(Admission.SHUT_OUT_NANOS);
+        admission.blockAndRateLimit(sender);
+        admission.expirePenalties(0);
+        admission.expirePenalties(Admission.BLOCK_NANOS);
         assertThat(admission.admit(sender, 1, flow)).isTrue();
-        admission.shutOutAndWatch(sender);
-        assertThat(admission.isShutOut(sender)).isTrue();
+        admission.blockAndRateLimit(sender);
+        assertThat(admission.isBlocked(sender)).isTrue();
         assertThat(admission.admit(sender, 1, flow)).isFalse();
         assertThat(flow.paused).isEqualTo(1);
-        admission.letIn(Admission.SHUT_OUT_NANOS + 1);
-        admission.letIn(2 * Admission.SHUT_OUT_NANOS);
+        admission.expirePenalties(Admission.BLOCK_NANOS + 1);
+        admission.expirePenalties(2 * Admission.BLOCK_NANOS);
         assertThat(flow.resumed).isZero();
-        admission.letIn(2 * Admission.SHUT_OUT_NANOS + 1);
+        admission.expirePenalties(2 * Admission.BLOCK_NANOS + 1);
         assertThat(flow.resumed).isEqualTo(1);
     }
 
@@ -223,15 +223,15 @@ class AdmissionTest {
         CountingFlow busy = new CountingFlow();
         CountingFlow caught = new CountingFlow();
         admission.admit(NodeId.replica(1), Limits.FRAME_BYTES_MAX, busy);
-        admission.shutOut(NodeId.client(0));
+        admission.block(NodeId.client(0));
         admission.admit(NodeId.client(0), 1, caught);
         assertThat(busy.paused).isEqualTo(1);
         assertThat(caught.paused).isEqualTo(1);
-        admission.end();
+        admission.endEra();
         assertThat(busy.resumed).isEqualTo(1);
         assertThat(caught.resumed).isEqualTo(1);
 
-        admission.shutOut(NodeId.client(0));
+        admission.block(NodeId.client(0));
         admission.admit(NodeId.client(0), Limits.FRAME_BYTES_MAX, caught);
         assertThat(caught.paused)
                 .as("no further pauses after the era has ended")

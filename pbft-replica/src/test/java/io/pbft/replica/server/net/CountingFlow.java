@@ -1,7 +1,7 @@
 package io.pbft.replica.server.net;
 
 /** A connection that counts how often it was paused and resumed. */
-public final class CountingFlow implements Admission.Flow {
+public final class CountingFlow implements Admission.FlowControl {
     public int paused;
     public int resumed;
     boolean closed;

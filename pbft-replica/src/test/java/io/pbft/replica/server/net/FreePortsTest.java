@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Test;
 class FreePortsTest {
     @Test
     void reservedPortAcceptsAListenerButNoSecondReservation() throws IOException {
-        InetSocketAddress address =
-                new InetSocketAddress("127.0.0.1", FreePorts.on("127.0.0.1", 1).get(0));
+        InetSocketAddress address = new InetSocketAddress(
+                "127.0.0.1", FreePorts.reserveOn("127.0.0.1", 1).get(0));
         assertThat(FreePorts.reserve(address)).isFalse();
         try (ServerSocket listener = new ServerSocket()) {
             listener.bind(address);

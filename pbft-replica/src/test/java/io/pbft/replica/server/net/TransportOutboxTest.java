@@ -10,7 +10,7 @@ import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
-import io.pbft.replica.DriverBench;
+import io.pbft.replica.DriverFixture;
 import io.pbft.transport.Lane;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class TransportOutboxTest {
     private final List<String> sent = new ArrayList<>();
-    private final TransportOutbox outbox = new TransportOutbox(1, Members.first(4), (to, lane, frame) -> {
+    private final TransportOutbox outbox = new TransportOutbox(1, Members.initial(4), (to, lane, frame) -> {
         if (to.equals(NodeId.client(9))) {
             throw new IllegalArgumentException("too large for this client");
         }
@@ -27,7 +27,7 @@ class TransportOutboxTest {
     });
 
     private static Message commit() {
-        return DriverBench.signed(new Commit(0, 1, Digest.ZERO, 1));
+        return DriverFixture.signed(new Commit(0, 1, Digest.ZERO, 1));
     }
 
     @Test
@@ -36,7 +36,7 @@ class TransportOutboxTest {
         assertThat(sent)
                 .containsExactly("replica-0 PRIORITY COMMIT", "replica-2 PRIORITY COMMIT", "replica-3 PRIORITY COMMIT");
         sent.clear();
-        outbox.send(NodeId.replica(3), DriverBench.signed(new Checkpoint(128, Digest.ZERO, 1)));
+        outbox.send(NodeId.replica(3), DriverFixture.signed(new Checkpoint(128, Digest.ZERO, 1)));
         assertThat(sent).containsExactly("replica-3 " + Lane.PRIORITY + " CHECKPOINT");
         assertThat(TransportOutbox.lane(MessageType.OUTLINE))
                 .as("a repeated outline must not overtake its proposal")

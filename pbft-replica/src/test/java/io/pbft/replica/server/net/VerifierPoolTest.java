@@ -17,7 +17,7 @@ import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
-import io.pbft.replica.DriverBench;
+import io.pbft.replica.DriverFixture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class VerifierPoolTest {
     private final Admission admission = new Admission();
     private final Inbox inbox = new Inbox();
-    private final Counters counters = new Counters();
+    private final MessageCounters counters = new MessageCounters();
     private final BlockingQueue<Throwable> failures = new LinkedBlockingQueue<>();
 
     private static Bytes frame(Message message) {
@@ -43,7 +43,7 @@ class VerifierPoolTest {
     private static final int WINDOW = 1_024;
 
     private static Signed<Commit> commit(int replica, long seq) {
-        return DriverBench.signed(new Commit(0, seq, Digest.ZERO, replica));
+        return DriverFixture.signed(new Commit(0, seq, Digest.ZERO, replica));
     }
 
     /** Takes the given number of accepted messages, as the core would, and releases the rejected frames. */
@@ -51,7 +51,7 @@ class VerifierPoolTest {
         List<Verified<?>> taken = new ArrayList<>();
         while (taken.size() < messages) {
             inbox.drain(new ArrayList<>(), TimeUnit.SECONDS.toNanos(1));
-            Inbox.Arrival arrival = inbox.next();
+            Inbox.ReceivedFrame arrival = inbox.next();
             if (arrival != null) {
                 Verified<?> message = arrival.message();
                 if (message == null) {
@@ -77,7 +77,7 @@ class VerifierPoolTest {
                 admission,
                 inbox,
                 counters,
-                new EarlyFrames(0),
+                new NextEraFrames(0),
                 failures::add,
                 "test");
     }
@@ -85,7 +85,7 @@ class VerifierPoolTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
     void senderOrderIsPreservedAndRejectionsAreCounted(int threads) {
-        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+        try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
             NodeId one = NodeId.replica(1);
             NodeId two = NodeId.replica(2);
             Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
@@ -105,25 +105,26 @@ class VerifierPoolTest {
                         .isSorted()
                         .hasSize(50);
             }
-            assertThat(counters.refusedBySender())
-                    .isEqualTo(Map.of("replica-1", Map.of(Counters.MALFORMED, 1L, "BAD_SIGNATURE", 1L)));
+            assertThat(counters.rejectionsBySender())
+                    .isEqualTo(Map.of("replica-1", Map.of(MessageCounters.MALFORMED, 1L, "BAD_SIGNATURE", 1L)));
             assertThat(counters.acceptedMessages()).isEqualTo(100);
             // Rejected frames were released. Accepted ones stay admitted until the core has processed them.
-            assertThat(admission.messages()).isEqualTo(100);
+            assertThat(admission.pendingMessageCount()).isEqualTo(100);
         }
     }
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
     void floodingSenderLosesOnlyItsOwnMessages(int threads) {
-        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+        try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
             Bytes frame = frame(commit(1, 1));
             for (int i = 0; i < Admission.REPLICA_MESSAGES_MAX + 7; i++) {
                 pool.submit(NodeId.replica(1), frame, new CountingFlow());
             }
             pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
             take(Admission.REPLICA_MESSAGES_MAX + 1);
-            assertThat(counters.refusedBySender()).isEqualTo(Map.of("replica-1", Map.of(Counters.NO_ROOM, 7L)));
+            assertThat(counters.rejectionsBySender())
+                    .isEqualTo(Map.of("replica-1", Map.of(MessageCounters.NO_ROOM, 7L)));
         }
     }
 
@@ -133,30 +134,30 @@ class VerifierPoolTest {
         Signature none = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
         CountingFlow flow = new CountingFlow();
         NodeId forger = NodeId.replica(1);
-        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+        try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
             for (int seq = 1; seq <= 20; seq++) {
                 pool.submit(forger, frame(new Signed<>(commit(1, seq).statement(), none)), flow);
             }
             pool.submit(forger, frame(commit(1, 21)), flow);
             pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
             assertThat(take(1).get(0).from()).isEqualTo(NodeId.replica(2));
-            while (counters.refusedByReason().values().stream()
+            while (counters.rejectionsByReason().values().stream()
                             .mapToLong(Long::longValue)
                             .sum()
                     < 21) {
                 inbox.drain(new ArrayList<>(), TimeUnit.MILLISECONDS.toNanos(1));
-                Inbox.Arrival left = inbox.next();
+                Inbox.ReceivedFrame left = inbox.next();
                 if (left != null) {
                     assertThat(left.message()).isNull();
                     admission.release(left.from(), left.bytes());
                 }
             }
-            assertThat(counters.refusedBySender())
-                    .isEqualTo(Map.of("replica-1", Map.of("BAD_SIGNATURE", 1L, Counters.SHUT_OUT, 20L)));
+            assertThat(counters.rejectionsBySender())
+                    .isEqualTo(Map.of("replica-1", Map.of("BAD_SIGNATURE", 1L, MessageCounters.SHUT_OUT, 20L)));
             pool.submit(forger, frame(commit(1, 22)), flow);
             assertThat(flow.paused).isEqualTo(1);
-            admission.letIn(0);
-            admission.letIn(Admission.SHUT_OUT_NANOS);
+            admission.expirePenalties(0);
+            admission.expirePenalties(Admission.BLOCK_NANOS);
             assertThat(flow.resumed).isEqualTo(1);
             pool.submit(forger, frame(commit(1, 23)), flow);
             assertThat(take(1).get(0).from()).isEqualTo(forger);
@@ -167,12 +168,13 @@ class VerifierPoolTest {
     @ValueSource(ints = {0, 1})
     void equivocatingClientIsCountedAndBlocked(int threads) {
         NodeId liar = NodeId.client(0);
-        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
-            pool.contradicts(liar);
+        try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
+            pool.penalizeEquivocation(liar);
             pool.submit(liar, frame(commit(1, 1)), new CountingFlow());
-            assertThat(counters.refusedBySender())
-                    .isEqualTo(Map.of("client-0", Map.of(Counters.CONTRADICTION, 1L, Counters.SHUT_OUT, 1L)));
-            assertThat(admission.messages()).isZero();
+            assertThat(counters.rejectionsBySender())
+                    .isEqualTo(Map.of(
+                            "client-0", Map.of(MessageCounters.CONTRADICTION, 1L, MessageCounters.SHUT_OUT, 1L)));
+            assertThat(admission.pendingMessageCount()).isZero();
         }
     }
 
@@ -181,22 +183,22 @@ class VerifierPoolTest {
     void errorIsReportedAndNotBlamedOnTheSender(int threads) throws InterruptedException {
         Error noMemory = new OutOfMemoryError("tried");
         SignatureScheme broken = new BrokenScheme(noMemory);
-        try (VerifierPool pool = pool(threads, DriverBench.verifier(broken))) {
+        try (VerifierPool pool = pool(threads, DriverFixture.verifier(broken))) {
             pool.submit(NodeId.replica(1), frame(commit(1, 1)), new CountingFlow());
             if (threads == 0) {
-                Inbox.Arrival arrival = inbox.next();
+                Inbox.ReceivedFrame arrival = inbox.next();
                 assertThatThrownBy(() -> arrival.message()).isSameAs(noMemory);
             } else {
                 assertThat(failures.poll(10, TimeUnit.SECONDS)).isSameAs(noMemory);
             }
-            assertThat(counters.refusedBySender()).isEmpty();
+            assertThat(counters.rejectionsBySender()).isEmpty();
         }
     }
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
     void spentVoteIsReleasedWithoutVerification(int threads) {
-        Verifier verifier = DriverBench.verifier(new Ed25519());
+        Verifier verifier = DriverFixture.verifier(new Ed25519());
         try (VerifierPool pool = pool(
                 threads,
                 verifier,
@@ -205,9 +207,9 @@ class VerifierPoolTest {
             pool.submit(NodeId.replica(1), frame(commit(1, 2)), new CountingFlow());
             assertThat(take(1).get(0).signed(Commit.class).statement().seq()).isEqualTo(2);
             assertThat(verifier.cacheMisses()).isEqualTo(1);
-            assertThat(counters.spentVotes()).isEqualTo(1);
-            assertThat(counters.refusedBySender()).isEmpty();
-            assertThat(admission.messages()).isEqualTo(1);
+            assertThat(counters.obsoleteVotes()).isEqualTo(1);
+            assertThat(counters.rejectionsBySender()).isEmpty();
+            assertThat(admission.pendingMessageCount()).isEqualTo(1);
         }
     }
 
@@ -232,15 +234,15 @@ class VerifierPoolTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
     void equivocatingReplicaIsBlockedAndBothVotesReachTheCore(int threads) {
-        try (VerifierPool pool = pool(threads, DriverBench.VERIFIER)) {
+        try (VerifierPool pool = pool(threads, DriverFixture.VERIFIER)) {
             NodeId liar = NodeId.replica(1);
             for (int batch = 0; batch < 10; batch++) {
                 Commit vote = new Commit(0, 1, Digest.of(Bytes.utf8("batch " + batch)), 1);
-                pool.submit(liar, frame(DriverBench.signed(vote)), new CountingFlow());
+                pool.submit(liar, frame(DriverFixture.signed(vote)), new CountingFlow());
             }
 
             assertThat(take(2)).extracting(Verified::from).containsExactly(liar, liar);
-            assertThat(admission.isShutOut(liar)).isTrue();
+            assertThat(admission.isBlocked(liar)).isTrue();
             pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
             assertThat(take(1)).extracting(Verified::from).containsExactly(NodeId.replica(2));
         }

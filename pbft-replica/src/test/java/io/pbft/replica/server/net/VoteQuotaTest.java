@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 class VoteQuotaTest {
     private static final int WINDOW = 256;
-    private static final int AT_ONCE = VoteQuota.WINDOWS_AT_ONCE * WINDOW;
+    private static final int AT_ONCE = VoteQuota.BURST_WINDOWS * WINDOW;
     private static final NodeId SENDER = NodeId.replica(2);
 
     private long now;
@@ -35,15 +35,15 @@ class VoteQuotaTest {
     @Test
     void votesOfACorrectReplicaAreAdmitted() {
         for (int seq = 1; seq <= 10 * AT_ONCE; seq++) {
-            assertThat(quota.admits(SENDER, unsigned(new Prepare(0, seq, Digest.ZERO, 2))))
+            assertThat(quota.tryAdmit(SENDER, unsigned(new Prepare(0, seq, Digest.ZERO, 2))))
                     .isTrue();
-            assertThat(quota.admits(SENDER, commit(2, 0, seq, 0))).isTrue();
+            assertThat(quota.tryAdmit(SENDER, commit(2, 0, seq, 0))).isTrue();
         }
         // The next view repeats the votes for a whole window.
         for (int seq = 10 * AT_ONCE - WINDOW + 1; seq <= 10 * AT_ONCE; seq++) {
-            assertThat(quota.admits(SENDER, unsigned(new Prepare(1, seq, Digest.ZERO, 2))))
+            assertThat(quota.tryAdmit(SENDER, unsigned(new Prepare(1, seq, Digest.ZERO, 2))))
                     .isTrue();
-            assertThat(quota.admits(SENDER, commit(2, 1, seq, 0))).isTrue();
+            assertThat(quota.tryAdmit(SENDER, commit(2, 1, seq, 0))).isTrue();
         }
     }
 
@@ -51,18 +51,18 @@ class VoteQuotaTest {
     void voteFloodIsRateLimited() {
         int looked = 0;
         for (int i = 0; i < 100_000; i++) {
-            looked += quota.admits(SENDER, commit(2, i % 7, 1 + i % WINDOW, i)) ? 1 : 0;
+            looked += quota.tryAdmit(SENDER, commit(2, i % 7, 1 + i % WINDOW, i)) ? 1 : 0;
         }
         assertThat(looked).isEqualTo(WINDOW + AT_ONCE);
         now += TimeUnit.SECONDS.toNanos(1);
         for (int i = 0; i < 100_000; i++) {
-            looked += quota.admits(SENDER, commit(2, 0, 1, i)) ? 1 : 0;
+            looked += quota.tryAdmit(SENDER, commit(2, 0, 1, i)) ? 1 : 0;
         }
-        assertThat(looked).isEqualTo(WINDOW + AT_ONCE + VoteQuota.MORE_PER_SECOND);
-        assertThat(quota.admits(NodeId.replica(1), commit(1, 0, 1, 0)))
+        assertThat(looked).isEqualTo(WINDOW + AT_ONCE + VoteQuota.REFILL_PER_SECOND);
+        assertThat(quota.tryAdmit(NodeId.replica(1), commit(1, 0, 1, 0)))
                 .as("different sender")
                 .isTrue();
-        assertThat(quota.admits(SENDER, new Status(0, false, 0, 0, false, 0)))
+        assertThat(quota.tryAdmit(SENDER, new Status(0, false, 0, 0, false, 0)))
                 .as("not a vote")
                 .isTrue();
     }
@@ -71,32 +71,32 @@ class VoteQuotaTest {
     void forwardedVotesAlwaysConsumeQuota() {
         int looked = 0;
         for (int seq = 1; seq <= 2 * AT_ONCE; seq++) {
-            looked += quota.admits(SENDER, commit(1, 0, seq, 0)) ? 1 : 0;
+            looked += quota.tryAdmit(SENDER, commit(1, 0, seq, 0)) ? 1 : 0;
         }
         assertThat(looked).isEqualTo(AT_ONCE);
     }
 
     @Test
     void onlyAnOwnVoteForADifferentBatchInTheSameSlotConflicts() {
-        quota.admits(SENDER, commit(2, 0, 1, 0));
+        quota.tryAdmit(SENDER, commit(2, 0, 1, 0));
 
-        assertThat(quota.contradicts(SENDER, commit(2, 0, 1, 1))).isTrue();
-        assertThat(quota.contradicts(SENDER, commit(2, 0, 1, 0)))
+        assertThat(quota.isEquivocation(SENDER, commit(2, 0, 1, 1))).isTrue();
+        assertThat(quota.isEquivocation(SENDER, commit(2, 0, 1, 0)))
                 .as("duplicate")
                 .isFalse();
-        assertThat(quota.contradicts(SENDER, commit(2, 1, 1, 1)))
+        assertThat(quota.isEquivocation(SENDER, commit(2, 1, 1, 1)))
                 .as("in another view")
                 .isFalse();
-        assertThat(quota.contradicts(SENDER, commit(2, 0, 1 + 2 * WINDOW, 1)))
+        assertThat(quota.isEquivocation(SENDER, commit(2, 0, 1 + 2 * WINDOW, 1)))
                 .as("a later number")
                 .isFalse();
-        assertThat(quota.contradicts(SENDER, commit(1, 0, 1, 1)))
+        assertThat(quota.isEquivocation(SENDER, commit(1, 0, 1, 1)))
                 .as("forwarded vote")
                 .isFalse();
-        assertThat(quota.contradicts(NodeId.replica(1), commit(2, 0, 1, 1)))
+        assertThat(quota.isEquivocation(NodeId.replica(1), commit(2, 0, 1, 1)))
                 .as("forwarded by a different replica")
                 .isFalse();
-        assertThat(quota.contradicts(SENDER, unsigned(new Prepare(0, 1, Digest.ZERO, 2))))
+        assertThat(quota.isEquivocation(SENDER, unsigned(new Prepare(0, 1, Digest.ZERO, 2))))
                 .as("a PREPARE")
                 .isFalse();
     }

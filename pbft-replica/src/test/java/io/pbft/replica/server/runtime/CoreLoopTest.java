@@ -8,7 +8,7 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.message.Commit;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.replica.DriverBench;
+import io.pbft.replica.DriverFixture;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.Input;
 import io.pbft.replica.server.net.Admission;
@@ -29,7 +29,7 @@ class CoreLoopTest {
     private final Inbox inbox = new Inbox();
     private final Admission admission = new Admission();
     private final List<Effect> effects = new ArrayList<>();
-    private final DriverBench bench = new DriverBench(input -> List.copyOf(effects));
+    private final DriverFixture bench = new DriverFixture(input -> List.copyOf(effects));
     private final List<NodeId> greedy = new ArrayList<>();
     private final CoreLoop loop = new CoreLoop(
             bench.driver,
@@ -48,15 +48,15 @@ class CoreLoopTest {
     private void pass(long advanceMillis) {
         nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(advanceMillis));
         inbox.execute(() -> {}); // so that the pass does not wait
-        loop.pass();
+        loop.runPass();
     }
 
     private void arrive(int messages) {
         for (int i = 0; i < messages; i++) {
             assertThat(admission.admit(NodeId.replica(1), 100, new CountingFlow()))
                     .isTrue();
-            inbox.put(new Inbox.Admitted(
-                    DriverBench.sealer(NodeId.replica(1)).seal(new Commit(0, i + 1, Digest.ZERO, 1)), 100));
+            inbox.put(new Inbox.VerifiedFrame(
+                    DriverFixture.sealer(NodeId.replica(1)).seal(new Commit(0, i + 1, Digest.ZERO, 1)), 100));
         }
     }
 
@@ -99,19 +99,19 @@ class CoreLoopTest {
     @Test
     void clientWithManyPendingRequestsIsPausedUntilHalfComplete() {
         CountingFlow flow = new CountingFlow();
-        bench.core.waiting.put(1, CoreLoop.WAITING_MAX - 1);
+        bench.core.waiting.put(1, CoreLoop.PENDING_REQUESTS_MAX - 1);
         ask(1, flow);
         ask(2, flow);
         assertThat(flow.paused).isZero();
-        bench.core.waiting.put(1, CoreLoop.WAITING_MAX);
+        bench.core.waiting.put(1, CoreLoop.PENDING_REQUESTS_MAX);
         ask(3, flow);
         ask(4, flow);
         assertThat(flow.paused).isEqualTo(1);
         assertThat(greedy).containsExactly(NodeId.client(1));
-        bench.core.waiting.put(1, CoreLoop.WAITING_MAX / 2);
+        bench.core.waiting.put(1, CoreLoop.PENDING_REQUESTS_MAX / 2);
         pass(0);
         assertThat(flow.resumed).isZero();
-        bench.core.waiting.put(1, CoreLoop.WAITING_MAX / 2 - 1);
+        bench.core.waiting.put(1, CoreLoop.PENDING_REQUESTS_MAX / 2 - 1);
         pass(0);
         assertThat(flow.resumed).isEqualTo(1);
         assertThat(bench.core.inputs).hasSize(4);
@@ -120,7 +120,7 @@ class CoreLoopTest {
     @Test
     void clientWithManyDroppedReadsIsPaused() {
         CountingFlow flow = new CountingFlow();
-        effects.addAll(Collections.nCopies(20_000, new Effect.Query(1, 1, 0, 0, true, Bytes.utf8("k"))));
+        effects.addAll(Collections.nCopies(20_000, new Effect.RunQuery(1, 1, 0, 0, true, Bytes.utf8("k"))));
         ask(1, flow);
         effects.clear();
         ask(2, flow);
@@ -136,7 +136,7 @@ class CoreLoopTest {
         NodeId client = NodeId.client(1);
         assertThat(admission.admit(client, 100, flow)).isTrue();
         Request request = new Request(1, 1, number, number, 0, List.of(Bytes.utf8("x")));
-        inbox.put(new Inbox.Admitted(DriverBench.sealer(client).seal(request), 100));
+        inbox.put(new Inbox.VerifiedFrame(DriverFixture.sealer(client).seal(request), 100));
         pass(0);
     }
 
@@ -147,13 +147,13 @@ class CoreLoopTest {
         assertThat(bench.core.learned(Input.Received.class)).hasSize(CoreLoop.MESSAGES_PER_PASS_MAX);
         assertThat(bench.core.learned(Input.Tick.class)).hasSize(1);
         assertThat(inbox.size()).isEqualTo(5);
-        assertThat(admission.messages()).isEqualTo(5);
+        assertThat(admission.pendingMessageCount()).isEqualTo(5);
         pass(0);
-        assertThat(admission.messages()).isZero();
+        assertThat(admission.pendingMessageCount()).isZero();
     }
 
     /** A message that is slow to verify. */
-    private record Slow(NodeId from, Runnable work) implements Inbox.Arrival {
+    private record SlowFrame(NodeId from, Runnable work) implements Inbox.ReceivedFrame {
         @Override
         public int bytes() {
             return 100;
@@ -177,7 +177,8 @@ class CoreLoopTest {
         for (int i = 0; i < 200; i++) {
             assertThat(admission.admit(NodeId.replica(3), 100, new CountingFlow()))
                     .isTrue();
-            inbox.put(new Slow(NodeId.replica(3), () -> nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(TICK_MILLIS))));
+            inbox.put(new SlowFrame(
+                    NodeId.replica(3), () -> nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(TICK_MILLIS))));
         }
         arrive(2);
         pass(0);
@@ -187,7 +188,7 @@ class CoreLoopTest {
         pass(0);
         assertThat(bench.core.learned(Input.Received.class)).hasSize(2);
         assertThat(bench.core.learned(Input.Tick.class)).hasSize(3);
-        assertThat(admission.messages()).isEqualTo(inbox.size());
+        assertThat(admission.pendingMessageCount()).isEqualTo(inbox.size());
     }
 
     @Test

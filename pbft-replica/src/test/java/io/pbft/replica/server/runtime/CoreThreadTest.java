@@ -20,17 +20,17 @@ class CoreThreadTest {
 
     private final ScheduledExecutorService eventLoop = Executors.newSingleThreadScheduledExecutor();
     private final Inbox inbox = new Inbox();
-    private final Turns turns = new Turns();
+    private final CompletionRunner turns = new CompletionRunner();
 
     /** Runs the queued completions. */
-    private final class Turns implements CoreThread.Work {
+    private final class CompletionRunner implements CoreThread.Work {
         final Semaphore taken = new Semaphore(0);
         final AtomicInteger completions = new AtomicInteger();
         volatile long untilNextNanos = TimeUnit.HOURS.toNanos(1);
         volatile boolean goesOn = true;
 
         @Override
-        public boolean turn(boolean mayWait) {
+        public boolean runPass(boolean mayWait) {
             List<Runnable> own = new ArrayList<>();
             inbox.drain(own, mayWait ? TimeUnit.MILLISECONDS.toNanos(10) : 0);
             own.forEach(Runnable::run);
@@ -85,7 +85,7 @@ class CoreThreadTest {
 
     @Test
     void dedicatedThreadWaitsForWorkUntilStopped() throws InterruptedException {
-        CoreThread thread = CoreThread.own("core-of-a-test", turns);
+        CoreThread thread = CoreThread.dedicated("core-of-a-test", turns);
         thread.start();
         Semaphore done = new Semaphore(0);
         inbox.execute(done::release);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
-import io.pbft.replica.DriverBench;
+import io.pbft.replica.DriverFixture;
 import io.pbft.transport.FrameHandler;
 import io.pbft.transport.Inbound;
 import io.pbft.transport.Transport;
@@ -59,12 +59,12 @@ class EraHandoffTest {
                 Bytes.wrap(new byte[32]),
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 Map.of(),
-                Map.of(SELF, DriverBench.key(SELF)));
+                Map.of(SELF, DriverFixture.key(SELF)));
         try (Transport transport = new Transport(config, busy)) {
             EraHandoff crossing = new EraHandoff(transport, Map.of(), Map.of()).begin();
             crossing.add(PEER, Bytes.utf8("waited"));
             crossing.onFrame(connection, Bytes.utf8("held"));
-            crossing.end(busy, (from, frame) -> seen.add(frame.toUtf8()));
+            crossing.complete(busy, (from, frame) -> seen.add(frame.toUtf8()));
             assertThat(seen).containsExactly("paused", "waited", "resumed", "held", "paused");
         }
     }

@@ -23,7 +23,7 @@ class TransferLogTest {
 
     @Test
     void lineShowsTargetProgressRateAndSources() {
-        assertThat(TransferLog.line(REPORT, 20_000_000, TimeUnit.SECONDS.toNanos(3)))
+        assertThat(TransferLog.formatProgress(REPORT, 20_000_000, TimeUnit.SECONDS.toNanos(3)))
                 .isEqualTo(
                         "state transfer to checkpoint 384 is fetching: 50.0 MB of about 200.0 MB received, 10.0 MB/s,"
                                 + " 750000 of 1000000 entries missing, about 15 s left;"
@@ -33,7 +33,7 @@ class TransferLogTest {
 
     @Test
     void rateIsNotNegativeAfterATargetChange() {
-        assertThat(TransferLog.line(REPORT, 90_000_000, TimeUnit.SECONDS.toNanos(3)))
+        assertThat(TransferLog.formatProgress(REPORT, 90_000_000, TimeUnit.SECONDS.toNanos(3)))
                 .contains(" 0.0 MB/s");
     }
 }

@@ -34,15 +34,15 @@ class ReadinessTest {
     @Test
     void readyIsConnectedCaughtUpAndVoting() {
         List<ReplicaStatus> others = others(10, 10, 9);
-        assertThat(Readiness.missing(quorum, status("NORMAL", 2, 10), others, true))
+        assertThat(Readiness.notReadyReason(quorum, status("NORMAL", 2, 10), others, true))
                 .isEmpty();
-        assertThat(Readiness.missing(quorum, status("NORMAL", 1, 10), others, true))
+        assertThat(Readiness.notReadyReason(quorum, status("NORMAL", 1, 10), others, true))
                 .contains("connected to 1 of the 2");
-        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 9), others, true))
+        assertThat(Readiness.notReadyReason(quorum, status("NORMAL", 3, 9), others, true))
                 .contains("up to 9", "its peers up to 10");
-        assertThat(Readiness.missing(quorum, status("VIEW_CHANGE", 3, 10), others, true))
+        assertThat(Readiness.notReadyReason(quorum, status("VIEW_CHANGE", 3, 10), others, true))
                 .contains("view 2");
-        assertThat(Readiness.missing(quorum, status("REJOINING", 3, 10), others, true))
+        assertThat(Readiness.notReadyReason(quorum, status("REJOINING", 3, 10), others, true))
                 .contains("does not vote");
     }
 
@@ -69,7 +69,7 @@ class ReadinessTest {
                 new DiskStatus(0, 0, 0, List.of()),
                 null,
                 null);
-        assertThat(Readiness.missing(quorum, behind, others(10, 10, 10), true))
+        assertThat(Readiness.notReadyReason(quorum, behind, others(10, 10, 10), true))
                 .isEqualTo("it is in view 1, and its peers are in view 2");
     }
 
@@ -78,7 +78,7 @@ class ReadinessTest {
     void statusTimeoutStartsWhenAQuorumConnects(@TempDir Path folder) {
         long[] seconds = {0};
         ReplicaStatus[] own = {status("NORMAL", 0, 64)};
-        try (ClusterWatch watch = new ClusterWatch(
+        try (ClusterMonitor watch = new ClusterMonitor(
                 0,
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
                 (to, lane, frame) -> true,
@@ -90,23 +90,23 @@ class ReadinessTest {
             own[0] = status("NORMAL", 3, 64);
             watch.tick();
             seconds[0] = 63;
-            assertThat(watch.news().notReady()).contains("the status of its peers");
+            assertThat(watch.healthReport().notReady()).contains("the status of its peers");
             seconds[0] = 66;
-            assertThat(watch.news().ready()).isTrue();
+            assertThat(watch.healthReport().ready()).isTrue();
         }
     }
 
     @Test
     void singlePeerThatClaimsProgressIsIgnored() {
-        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), others(99, 10, 10), true))
+        assertThat(Readiness.notReadyReason(quorum, status("NORMAL", 3, 10), others(99, 10, 10), true))
                 .isEmpty();
     }
 
     @Test
     void peersWithoutStatusDelayReadinessUntilTheTimeout() {
-        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), true))
+        assertThat(Readiness.notReadyReason(quorum, status("NORMAL", 3, 10), List.of(), true))
                 .contains("the status of its peers");
-        assertThat(Readiness.missing(quorum, status("NORMAL", 3, 10), List.of(), false))
+        assertThat(Readiness.notReadyReason(quorum, status("NORMAL", 3, 10), List.of(), false))
                 .isEmpty();
     }
 
@@ -122,11 +122,11 @@ class ReadinessTest {
     @Test
     void loopbackBindWithRemotePeersProducesAHint() {
         List<String> hosts = List.of("127.0.1.1:7000", "10.0.0.2:7000");
-        assertThat(ClusterWatch.hidden(new InetSocketAddress("127.0.1.1", 7000), hosts))
+        assertThat(ClusterMonitor.loopbackHint(new InetSocketAddress("127.0.1.1", 7000), hosts))
                 .hasValueSatisfying(why -> assertThat(why).contains("10.0.0.2:7000", "--listen 0.0.0.0"));
-        assertThat(ClusterWatch.hidden(new InetSocketAddress("0.0.0.0", 7000), hosts))
+        assertThat(ClusterMonitor.loopbackHint(new InetSocketAddress("0.0.0.0", 7000), hosts))
                 .isEmpty();
-        assertThat(ClusterWatch.hidden(new InetSocketAddress("127.0.0.1", 7000), List.of("127.0.0.1:7000")))
+        assertThat(ClusterMonitor.loopbackHint(new InetSocketAddress("127.0.0.1", 7000), List.of("127.0.0.1:7000")))
                 .isEmpty();
     }
 }

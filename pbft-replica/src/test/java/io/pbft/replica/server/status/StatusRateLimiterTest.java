@@ -3,9 +3,9 @@ package io.pbft.replica.server.status;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.pbft.replica.server.AskingClient;
 import io.pbft.replica.server.DiskStatus;
 import io.pbft.replica.server.NewCluster;
+import io.pbft.replica.server.RecordingClientConnection;
 import io.pbft.replica.server.ReplicaStatus;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -30,8 +30,8 @@ class StatusRateLimiterTest {
     private final Deque<Runnable> tasks = new ArrayDeque<>();
     private final List<Long> pauses = new ArrayList<>();
     private final List<String> answered = new ArrayList<>();
-    private final List<AskingClient> connections =
-            Stream.generate(AskingClient::new).limit(100).toList();
+    private final List<RecordingClientConnection> connections =
+            Stream.generate(RecordingClientConnection::new).limit(100).toList();
     private final StatusRateLimiter<String> turns = new StatusRateLimiter<>(
             (nanos, task) -> {
                 pauses.add(nanos);
@@ -43,18 +43,18 @@ class StatusRateLimiterTest {
     @Test
     void expensiveResponseLengthensThePause() {
         nanosPerAnswer = StatusRateLimiter.PAUSE_NANOS;
-        turns.ask(connections.get(0), "a");
+        turns.submit(connections.get(0), "a");
         tasks.remove().run();
         assertThat(pauses).containsExactly(0L, StatusRateLimiter.PAUSE_FACTOR * nanosPerAnswer);
     }
 
     @Test
     void latestRequestPerConnectionIsServedAfterAPause() {
-        turns.ask(connections.get(0), "a");
+        turns.submit(connections.get(0), "a");
         tasks.remove().run();
-        turns.ask(connections.get(0), "b");
-        turns.ask(connections.get(1), "c");
-        turns.ask(connections.get(0), "d");
+        turns.submit(connections.get(0), "b");
+        turns.submit(connections.get(1), "c");
+        turns.submit(connections.get(0), "d");
         assertThat(tasks).as("the pause").hasSize(1);
         while (!tasks.isEmpty()) {
             tasks.remove().run();
@@ -71,8 +71,8 @@ class StatusRateLimiterTest {
     @Test
     void additionalConnectionsDoNotIncreaseTheResponseRate() {
         for (int round = 0; round < 10; round++) {
-            for (AskingClient connection : connections) {
-                turns.ask(connection, "in round " + round);
+            for (RecordingClientConnection connection : connections) {
+                turns.submit(connection, "in round " + round);
             }
             assertThat(tasks).hasSize(1);
             tasks.remove().run();
@@ -81,17 +81,17 @@ class StatusRateLimiterTest {
         while (!tasks.isEmpty()) {
             tasks.remove().run();
         }
-        assertThat(answered).as("all responses").hasSize(10 + StatusRateLimiter.WAITING_MAX - 1);
+        assertThat(answered).as("all responses").hasSize(10 + StatusRateLimiter.QUEUED_MAX - 1);
     }
 
     @Test
     void failedResponseDoesNotBlockLaterOnes() {
         StatusRateLimiter<Runnable> failing =
                 new StatusRateLimiter<>((nanos, task) -> tasks.add(task), (from, question) -> question.run());
-        failing.ask(connections.get(0), () -> {
+        failing.submit(connections.get(0), () -> {
             throw new IllegalStateException("no answer");
         });
-        failing.ask(connections.get(1), () -> answered.add("the other"));
+        failing.submit(connections.get(1), () -> answered.add("the other"));
         assertThatThrownBy(tasks.remove()::run).hasMessage("no answer");
         tasks.remove().run();
         assertThat(answered).containsExactly("the other");
@@ -99,9 +99,9 @@ class StatusRateLimiterTest {
 
     @Test
     void everyConnectionReceivesTheStatus(@TempDir Path folder) throws Exception {
-        List<AskingClient> processes =
-                Stream.generate(AskingClient::new).limit(4).toList();
-        try (ClusterWatch watch = new ClusterWatch(
+        List<RecordingClientConnection> processes =
+                Stream.generate(RecordingClientConnection::new).limit(4).toList();
+        try (ClusterMonitor watch = new ClusterMonitor(
                 0,
                 NewCluster.at(List.of("a:1", "b:2", "c:3", "d:4")).in(folder),
                 (to, lane, frame) -> true,
@@ -109,13 +109,14 @@ class StatusRateLimiterTest {
                 folder,
                 () -> 0)) {
             for (int i = 0; i < processes.size(); i++) {
-                assertThat(watch.take(processes.get(i), Inquiry.question(i))).isTrue();
+                assertThat(watch.tryHandleFrame(processes.get(i), StatusCodec.encodeRequest(i)))
+                        .isTrue();
             }
             for (int i = 0; i < processes.size(); i++) {
-                Inquiry.Answer answer =
-                        Inquiry.readAnswer(processes.get(i).answer()).orElseThrow();
+                StatusCodec.Response answer =
+                        StatusCodec.decodeResponse(processes.get(i).respond()).orElseThrow();
                 assertThat(answer.nonce()).as("the question of process %s", i).isEqualTo(i);
-                assertThat(answer.news().status()).isEqualTo(status());
+                assertThat(answer.report().status()).isEqualTo(status());
             }
         }
     }

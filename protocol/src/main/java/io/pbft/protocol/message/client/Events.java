@@ -9,17 +9,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One replica's response to a {@link Follow}. It is unsigned, so only the connection authenticates it.
+ * One replica's response to a {@link SubscribeRequest}. It is unsigned, so only the connection authenticates it.
  *
- * @param upTo for {@link Standing#KEPT}, the position up to which {@code marks} covers the requested events. For {@link
- *     Standing#GONE}, the position after which all events are still retained
+ * @param upTo for {@link Availability#KEPT}, the position up to which {@code marks} covers the requested events. For {@link
+ *     Availability#GONE}, the position after which all events are still retained
  * @param marks the end position and digest of each link of the {@link io.pbft.protocol.proof.EventChain}
  * @param content the encoded chain, if the client requested it
  */
-public record Events(long id, long nonce, Standing standing, Place upTo, List<Mark> marks, Optional<Bytes> content)
+public record Events(
+        long id, long nonce, Availability availability, Place upTo, List<ChainMark> marks, Optional<Bytes> content)
         implements Message {
     /** The availability of the requested events. */
-    public enum Standing {
+    public enum Availability {
         /** The replica has the events. */
         KEPT(1),
         /** Some of the events have been discarded. */
@@ -31,7 +32,7 @@ public record Events(long id, long nonce, Standing standing, Place upTo, List<Ma
 
         private final byte code;
 
-        Standing(int code) {
+        Availability(int code) {
             this.code = (byte) code;
         }
 
@@ -41,15 +42,15 @@ public record Events(long id, long nonce, Standing standing, Place upTo, List<Ma
     }
 
     /** The end position of a link, and the digest of the chain up to that position. */
-    public record Mark(Place place, Digest digest) {}
+    public record ChainMark(Place position, Digest digest) {}
 
     public Events {
         marks = List.copyOf(marks);
     }
 
     /** Creates a response without events. */
-    public Events(Follow question, Standing standing, Place upTo) {
-        this(question.id(), question.nonce(), standing, upTo, List.of(), Optional.empty());
+    public Events(SubscribeRequest question, Availability availability, Place upTo) {
+        this(question.id(), question.nonce(), availability, upTo, List.of(), Optional.empty());
     }
 
     @Override

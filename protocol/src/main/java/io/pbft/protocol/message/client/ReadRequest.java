@@ -10,13 +10,14 @@ import io.pbft.protocol.message.Message;
  * @param nonce a value that the client never repeats on a connection and that the reply echoes
  * @param upToDate whether the replica first executes every batch for which it had sent a COMMIT when the query arrived.
  *     Fast reads need this to be linearizable
- * @param full whether to send the result or only its digest
+ * @param fullResult whether to send the result or only its digest
  * @param era the era that the client knows. Only replies from members of that era count towards its quorum
  */
-public record ReadRequest(long nonce, boolean upToDate, boolean full, Bytes operation, long era) implements Message {
+public record ReadRequest(long nonce, boolean upToDate, boolean fullResult, Bytes operation, long era)
+        implements Message {
     /** Creates a request for era 0. */
-    public ReadRequest(long nonce, boolean upToDate, boolean full, Bytes operation) {
-        this(nonce, upToDate, full, operation, 0);
+    public ReadRequest(long nonce, boolean upToDate, boolean fullResult, Bytes operation) {
+        this(nonce, upToDate, fullResult, operation, 0);
     }
 
     @Override

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 public final class Request implements Statement {
     private final int client;
     private final long epoch;
-    private final long lowest;
-    private final long first;
+    private final long lowestUnacked;
+    private final long firstNumber;
     private final int replier;
     private final Operations operations;
 
@@ -35,26 +35,26 @@ public final class Request implements Statement {
      * @param client the client ID
      * @param epoch the session ID, which a client never reuses. The upper 44 bits are the session's start time in
      *     milliseconds since 1970, and the lower 20 bits are random
-     * @param lowest the lowest operation number in this session whose result the client still needs, at least 1.
+     * @param lowestUnacked the lowest operation number in this session whose result the client still needs, at least 1.
      *     Replicas discard earlier results
-     * @param first the number of the first operation, at least {@code lowest}
+     * @param firstNumber the number of the first operation, at least {@code lowest}
      * @param replier the replica that sends full results while its peers send digests, or -1 for full results from all
      * @param operations 1 to {@link Limits#REQUEST_OPERATIONS_MAX} operations, each of at most {@link
      *     Limits#OPERATION_BYTES_MAX} bytes and in total at most {@link
      *     Limits#REQUEST_BYTES_MAX}
      */
-    public Request(int client, long epoch, long lowest, long first, int replier, List<Bytes> operations) {
+    public Request(int client, long epoch, long lowestUnacked, long firstNumber, int replier, List<Bytes> operations) {
         this.client = client;
         this.epoch = epoch;
-        this.lowest = lowest;
-        this.first = first;
+        this.lowestUnacked = lowestUnacked;
+        this.firstNumber = firstNumber;
         this.replier = replier;
         this.operations = Operations.copyOf(operations);
     }
 
     /** Returns an equal request that does not keep the rest of its frame in memory. */
     public Request compact() {
-        return new Request(client, epoch, lowest, first, replier, operations.compact());
+        return new Request(client, epoch, lowestUnacked, firstNumber, replier, operations.compact());
     }
 
     public int client() {
@@ -65,12 +65,12 @@ public final class Request implements Statement {
         return epoch;
     }
 
-    public long lowest() {
-        return lowest;
+    public long lowestUnacked() {
+        return lowestUnacked;
     }
 
-    public long first() {
-        return first;
+    public long firstNumber() {
+        return firstNumber;
     }
 
     public int replier() {
@@ -93,13 +93,13 @@ public final class Request implements Statement {
     }
 
     /** Returns the packed operations, for protocol code that avoids copying them. */
-    public Operations packed() {
+    public Operations packedOperations() {
         return operations;
     }
 
     /** Returns the number of the last operation. */
-    public long last() {
-        return first + operations.size() - 1;
+    public long lastNumber() {
+        return firstNumber + operations.size() - 1;
     }
 
     /** Returns the SHA-256 of the encoding without type and signature. It is signed and identifies the request. */
@@ -124,8 +124,8 @@ public final class Request implements Statement {
     private void putHead(WireWriter out) {
         out.u32(client);
         out.i64(epoch);
-        out.i64(lowest);
-        out.i64(first);
+        out.i64(lowestUnacked);
+        out.i64(firstNumber);
         out.u8(replier + 1);
         out.u32(operations.size());
     }
@@ -144,7 +144,7 @@ public final class Request implements Statement {
             left -= in.skipBytes("operation", Math.min(left, Limits.OPERATION_BYTES_MAX));
             ends[i] = in.position() - start;
         }
-        Operations operations = new Operations(in.since(start), ends);
+        Operations operations = new Operations(in.bytesSince(start), ends);
         return new Request(client, epoch, lowest, first, replier, operations);
     }
 
@@ -163,8 +163,8 @@ public final class Request implements Statement {
         return other instanceof Request that
                 && client == that.client
                 && epoch == that.epoch
-                && lowest == that.lowest
-                && first == that.first
+                && lowestUnacked == that.lowestUnacked
+                && firstNumber == that.firstNumber
                 && replier == that.replier
                 && operations.equals(that.operations);
     }
@@ -172,14 +172,14 @@ public final class Request implements Statement {
     @Override
     public int hashCode() {
         int hash = 31 * client + Long.hashCode(epoch);
-        hash = 31 * hash + Long.hashCode(lowest);
-        hash = 31 * hash + Long.hashCode(first);
+        hash = 31 * hash + Long.hashCode(lowestUnacked);
+        hash = 31 * hash + Long.hashCode(firstNumber);
         return 31 * hash + 31 * replier + operations.hashCode();
     }
 
     @Override
     public String toString() {
-        return "Request[client=" + client + ", epoch=" + epoch + ", lowest=" + lowest + ", first=" + first
+        return "Request[client=" + client + ", epoch=" + epoch + ", lowest=" + lowestUnacked + ", first=" + firstNumber
                 + ", replier=" + replier + ", " + operations.size() + " operations]";
     }
 }

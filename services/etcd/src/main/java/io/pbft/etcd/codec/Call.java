@@ -19,34 +19,34 @@ public sealed interface Call {
     }
 
     /**
-     * Runs a transaction, with the result {@link Result.Executed}.
+     * Runs a transaction, with the result {@link Result.TxnResult}.
      *
-     * @param plain whether the transaction only wraps a request that the client sent by itself. etcd checks plain requests
+     * @param implicit whether the transaction only wraps a request that the client sent by itself. etcd checks plain requests
      *     slightly differently
      */
-    record Txn(TxnRequest request, boolean plain) implements Call {
+    record Txn(TxnRequest request, boolean implicit) implements Call {
         @Override
         public boolean isReadOnly() {
             return Requests.isReadOnly(request);
         }
     }
 
-    /** Discards the history before a revision, with the result {@link Result.Store}. */
+    /** Discards the history before a revision, with the result {@link Result.StoreStatus}. */
     record Compact(long revision) implements Write {}
 
     /** Creates a lease, with the result {@link Result.LeaseState}. */
-    record Grant(long id, long ttl) implements Write {}
+    record GrantLease(long id, long ttl) implements Write {}
 
-    /** Deletes a lease and its keys, with the result {@link Result.Store}. */
-    record Revoke(long id) implements Write {}
+    /** Deletes a lease and its keys, with the result {@link Result.StoreStatus}. */
+    record RevokeLease(long id) implements Write {}
 
     /** Renews a lease, with the result {@link Result.LeaseState}. */
     record KeepAlive(long id) implements Write {}
 
-    /** Advances the clock, expires leases and removes compacted history, with the result {@link Result.Store}. */
-    record Beat(long speaker, long clockMillis) implements Write {}
+    /** Advances the clock, expires leases and removes compacted history, with the result {@link Result.StoreStatus}. */
+    record Heartbeat(long frontEndId, long clockMillis) implements Write {}
 
-    /** Reads the {@link Result.Store}. */
+    /** Reads the {@link Result.StoreStatus}. */
     record Status() implements Call {}
 
     /** Reads a {@link Result.LeaseState}, optionally with a page of the keys that start at {@code from}. */
@@ -58,19 +58,20 @@ public sealed interface Call {
     /**
      * Reads a {@link Result.Page} of a range in a past view.
      *
-     * @param resume the {@link Result.Page#resume} of the previous page, or 0
-     * @param take the number of keys to return; further keys are only counted
-     * @param skip the number of keys to only count before the returned ones. Version 2 of the service ignores it
+     * @param resumePosition the {@link Result.Page#resumePosition} of the previous page, or 0
+     * @param limit the number of keys to return; further keys are only counted
+     * @param skipCount the number of keys to only count before the returned ones. Version 2 of the service ignores it
      */
-    record Scan(KeyRange range, long view, long resume, int take, boolean values, int skip) implements Call {
-        public Scan(KeyRange range, long view, long resume, int take, boolean values) {
-            this(range, view, resume, take, values, 0);
+    record Scan(KeyRange range, long revision, long resumePosition, int limit, boolean withValues, int skipCount)
+            implements Call {
+        public Scan(KeyRange range, long revision, long resumePosition, int limit, boolean withValues) {
+            this(range, revision, resumePosition, limit, withValues, 0);
         }
     }
 
-    /** Reads one {@link Result.ValuePart} of the large value at {@code position}, which is visible in {@code view}. */
-    record Value(long view, long position, int part) implements Call {}
+    /** Reads one {@link Result.ValuePart} of the large value at {@code position}, which is visible in {@code revision}. */
+    record ReadValue(long revision, long position, int part) implements Call {}
 
     /** Reads the {@link Result.Changes} in a range, from a position up to and including a revision. */
-    record Log(KeyRange range, long from, long lastRevision, boolean previous) implements Call {}
+    record ReadChanges(KeyRange range, long from, long lastRevision, boolean withPrevious) implements Call {}
 }

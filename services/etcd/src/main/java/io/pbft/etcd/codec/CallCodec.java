@@ -5,7 +5,7 @@ import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 
 /**
- * Encodes and decodes {@link Call calls}. The first byte identifies the kind of call. {@link Call.Scan#skip} is encoded
+ * Encodes and decodes {@link Call calls}. The first byte identifies the kind of call. {@link Call.Scan#skipCount} is encoded
  * as four bytes of padding, which release 0.3.0 ignores, so a front end need not know the version of the service.
  */
 public final class CallCodec {
@@ -35,50 +35,50 @@ public final class CallCodec {
         if (call instanceof Call.Txn txn) {
             out.u8(0);
             TxnCodec.write(out, txn.request());
-            out.bool(txn.plain());
+            out.bool(txn.implicit());
         } else if (call instanceof Call.Compact compact) {
-            numbers(out, 1, compact.revision());
-        } else if (call instanceof Call.Grant grant) {
-            numbers(out, 2, grant.id(), grant.ttl());
-        } else if (call instanceof Call.Revoke revoke) {
-            numbers(out, 3, revoke.id());
+            writeNumbers(out, 1, compact.revision());
+        } else if (call instanceof Call.GrantLease grant) {
+            writeNumbers(out, 2, grant.id(), grant.ttl());
+        } else if (call instanceof Call.RevokeLease revoke) {
+            writeNumbers(out, 3, revoke.id());
         } else if (call instanceof Call.KeepAlive keepAlive) {
-            numbers(out, 4, keepAlive.id());
-        } else if (call instanceof Call.Beat beat) {
-            numbers(out, 5, beat.speaker(), beat.clockMillis());
+            writeNumbers(out, 4, keepAlive.id());
+        } else if (call instanceof Call.Heartbeat beat) {
+            writeNumbers(out, 5, beat.frontEndId(), beat.clockMillis());
         } else if (call instanceof Call.Status) {
             out.u8(6);
         } else if (call instanceof Call.TimeToLive timeToLive) {
-            numbers(out, 7, timeToLive.id());
+            writeNumbers(out, 7, timeToLive.id());
             out.bool(timeToLive.keys());
             out.bytes(timeToLive.from());
         } else if (call instanceof Call.ListLeases list) {
-            numbers(out, 8, list.from());
+            writeNumbers(out, 8, list.from());
         } else if (call instanceof Call.Scan scan) {
-            if (scan.skip() > 0) {
+            if (scan.skipCount() > 0) {
                 out.u8(PADDING);
                 out.u32(Integer.BYTES);
-                out.u32(scan.skip());
+                out.u32(scan.skipCount());
             }
             range(out, 9, scan.range());
-            out.i64(scan.view());
-            out.i64(scan.resume());
-            out.u32(scan.take());
-            out.bool(scan.values());
-        } else if (call instanceof Call.Value value) {
-            numbers(out, 10, value.view(), value.position());
+            out.i64(scan.revision());
+            out.i64(scan.resumePosition());
+            out.u32(scan.limit());
+            out.bool(scan.withValues());
+        } else if (call instanceof Call.ReadValue value) {
+            writeNumbers(out, 10, value.revision(), value.position());
             out.u8(value.part());
         } else {
-            Call.Log log = (Call.Log) call;
+            Call.ReadChanges log = (Call.ReadChanges) call;
             range(out, 11, log.range());
             out.i64(log.from());
             out.i64(log.lastRevision());
-            out.bool(log.previous());
+            out.bool(log.withPrevious());
         }
         return out.toBytes();
     }
 
-    private static void numbers(WireWriter out, int kind, long... numbers) {
+    private static void writeNumbers(WireWriter out, int kind, long... numbers) {
         out.u8(kind);
         for (long number : numbers) {
             out.i64(number);
@@ -99,7 +99,7 @@ public final class CallCodec {
     public static Call decode(Bytes encoded) {
         WireReader in = WireReader.ofViews(encoded);
         Call call = read(in);
-        in.end();
+        in.requireEnd();
         return call;
     }
 
@@ -116,10 +116,10 @@ public final class CallCodec {
         return switch (kind) {
             case 0 -> new Call.Txn(TxnCodec.read(in), in.bool("plain"));
             case 1 -> new Call.Compact(in.anyI64("revision"));
-            case 2 -> new Call.Grant(in.anyI64("id"), in.anyI64("ttl"));
-            case 3 -> new Call.Revoke(in.anyI64("id"));
+            case 2 -> new Call.GrantLease(in.anyI64("id"), in.anyI64("ttl"));
+            case 3 -> new Call.RevokeLease(in.anyI64("id"));
             case 4 -> new Call.KeepAlive(in.anyI64("id"));
-            case 5 -> new Call.Beat(in.i64("speaker"), in.anyI64("clock"));
+            case 5 -> new Call.Heartbeat(in.i64("speaker"), in.anyI64("clock"));
             case 6 -> new Call.Status();
             case 7 -> new Call.TimeToLive(in.anyI64("id"), in.bool("keys"), bound(in));
             case 8 -> new Call.ListLeases(in.anyI64("from"));
@@ -131,9 +131,10 @@ public final class CallCodec {
                         in.u32("take", Integer.MAX_VALUE),
                         in.bool("values"),
                         skip);
-            case 10 -> new Call.Value(in.i64("view"), in.i64("position"), in.u8("part", 0xFF));
+            case 10 -> new Call.ReadValue(in.i64("view"), in.i64("position"), in.u8("part", 0xFF));
             default ->
-                new Call.Log(new KeyRange(bound(in), bound(in)), in.i64("from"), in.i64("last"), in.bool("previous"));
+                new Call.ReadChanges(
+                        new KeyRange(bound(in), bound(in)), in.i64("from"), in.i64("last"), in.bool("previous"));
         };
     }
 

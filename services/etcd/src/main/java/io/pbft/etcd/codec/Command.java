@@ -18,15 +18,15 @@ public sealed interface Command {
     record Batch(List<Call> calls) implements Command {}
 
     /** Stores one part of a large call. Each front end uploads one call at a time. */
-    record Part(long speaker, int index, Bytes content) implements Command {}
+    record UploadPart(long frontEndId, int index, Bytes content) implements Command {}
 
     /**
      * Runs a large call.
      *
-     * @param start the bytes before the uploaded parts. They fill the command, which thereby pays for reading the parts
+     * @param prefix the bytes before the uploaded parts. They fill the command, which thereby pays for reading the parts
      * @param digest the digest of the call. It prevents a delayed part of an abandoned upload from changing this call
      */
-    record Whole(long speaker, Bytes start, int parts, Digest digest) implements Command {}
+    record FinishUpload(long frontEndId, Bytes prefix, int partCount, Digest digest) implements Command {}
 
     /** Encodes a {@link Batch} of calls that {@link CallCodec} has already encoded. */
     static Bytes batch(List<Bytes> calls) {
@@ -37,8 +37,8 @@ public sealed interface Command {
         return out.toBytes();
     }
 
-    /** Encodes a {@link Part}. */
-    static Bytes part(long speaker, int index, Bytes content) {
+    /** Encodes a {@link UploadPart}. */
+    static Bytes uploadPart(long speaker, int index, Bytes content) {
         WireWriter out = WireWriter.scratch();
         out.u8(1);
         out.i64(speaker);
@@ -47,8 +47,8 @@ public sealed interface Command {
         return out.toBytes();
     }
 
-    /** Encodes a {@link Whole}. */
-    static Bytes whole(long speaker, Bytes start, int parts, Digest digest) {
+    /** Encodes a {@link FinishUpload}. */
+    static Bytes finishUpload(long speaker, Bytes start, int parts, Digest digest) {
         WireWriter out = WireWriter.scratch();
         out.u8(2);
         out.i64(speaker);
@@ -75,18 +75,19 @@ public sealed interface Command {
                 yield new Batch(calls);
             }
             case 1 ->
-                new Part(
+                new UploadPart(
                         in.i64("speaker"),
                         in.u32("index", Upload.PARTS_MAX - 1),
                         in.bytes("content", EtcdLimits.COMMAND_BYTES_MAX));
             default ->
-                new Whole(in.i64("speaker"), readStart(in), in.u32("parts", Upload.PARTS_MAX), in.digest("digest"));
+                new FinishUpload(
+                        in.i64("speaker"), readPrefix(in), in.u32("parts", Upload.PARTS_MAX), in.digest("digest"));
         };
-        in.end();
+        in.requireEnd();
         return command;
     }
 
-    private static Bytes readStart(WireReader in) {
+    private static Bytes readPrefix(WireReader in) {
         int size = EtcdLimits.COMMAND_BYTES_MAX;
         Bytes start = in.bytes("start", size);
         if (start.size() != size) {

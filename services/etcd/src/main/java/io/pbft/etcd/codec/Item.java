@@ -27,12 +27,12 @@ public record Item(Bytes key, long position, long createRevision, long version, 
     }
 
     /** Returns whether the value still has to be read. */
-    public boolean lacksValue() {
+    public boolean isValueOmitted() {
         return value.size() < size;
     }
 
     /** Returns the number of parts in which the value is stored, which is 0 for an inline value. */
-    public int parts() {
+    public int partCount() {
         return size <= EtcdLimits.INLINE_BYTES_MAX ? 0 : (size - 1) / EtcdLimits.VALUE_PART_BYTES + 1;
     }
 

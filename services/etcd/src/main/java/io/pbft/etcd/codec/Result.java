@@ -14,25 +14,25 @@ public sealed interface Result {
     record Failed(EtcdError error) implements Result {}
 
     /** The replica has not reached the requested revision yet. */
-    record NotYet() implements Result {}
+    record RevisionNotReached() implements Result {}
 
     /** The requested history has been removed by the compaction at this revision, or by an earlier one. */
-    record Gone(long compactRevision) implements Result {}
+    record Compacted(long compactRevision) implements Result {}
 
     /**
      * The state of the store after the call.
      *
-     * @param backlog whether expired leases or compacted history are waiting for the next heartbeat
+     * @param hasBacklog whether expired leases or compacted history are waiting for the next heartbeat
      */
-    record Store(long revision, long compactRevision, long bytes, boolean backlog) implements Result {}
+    record StoreStatus(long revision, long compactRevision, long bytes, boolean hasBacklog) implements Result {}
 
     /**
      * The result of a transaction.
      *
      * @param revision the revision before the transaction
-     * @param steps one step for the transaction and one for each executed operation, in execution order
+     * @param opResults one step for the transaction and one for each executed operation, in execution order
      */
-    record Executed(long revision, List<Step> steps) implements Result {}
+    record TxnResult(long revision, List<OpResult> opResults) implements Result {}
 
     /**
      * The result of one operation in a transaction.
@@ -40,16 +40,16 @@ public sealed interface Result {
      * @param number 1 if the comparisons of a transaction succeeded; for a write, the number of changed keys
      * @param page the first page of a range or of the requested previous values; null if it did not fit
      */
-    record Step(int number, @Nullable Page page) {}
+    record OpResult(int number, @Nullable Page page) {}
 
     /**
      * A part of a range.
      *
      * @param count the number of keys in this part, including those that were only counted
-     * @param next the key at which the next page starts, or empty at the end of the range
-     * @param resume the position at which the search through the versions of {@code next} continues, or 0
+     * @param nextKey the key at which the next page starts, or empty at the end of the range
+     * @param resumePosition the position at which the search through the versions of {@code next} continues, or 0
      */
-    record Page(List<Item> items, int count, Bytes next, long resume) implements Result {}
+    record Page(List<Item> items, int count, Bytes nextKey, long resumePosition) implements Result {}
 
     record ValuePart(Bytes content) implements Result {}
 

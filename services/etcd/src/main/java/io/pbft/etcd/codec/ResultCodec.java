@@ -16,7 +16,7 @@ public final class ResultCodec {
     public static final int RESULT_OVERHEAD_BYTES = 48;
 
     /** The size of a step without its page. */
-    public static final int STEP_BYTES = 5;
+    public static final int OP_RESULT_BYTES = 5;
 
     /** The errors that the state machine returns. The index is the wire code, so only append to this list. */
     private static final List<EtcdError> ERRORS = List.of(
@@ -35,24 +35,24 @@ public final class ResultCodec {
     private ResultCodec() {}
 
     public static void write(WireWriter out, Result result) {
-        if (result instanceof Result.Executed executed) {
+        if (result instanceof Result.TxnResult executed) {
             out.u8(0);
             out.i64(executed.revision());
-            writeList(out, executed.steps(), step -> writeStep(out, step));
+            writeList(out, executed.opResults(), step -> writeOpResult(out, step));
         } else if (result instanceof Result.Failed failed) {
             out.u8(1);
             out.u8(ERRORS.indexOf(failed.error()));
-        } else if (result instanceof Result.NotYet) {
+        } else if (result instanceof Result.RevisionNotReached) {
             out.u8(2);
-        } else if (result instanceof Result.Gone gone) {
+        } else if (result instanceof Result.Compacted gone) {
             out.u8(3);
             out.i64(gone.compactRevision());
-        } else if (result instanceof Result.Store store) {
+        } else if (result instanceof Result.StoreStatus store) {
             out.u8(4);
             out.i64(store.revision());
             out.i64(store.compactRevision());
             out.i64(store.bytes());
-            out.bool(store.backlog());
+            out.bool(store.hasBacklog());
         } else if (result instanceof Result.Page page) {
             out.u8(5);
             writePage(out, page);
@@ -88,7 +88,7 @@ public final class ResultCodec {
         list.forEach(element);
     }
 
-    private static void writeStep(WireWriter out, Result.Step step) {
+    private static void writeOpResult(WireWriter out, Result.OpResult step) {
         out.u32(step.number());
         out.bool(step.page() != null);
         if (step.page() != null) {
@@ -99,8 +99,8 @@ public final class ResultCodec {
     private static void writePage(WireWriter out, Result.Page page) {
         writeList(out, page.items(), item -> writeItem(out, item));
         out.u32(page.count());
-        out.bytes(page.next());
-        out.i64(page.resume());
+        out.bytes(page.nextKey());
+        out.i64(page.resumePosition());
     }
 
     private static void writeChange(WireWriter out, Result.Change change) {
@@ -137,11 +137,12 @@ public final class ResultCodec {
 
     private static Result read(WireReader in) {
         return switch (in.u8("result", 9)) {
-            case 0 -> new Result.Executed(in.i64("revision"), readList(in, () -> readStep(in)));
+            case 0 -> new Result.TxnResult(in.i64("revision"), readList(in, () -> readOpResult(in)));
             case 1 -> new Result.Failed(ERRORS.get(in.u8("error", ERRORS.size() - 1)));
-            case 2 -> new Result.NotYet();
-            case 3 -> new Result.Gone(in.anyI64("compacted"));
-            case 4 -> new Result.Store(in.i64("revision"), in.anyI64("compacted"), in.i64("bytes"), in.bool("backlog"));
+            case 2 -> new Result.RevisionNotReached();
+            case 3 -> new Result.Compacted(in.anyI64("compacted"));
+            case 4 ->
+                new Result.StoreStatus(in.i64("revision"), in.anyI64("compacted"), in.i64("bytes"), in.bool("backlog"));
             case 5 -> readPage(in);
             case 6 -> new Result.ValuePart(in.bytes("content", EtcdLimits.VALUE_PART_BYTES));
             case 7 ->
@@ -173,8 +174,8 @@ public final class ResultCodec {
         return list;
     }
 
-    private static Result.Step readStep(WireReader in) {
-        return new Result.Step(in.u32("number", Integer.MAX_VALUE), in.bool("page") ? readPage(in) : null);
+    private static Result.OpResult readOpResult(WireReader in) {
+        return new Result.OpResult(in.u32("number", Integer.MAX_VALUE), in.bool("page") ? readPage(in) : null);
     }
 
     private static Result.Page readPage(WireReader in) {

@@ -10,32 +10,32 @@ final class AutoCompaction {
     private record Sample(long millis, long revision) {}
 
     private final Dispatcher dispatcher;
-    private final long revisions;
+    private final long retainedRevisions;
     private final long ageMillis;
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
     private long dueMillis = Long.MIN_VALUE;
 
     /** The newest revision that has been current for the whole retention time. */
-    private long aged;
+    private long retentionRevision;
 
     /** A limit of 0 is ignored. With both limits, history is retained as long as either one requires it. */
-    AutoCompaction(Dispatcher dispatcher, long revisions, long ageMillis) {
+    AutoCompaction(Dispatcher dispatcher, long retainedRevisions, long ageMillis) {
         this.dispatcher = dispatcher;
-        this.revisions = revisions;
+        this.retainedRevisions = retainedRevisions;
         this.ageMillis = ageMillis;
     }
 
     void tick(long latest, long compacted) {
         long now = dispatcher.nowMillis();
-        if ((revisions == 0 && ageMillis == 0) || now < dueMillis) {
+        if ((retainedRevisions == 0 && ageMillis == 0) || now < dueMillis) {
             return;
         }
         dueMillis = now + (ageMillis == 0 ? INTERVAL_MILLIS_MAX : Math.min(INTERVAL_MILLIS_MAX, ageMillis / 10));
         samples.add(new Sample(now, latest));
         while (!samples.isEmpty() && now - samples.element().millis() >= ageMillis) {
-            aged = samples.remove().revision();
+            retentionRevision = samples.remove().revision();
         }
-        long target = Math.min(aged, latest - revisions);
+        long target = Math.min(retentionRevision, latest - retainedRevisions);
         if (target > Math.max(1, compacted)) {
             // A failure needs no handling: either a different front end was faster, or the next round tries again.
             dispatcher.call(new Call.Compact(target), Callback.of(done -> {}, error -> {}));

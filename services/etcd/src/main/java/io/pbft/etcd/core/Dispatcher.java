@@ -42,37 +42,37 @@ final class Dispatcher {
     /** A call that exceeded the work limit of its command is padded to at least this size, and then grows eightfold. */
     private static final int PADDED_BYTES_MIN = 4 << 10;
 
-    private record Queued(Bytes call, long sinceMillis, Callback<Result> callback) {
+    private record QueuedCall(Bytes call, long sinceMillis, Callback<Result> callback) {
         /** Returns the call with more padding, or null if it already fills a command. */
         @Nullable
-        Queued padded() {
+        QueuedCall padded() {
             int size = Math.min(EtcdLimits.COMMAND_BYTES_MAX, Math.max(PADDED_BYTES_MIN, call.size() * 8));
             Bytes padded = CallCodec.pad(call, size);
-            return padded.size() > call.size() ? new Queued(padded, sinceMillis, callback) : null;
+            return padded.size() > call.size() ? new QueuedCall(padded, sinceMillis, callback) : null;
         }
     }
 
     private final Effects effects;
-    private final long speaker;
+    private final long frontEndId;
     private final Map<Long, Callback<List<Result>>> inFlight = new TreeMap<>();
-    private final Lane writes = new Lane(Mode.ORDERED, EtcdLimits.CALLS_MAX);
-    private final Lane reads = new Lane(Mode.FAST, EtcdLimits.CALLS_MAX);
+    private final CallQueue writes = new CallQueue(Mode.ORDERED, EtcdLimits.CALLS_MAX);
+    private final CallQueue reads = new CallQueue(Mode.FAST, EtcdLimits.CALLS_MAX);
 
     /** A page may fill a whole result, so each has its own command. */
-    private final Lane pages = new Lane(Mode.STALE, 1);
+    private final CallQueue pages = new CallQueue(Mode.STALE, 1);
 
     /** Heartbeats expire leases without waiting for other writes, so renewals must not wait for them either. */
-    private final Lane renewals = new Lane(Mode.ORDERED, EtcdLimits.CALLS_MAX);
+    private final CallQueue renewals = new CallQueue(Mode.ORDERED, EtcdLimits.CALLS_MAX);
 
-    private final Lane heartbeats = new Lane(Mode.ORDERED, 1);
-    private final Lane uploads = new Lane(Mode.ORDERED, 1);
-    private final List<Lane> lanes = List.of(renewals, heartbeats, writes, reads, pages, uploads);
+    private final CallQueue heartbeats = new CallQueue(Mode.ORDERED, 1);
+    private final CallQueue uploads = new CallQueue(Mode.ORDERED, 1);
+    private final List<CallQueue> lanes = List.of(renewals, heartbeats, writes, reads, pages, uploads);
     private long lastId;
     private long nowMillis;
 
-    Dispatcher(Effects effects, long speaker) {
+    Dispatcher(Effects effects, long frontEndId) {
         this.effects = effects;
-        this.speaker = speaker;
+        this.frontEndId = frontEndId;
     }
 
     void setTime(long millis) {
@@ -107,13 +107,13 @@ final class Dispatcher {
     }
 
     /** Reads committed history. It never changes, so f + 1 matching replies suffice unless those replicas are behind. */
-    void readPast(Call call, Callback<Result> callback) {
+    void readHistory(Call call, Callback<Result> callback) {
         pages.add(CallCodec.encode(call), callback);
     }
 
     /** Sends a heartbeat, which never waits behind other writes. */
-    void beat(Callback<Result> callback) {
-        heartbeats.add(CallCodec.encode(new Call.Beat(speaker, nowMillis)), callback);
+    void heartbeat(Callback<Result> callback) {
+        heartbeats.add(CallCodec.encode(new Call.Heartbeat(frontEndId, nowMillis)), callback);
     }
 
     /**
@@ -122,18 +122,18 @@ final class Dispatcher {
      * @param registered whether the cluster has executed a heartbeat, without which it rejects uploads
      */
     void flush(boolean registered) {
-        for (Lane lane : lanes) {
+        for (CallQueue lane : lanes) {
             lane.expire();
             while (lane != uploads && lane.isDue()) {
                 lane.sendBatch();
             }
         }
-        if (registered && uploads.commands == 0 && !uploads.queue.isEmpty()) {
+        if (registered && uploads.commandsInFlight == 0 && !uploads.queue.isEmpty()) {
             upload(uploads.poll());
         }
     }
 
-    private void upload(Queued queued) {
+    private void upload(QueuedCall queued) {
         Bytes call = queued.call();
         Bytes start = call.view(0, EtcdLimits.COMMAND_BYTES_MAX);
         int parts = (call.size() - 1) / EtcdLimits.COMMAND_BYTES_MAX;
@@ -142,7 +142,7 @@ final class Dispatcher {
         int[] missing = {parts};
         Runnable partEnded = () -> {
             if (--missing[0] == 0 && failures.isEmpty()) {
-                send(Mode.ORDERED, Command.whole(speaker, start, parts, Digest.of(call)), done);
+                send(Mode.ORDERED, Command.finishUpload(frontEndId, start, parts, Digest.of(call)), done);
             } else if (missing[0] == 0) {
                 done.fail(failures.get(0));
             }
@@ -150,10 +150,13 @@ final class Dispatcher {
         for (int part = 0; part < parts; part++) {
             int from = (part + 1) * EtcdLimits.COMMAND_BYTES_MAX;
             Bytes content = call.view(from, Math.min(call.size(), from + EtcdLimits.COMMAND_BYTES_MAX));
-            send(Mode.ORDERED, Command.part(speaker, part, content), Callback.of(stored -> partEnded.run(), error -> {
-                failures.add(error);
-                partEnded.run();
-            }));
+            send(
+                    Mode.ORDERED,
+                    Command.uploadPart(frontEndId, part, content),
+                    Callback.of(stored -> partEnded.run(), error -> {
+                        failures.add(error);
+                        partEnded.run();
+                    }));
         }
     }
 
@@ -162,7 +165,7 @@ final class Dispatcher {
         effects.send(lastId, mode, command);
     }
 
-    void answered(long id, Bytes result) {
+    void onResponse(long id, Bytes result) {
         Callback<List<Result>> callback = inFlight.get(id);
         if (callback != null) {
             List<Result> results = ResultCodec.decode(result);
@@ -171,7 +174,7 @@ final class Dispatcher {
         }
     }
 
-    void failed(long id, EtcdException error) {
+    void onFailure(long id, EtcdException error) {
         Callback<List<Result>> callback = inFlight.remove(id);
         if (callback != null) {
             callback.fail(error);
@@ -180,8 +183,8 @@ final class Dispatcher {
 
     /** Fails all calls that are queued or in flight. */
     void failAll(EtcdException error) {
-        List.copyOf(inFlight.keySet()).forEach(id -> failed(id, error));
-        for (Lane lane : lanes) {
+        List.copyOf(inFlight.keySet()).forEach(id -> onFailure(id, error));
+        for (CallQueue lane : lanes) {
             while (!lane.queue.isEmpty()) {
                 lane.poll().callback().fail(error);
             }
@@ -189,27 +192,27 @@ final class Dispatcher {
     }
 
     /** A queue of calls that run in the same mode. */
-    private final class Lane {
+    private final class CallQueue {
         private final Mode mode;
         private final int callsMax;
-        private final ArrayDeque<Queued> queue = new ArrayDeque<>();
+        private final ArrayDeque<QueuedCall> queue = new ArrayDeque<>();
         private long bytes;
-        private int commands;
+        private int commandsInFlight;
 
         /** The calls in the next command. It shrinks while commands run only partly, to limit what is sent again. */
         private int batchSize;
 
-        Lane(Mode mode, int callsMax) {
+        CallQueue(Mode mode, int callsMax) {
             this.mode = mode;
             this.callsMax = callsMax;
             this.batchSize = callsMax;
         }
 
         void add(Bytes call, Callback<Result> callback) {
-            add(new Queued(call, nowMillis, callback), false);
+            add(new QueuedCall(call, nowMillis, callback), false);
         }
 
-        private void add(Queued queued, boolean first) {
+        private void add(QueuedCall queued, boolean first) {
             bytes += CALL_OVERHEAD_BYTES + queued.call().size();
             if (first) {
                 queue.addFirst(queued);
@@ -218,8 +221,8 @@ final class Dispatcher {
             }
         }
 
-        Queued poll() {
-            Queued queued = queue.remove();
+        QueuedCall poll() {
+            QueuedCall queued = queue.remove();
             bytes -= CALL_OVERHEAD_BYTES + queued.call().size();
             return queued;
         }
@@ -232,21 +235,21 @@ final class Dispatcher {
 
         boolean isDue() {
             return !queue.isEmpty()
-                    && commands < COMMANDS_MAX
-                    && (commands == 0
+                    && commandsInFlight < COMMANDS_MAX
+                    && (commandsInFlight == 0
                             || queue.size() >= batchSize
                             || bytes >= EtcdLimits.COMMAND_BYTES_MAX
                             || nowMillis - queue.element().sinceMillis() >= LINGER_MILLIS);
         }
 
         void sendBatch() {
-            List<Queued> batch = new ArrayList<>();
+            List<QueuedCall> batch = new ArrayList<>();
             List<Bytes> calls = new ArrayList<>();
             int space = EtcdLimits.COMMAND_BYTES_MAX;
             while (!queue.isEmpty()
                     && batch.size() < batchSize
                     && queue.element().call().size() <= space) {
-                Queued queued = poll();
+                QueuedCall queued = poll();
                 space -= queued.call().size();
                 batch.add(queued);
                 calls.add(queued.call());
@@ -255,16 +258,16 @@ final class Dispatcher {
         }
 
         /** Counts a command as in flight, and returns the callback for its results. */
-        Callback<List<Result>> start(List<Queued> batch) {
-            commands++;
+        Callback<List<Result>> start(List<QueuedCall> batch) {
+            commandsInFlight++;
             return Callback.of(results -> complete(batch, results), error -> {
-                commands--;
+                commandsInFlight--;
                 batch.forEach(queued -> queued.callback().fail(error));
             });
         }
 
-        private void complete(List<Queued> batch, List<Result> results) {
-            commands--;
+        private void complete(List<QueuedCall> batch, List<Result> results) {
+            commandsInFlight--;
             int fitting = results.size() < batch.size() ? results.size() + 1 : batchSize * 2;
             batchSize = Math.min(callsMax, fitting);
             for (int i = batch.size() - 1; i >= results.size(); i--) {
@@ -275,7 +278,7 @@ final class Dispatcher {
             }
             for (int i = 0; i < results.size(); i++) {
                 Result result = results.get(i);
-                if (result instanceof Result.NotYet) {
+                if (result instanceof Result.RevisionNotReached) {
                     reads.add(batch.get(i), true);
                 } else if (result instanceof Result.Failed failed) {
                     failed(batch.get(i), failed.error());
@@ -285,8 +288,8 @@ final class Dispatcher {
             }
         }
 
-        private void failed(Queued queued, EtcdError error) {
-            Queued padded = error == EtcdError.TOO_MANY_KEYS ? queued.padded() : null;
+        private void failed(QueuedCall queued, EtcdError error) {
+            QueuedCall padded = error == EtcdError.TOO_MANY_KEYS ? queued.padded() : null;
             if (padded != null) {
                 add(padded, true);
             } else {

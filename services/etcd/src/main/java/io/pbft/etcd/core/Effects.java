@@ -16,8 +16,8 @@ public interface Effects {
     }
 
     /**
-     * Sends a command to the etcd service. The driver later calls either {@link FrontEnd#answered} or {@link
-     * FrontEnd#failed} with the same ID, exactly once and not from within this method.
+     * Sends a command to the etcd service. The driver later calls either {@link FrontEnd#onResponse} or {@link
+     * FrontEnd#onFailure} with the same ID, exactly once and not from within this method.
      */
     void send(long id, Mode mode, Bytes command);
 }

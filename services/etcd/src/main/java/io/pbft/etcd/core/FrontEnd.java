@@ -32,7 +32,7 @@ public final class FrontEnd {
     /**
      * The configuration of a front end.
      *
-     * @param speaker a random non-negative number that identifies this run of the front end
+     * @param frontEndId a random non-negative number that identifies this run of the front end
      * @param progressMillis the interval of periodic progress notifications
      * @param retainedRevisions the revisions that automatic compaction retains, or 0
      * @param retainedMillis the time span that automatic compaction retains, or 0
@@ -43,7 +43,7 @@ public final class FrontEnd {
     public record Settings(
             long clusterId,
             long memberId,
-            long speaker,
+            long frontEndId,
             long progressMillis,
             long retainedRevisions,
             long retainedMillis,
@@ -52,7 +52,7 @@ public final class FrontEnd {
             long windowBytes) {}
 
     private final Dispatcher dispatcher;
-    private final Headers headers;
+    private final ResponseHeaders headers;
     private final Transaction.Context context;
     private final Heartbeats heartbeats;
     private final AutoCompaction autoCompaction;
@@ -61,10 +61,10 @@ public final class FrontEnd {
     private final Watches watches;
 
     public FrontEnd(Settings settings, Effects effects) {
-        Memory memory = new Memory(settings.responseBytes());
-        dispatcher = new Dispatcher(effects, settings.speaker());
-        headers = new Headers(settings.clusterId(), settings.memberId());
-        context = new Transaction.Context(dispatcher, headers, new Counts(), memory);
+        ResponseMemory memory = new ResponseMemory(settings.responseBytes());
+        dispatcher = new Dispatcher(effects, settings.frontEndId());
+        headers = new ResponseHeaders(settings.clusterId(), settings.memberId());
+        context = new Transaction.Context(dispatcher, headers, new RangeCountCache(), memory);
         heartbeats = new Heartbeats(dispatcher, headers);
         autoCompaction = new AutoCompaction(dispatcher, settings.retainedRevisions(), settings.retainedMillis());
         statuses = new StatusCalls(dispatcher, headers, heartbeats);
@@ -79,7 +79,8 @@ public final class FrontEnd {
         statuses.tick();
         watches.tick();
         if (heartbeats.isRegistered()) {
-            autoCompaction.tick(headers.latest(), heartbeats.last().compactRevision());
+            autoCompaction.tick(
+                    headers.latestRevision(), heartbeats.lastStatus().compactRevision());
         }
     }
 
@@ -90,23 +91,23 @@ public final class FrontEnd {
     }
 
     /** Receives the result of a command. An empty result means that the cluster did not execute the command. */
-    public void answered(long id, Bytes result) {
-        dispatcher.answered(id, result);
+    public void onResponse(long id, Bytes result) {
+        dispatcher.onResponse(id, result);
     }
 
     /** Reports that a command has failed or that its outcome is unknown. */
-    public void failed(long id, EtcdException error) {
-        dispatcher.failed(id, error);
+    public void onFailure(long id, EtcdException error) {
+        dispatcher.onFailure(id, error);
     }
 
     /** Receives a notification that the cluster has committed a revision. Notifications may be lost. */
-    public void committed(long revision) {
+    public void onCommitted(long revision) {
         headers.observe(revision);
     }
 
     /** Sets whether the driver receives notifications. Without them, the front end polls while it has watchers. */
-    public void setNotified(boolean enabled) {
-        watches.setNotified(enabled);
+    public void setSubscribed(boolean enabled) {
+        watches.setSubscribed(enabled);
     }
 
     /** Fails all requests and streams. The front end must not be used afterwards. */
@@ -120,18 +121,18 @@ public final class FrontEnd {
     }
 
     public void range(RangeRequest request, Callback<RangeResponse> callback) {
-        plain(request, RangeResponse.class, callback);
+        runImplicitTxn(request, RangeResponse.class, callback);
     }
 
     public void put(PutRequest request, Callback<PutResponse> callback) {
-        plain(request, PutResponse.class, callback);
+        runImplicitTxn(request, PutResponse.class, callback);
     }
 
     public void deleteRange(DeleteRangeRequest request, Callback<DeleteRangeResponse> callback) {
-        plain(request, DeleteRangeResponse.class, callback);
+        runImplicitTxn(request, DeleteRangeResponse.class, callback);
     }
 
-    private <T> void plain(RequestOp op, Class<T> type, Callback<T> callback) {
+    private <T> void runImplicitTxn(RequestOp op, Class<T> type, Callback<T> callback) {
         Transaction.run(
                 context,
                 new Call.Txn(new TxnRequest(List.of(), List.of(op), List.of()), true),
@@ -145,8 +146,8 @@ public final class FrontEnd {
     /** Compacts the history. The space becomes available a few seconds later, even for a physical compaction. */
     public void compact(CompactionRequest request, Callback<CompactionResponse> callback) {
         dispatcher.call(new Call.Compact(request.revision()), callback.after(result -> {
-            Result.Store store = (Result.Store) result;
-            callback.succeed(new CompactionResponse(headers.at(store.revision())));
+            Result.StoreStatus store = (Result.StoreStatus) result;
+            callback.succeed(new CompactionResponse(headers.forRevision(store.revision())));
         }));
     }
 
@@ -165,7 +166,7 @@ public final class FrontEnd {
 
     /** Returns a header with the highest revision that is known to be committed. */
     public ResponseHeader header() {
-        return headers.at(headers.latest());
+        return headers.forRevision(headers.latestRevision());
     }
 
     /** Returns whether the cluster has recently executed a heartbeat. */

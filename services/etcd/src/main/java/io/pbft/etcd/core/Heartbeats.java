@@ -15,52 +15,52 @@ final class Heartbeats {
     /** The interval while the cluster has more expired leases or compacted history than one heartbeat can remove. */
     private static final int BACKLOG_INTERVAL_MILLIS = 20;
 
-    private static final int LEADER_MILLIS = 2_000;
+    private static final int LEADER_TIMEOUT_MILLIS = 2_000;
 
     /** A longer gap between two ticks is a pause of the front end, which reveals nothing about the cluster. */
     private static final int TICK_MILLIS_MAX = 500;
 
     private final Dispatcher dispatcher;
-    private final Headers headers;
+    private final ResponseHeaders headers;
     private boolean inFlight;
     private boolean registered;
     private long dueMillis = Long.MIN_VALUE;
     private long tickMillis = Long.MIN_VALUE;
 
     /** The time for which the front end has run since the last heartbeat was executed, or since its start. */
-    private long silentMillis;
+    private long millisSinceSuccess;
 
-    private Result.Store last = new Result.Store(1, -1, 0, false);
+    private Result.StoreStatus lastStatus = new Result.StoreStatus(1, -1, 0, false);
     private @Nullable EtcdException failure;
 
-    Heartbeats(Dispatcher dispatcher, Headers headers) {
+    Heartbeats(Dispatcher dispatcher, ResponseHeaders headers) {
         this.dispatcher = dispatcher;
         this.headers = headers;
     }
 
     void tick() {
         if (tickMillis != Long.MIN_VALUE) {
-            silentMillis += Math.min(TICK_MILLIS_MAX, dispatcher.nowMillis() - tickMillis);
+            millisSinceSuccess += Math.min(TICK_MILLIS_MAX, dispatcher.nowMillis() - tickMillis);
         }
         tickMillis = dispatcher.nowMillis();
         if (!inFlight && dispatcher.nowMillis() >= dueMillis) {
             inFlight = true;
             dueMillis = dispatcher.nowMillis() + INTERVAL_MILLIS;
-            dispatcher.beat(Callback.of(result -> answered((Result.Store) result), error -> {
+            dispatcher.heartbeat(Callback.of(result -> onResponse((Result.StoreStatus) result), error -> {
                 inFlight = false;
                 failure = error;
             }));
         }
     }
 
-    private void answered(Result.Store store) {
+    private void onResponse(Result.StoreStatus store) {
         inFlight = false;
         registered = true;
         failure = null;
-        silentMillis = 0;
-        last = store;
+        millisSinceSuccess = 0;
+        lastStatus = store;
         headers.observe(store.revision());
-        if (store.backlog()) {
+        if (store.hasBacklog()) {
             dueMillis = dispatcher.nowMillis() + BACKLOG_INTERVAL_MILLIS;
         }
     }
@@ -74,7 +74,7 @@ final class Heartbeats {
     }
 
     boolean isOverdue() {
-        return silentMillis >= LEADER_MILLIS;
+        return millisSinceSuccess >= LEADER_TIMEOUT_MILLIS;
     }
 
     /**
@@ -90,12 +90,12 @@ final class Heartbeats {
             limit += viewChange;
             viewChange = Math.min(2 * viewChange, parameters.viewChangeTimeoutMaxMillis());
         }
-        return (registered || failure != null) && silentMillis >= Math.max(LEADER_MILLIS, limit);
+        return (registered || failure != null) && millisSinceSuccess >= Math.max(LEADER_TIMEOUT_MILLIS, limit);
     }
 
     /** Returns the state of the store at the last heartbeat. */
-    Result.Store last() {
-        return last;
+    Result.StoreStatus lastStatus() {
+        return lastStatus;
     }
 
     /** Returns why the last heartbeat failed, or null if it succeeded. */

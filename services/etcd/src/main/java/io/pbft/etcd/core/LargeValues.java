@@ -14,15 +14,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Collects, part by part, the values that pages omitted because of their size. Not thread-safe. */
 final class LargeValues {
-    private final ArrayDeque<Call.Value> missing = new ArrayDeque<>(0);
+    private final ArrayDeque<Call.ReadValue> missing = new ArrayDeque<>(0);
     private final Map<Long, byte[]> values = new TreeMap<>();
 
     /** Schedules the value of an item, unless the item already has it. The item must be visible in {@code view}. */
     void require(Item item, long view) {
-        if (item.lacksValue() && !values.containsKey(item.position())) {
+        if (item.isValueOmitted() && !values.containsKey(item.position())) {
             values.put(item.position(), new byte[item.size()]);
-            for (int part = 0; part < item.parts(); part++) {
-                missing.add(new Call.Value(view, item.position(), part));
+            for (int part = 0; part < item.partCount(); part++) {
+                missing.add(new Call.ReadValue(view, item.position(), part));
             }
         }
     }
@@ -35,12 +35,12 @@ final class LargeValues {
 
     /** Stores the result of the call that {@link #next} returned. */
     void accept(Result.ValuePart part) {
-        Call.Value call = missing.remove();
+        Call.ReadValue call = missing.remove();
         part.content().copyTo(valueAt(call.position()), call.part() * EtcdLimits.VALUE_PART_BYTES);
     }
 
     KeyValue complete(Item item) {
-        return (item.lacksValue() ? item.withValue(Bytes.wrap(valueAt(item.position()))) : item).toKeyValue();
+        return (item.isValueOmitted() ? item.withValue(Bytes.wrap(valueAt(item.position()))) : item).toKeyValue();
     }
 
     private byte[] valueAt(long position) {

@@ -25,24 +25,25 @@ import java.util.List;
  */
 public final class LeaseCalls {
     private final Dispatcher dispatcher;
-    private final Headers headers;
+    private final ResponseHeaders headers;
 
-    LeaseCalls(Dispatcher dispatcher, Headers headers) {
+    LeaseCalls(Dispatcher dispatcher, ResponseHeaders headers) {
         this.dispatcher = dispatcher;
         this.headers = headers;
     }
 
     public void grant(LeaseGrantRequest request, Callback<LeaseGrantResponse> callback) {
-        dispatcher.call(new Call.Grant(request.id(), request.ttl()), callback.after(result -> {
+        dispatcher.call(new Call.GrantLease(request.id(), request.ttl()), callback.after(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
-            callback.succeed(new LeaseGrantResponse(headers.at(lease.revision()), lease.id(), lease.grantedTtl()));
+            callback.succeed(
+                    new LeaseGrantResponse(headers.forRevision(lease.revision()), lease.id(), lease.grantedTtl()));
         }));
     }
 
     public void revoke(LeaseRevokeRequest request, Callback<LeaseRevokeResponse> callback) {
-        dispatcher.call(new Call.Revoke(request.id()), callback.after(result -> {
-            Result.Store store = (Result.Store) result;
-            callback.succeed(new LeaseRevokeResponse(headers.at(store.revision())));
+        dispatcher.call(new Call.RevokeLease(request.id()), callback.after(result -> {
+            Result.StoreStatus store = (Result.StoreStatus) result;
+            callback.succeed(new LeaseRevokeResponse(headers.forRevision(store.revision())));
         }));
     }
 
@@ -50,7 +51,8 @@ public final class LeaseCalls {
     public void keepAlive(LeaseKeepAliveRequest request, Callback<LeaseKeepAliveResponse> callback) {
         dispatcher.renew(request.id(), callback.after(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
-            callback.succeed(new LeaseKeepAliveResponse(headers.at(lease.revision()), lease.id(), lease.grantedTtl()));
+            callback.succeed(
+                    new LeaseKeepAliveResponse(headers.forRevision(lease.revision()), lease.id(), lease.grantedTtl()));
         }));
     }
 
@@ -68,7 +70,7 @@ public final class LeaseCalls {
                 readKeys(request, keys, callback);
             } else {
                 callback.succeed(new LeaseTimeToLiveResponse(
-                        headers.at(lease.revision()),
+                        headers.forRevision(lease.revision()),
                         lease.id(),
                         lease.ttl(),
                         lease.grantedTtl(),
@@ -94,7 +96,7 @@ public final class LeaseCalls {
                         .sorted(Comparator.comparingLong(Result.LeaseDeadline::deadlineMillis))
                         .map(lease -> new LeaseStatus(lease.id()))
                         .toList();
-                callback.succeed(new LeaseLeasesResponse(headers.at(page.revision()), ids));
+                callback.succeed(new LeaseLeasesResponse(headers.forRevision(page.revision()), ids));
             }
         }));
     }

@@ -28,8 +28,8 @@ final class RangeReader {
     private final long view;
     private final KeyRange range;
     private final int keysToRead;
-    private final Counts counts;
-    private final Memory.Claim claim;
+    private final RangeCountCache counts;
+    private final ResponseMemory.Reservation reservation;
     private final LargeValues values;
 
     /** The keys that passed the filters, in the order of the response. */
@@ -39,9 +39,9 @@ final class RangeReader {
     private final List<Item> unsorted = new ArrayList<>(0);
 
     /** The part of the range that has not been visited, or null if there is none. */
-    private @Nullable KeyRange rest;
+    private @Nullable KeyRange remainingRange;
 
-    private long resume;
+    private long resumePosition;
     private int keysRead;
     private long count;
     private boolean paged;
@@ -50,44 +50,50 @@ final class RangeReader {
     private boolean more;
 
     /** The number of keys that a descending request skips, or -1 until the range has been counted. */
-    private long skip = -1;
+    private long skipCount = -1;
 
-    RangeReader(RangeRequest request, long view, Counts counts, Memory.Claim claim, LargeValues values) {
+    RangeReader(
+            RangeRequest request,
+            long view,
+            RangeCountCache counts,
+            ResponseMemory.Reservation reservation,
+            LargeValues values) {
         this.request = request;
         this.view = view;
         this.range = KeyRange.of(request.key(), request.rangeEnd());
         this.keysToRead = Requests.keysToRead(request);
         this.counts = counts;
-        this.claim = claim;
+        this.reservation = reservation;
         this.values = values;
-        this.rest = range;
+        this.remainingRange = range;
         this.items = new TreeSet<>(order(request));
     }
 
     /** Returns the call for the next page, or null if the range is complete and its large values are scheduled. */
     @Nullable
     Call next() {
-        if (rest != null) {
+        if (remainingRange != null) {
             paged = true;
-            Long known = skip < 0 && keysRead == keysToRead ? counts.get(range, view) : null;
+            Long known = skipCount < 0 && keysRead == keysToRead ? counts.get(range, view) : null;
             if (known != null) {
                 count = known;
-                rest = null;
+                remainingRange = null;
             }
         }
-        if (rest == null && skip < 0 && count > 0 && Requests.readsLastKeys(request)) {
-            skip = Math.max(0, count - request.limit());
-            more = skip > 0;
-            rest = range;
-            resume = 0;
+        if (remainingRange == null && skipCount < 0 && count > 0 && Requests.readsLastKeys(request)) {
+            skipCount = Math.max(0, count - request.limit());
+            more = skipCount > 0;
+            remainingRange = range;
+            resumePosition = 0;
             count = 0;
         }
-        if (rest == null) {
+        if (remainingRange == null) {
             items.forEach(item -> values.require(item, view));
             return null;
         }
-        int take = skip < 0 ? keysToRead - keysRead : Integer.MAX_VALUE;
-        return new Call.Scan(rest, view, resume, take, Requests.needsValues(request), (int) Math.max(0, skip - count));
+        int take = skipCount < 0 ? keysToRead - keysRead : Integer.MAX_VALUE;
+        return new Call.Scan(remainingRange, view, resumePosition, take, Requests.needsValues(request), (int)
+                Math.max(0, skipCount - count));
     }
 
     void accept(Result.Page page) {
@@ -99,13 +105,13 @@ final class RangeReader {
         }
         keysRead += page.items().size();
         count += page.count();
-        rest = page.next().isEmpty() ? null : range.startingAt(page.next());
-        resume = page.resume();
+        remainingRange = page.nextKey().isEmpty() ? null : range.startingAt(page.nextKey());
+        resumePosition = page.resumePosition();
     }
 
     private void retain(Item item) {
-        if (request.sortTarget() == SortTarget.VALUE && item.lacksValue()) {
-            claim.add(item);
+        if (request.sortTarget() == SortTarget.VALUE && item.isValueOmitted()) {
+            reservation.add(item);
             values.require(item, view);
             unsorted.add(item);
             return;
@@ -117,9 +123,9 @@ final class RangeReader {
             if (dropped.key().equals(item.key())) {
                 return;
             }
-            claim.remove(dropped);
+            reservation.remove(dropped);
         }
-        claim.add(item);
+        reservation.add(item);
     }
 
     private static boolean isWithin(long revision, long min, long max) {
@@ -140,13 +146,13 @@ final class RangeReader {
             kvs.add(request.keysOnly() ? item.withValue(Bytes.EMPTY).toKeyValue() : values.complete(item));
         }
         if (paged) {
-            rememberCounts(kvs);
+            cacheCounts(kvs);
         }
         return new RangeResponse(header, kvs, more, count);
     }
 
     /** Caches the count of this range, and of the range with which a client would request the next page. */
-    private void rememberCounts(List<KeyValue> kvs) {
+    private void cacheCounts(List<KeyValue> kvs) {
         counts.put(range, view, count);
         if (more && keysToRead == request.limit() + 1 && request.sortTarget() == SortTarget.KEY) {
             Bytes last = kvs.get(kvs.size() - 1).key();

@@ -12,12 +12,12 @@ import java.util.function.Consumer;
  */
 final class StatusCalls {
     private final Dispatcher dispatcher;
-    private final Headers headers;
+    private final ResponseHeaders headers;
     private final Heartbeats heartbeats;
     private final TreeMap<Long, Callback<Status>> waiting = new TreeMap<>();
     private long lastId;
 
-    StatusCalls(Dispatcher dispatcher, Headers headers, Heartbeats heartbeats) {
+    StatusCalls(Dispatcher dispatcher, ResponseHeaders headers, Heartbeats heartbeats) {
         this.dispatcher = dispatcher;
         this.headers = headers;
         this.heartbeats = heartbeats;
@@ -33,7 +33,7 @@ final class StatusCalls {
         dispatcher.call(
                 new Call.Status(),
                 Callback.of(
-                        result -> end(id, open -> open.succeed(current((Result.Store) result))),
+                        result -> end(id, open -> open.succeed(current((Result.StoreStatus) result))),
                         error -> end(id, open -> open.fail(error))));
     }
 
@@ -50,12 +50,12 @@ final class StatusCalls {
         }
     }
 
-    private Status current(Result.Store store) {
-        return new Status(headers.at(store.revision()), store.compactRevision(), store.bytes(), true);
+    private Status current(Result.StoreStatus store) {
+        return new Status(headers.forRevision(store.revision()), store.compactRevision(), store.bytes(), true);
     }
 
     private Status lastKnown() {
-        Result.Store store = heartbeats.last();
-        return new Status(headers.at(headers.latest()), store.compactRevision(), store.bytes(), false);
+        Result.StoreStatus store = heartbeats.lastStatus();
+        return new Status(headers.forRevision(headers.latestRevision()), store.compactRevision(), store.bytes(), false);
     }
 }

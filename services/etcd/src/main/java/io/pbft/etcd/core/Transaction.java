@@ -32,16 +32,16 @@ final class Transaction {
     private static final int READ_ATTEMPTS = 3;
 
     /** The parts of the front end that all transactions share. */
-    record Context(Dispatcher dispatcher, Headers headers, Counts counts, Memory memory) {}
+    record Context(Dispatcher dispatcher, ResponseHeaders headers, RangeCountCache counts, ResponseMemory memory) {}
 
     private final Context context;
     private final Call.Txn call;
     private final Callback<TxnResponse> callback;
     private final int attempt;
-    private final Memory.Claim claim;
+    private final ResponseMemory.Reservation reservation;
     private final LargeValues values = new LargeValues();
-    private final ArrayDeque<RangeReader> unfinished = new ArrayDeque<>(1);
-    private long before;
+    private final ArrayDeque<RangeReader> pendingReaders = new ArrayDeque<>(1);
+    private long baseRevision;
     private int changes;
 
     private Transaction(Context context, Call.Txn call, Callback<TxnResponse> callback, int attempt) {
@@ -49,7 +49,7 @@ final class Transaction {
         this.call = call;
         this.callback = callback;
         this.attempt = attempt;
-        this.claim = context.memory().claim();
+        this.reservation = context.memory().newReservation();
     }
 
     /**
@@ -67,14 +67,14 @@ final class Transaction {
     }
 
     private void submit() {
-        context.dispatcher().call(call, callback.after(result -> executed((Result.Executed) result)));
+        context.dispatcher().call(call, callback.after(result -> onExecuted((Result.TxnResult) result)));
     }
 
-    private void executed(Result.Executed result) {
-        before = result.revision();
+    private void onExecuted(Result.TxnResult result) {
+        baseRevision = result.revision();
         Supplier<TxnResponse> response;
         try {
-            response = txn(call.request(), result.steps().iterator(), true);
+            response = txn(call.request(), result.opResults().iterator(), true);
         } catch (EtcdException e) {
             fail(e);
             return;
@@ -85,11 +85,11 @@ final class Transaction {
 
     /** Returns the store's revision after the operations that have been visited so far. */
     private long revision() {
-        return changes > 0 ? before + 1 : before;
+        return changes > 0 ? baseRevision + 1 : baseRevision;
     }
 
     /** Consumes the steps of a transaction. The returned supplier may be called once all pages have been read. */
-    private Supplier<TxnResponse> txn(TxnRequest txn, Iterator<Result.Step> steps, boolean outermost) {
+    private Supplier<TxnResponse> txn(TxnRequest txn, Iterator<Result.OpResult> steps, boolean outermost) {
         boolean succeeded = steps.next().number() == 1;
         List<Supplier<? extends ResponseOp>> ops = new ArrayList<>();
         for (RequestOp op : succeeded ? txn.success() : txn.failure()) {
@@ -99,15 +99,16 @@ final class Transaction {
             List<ResponseOp> responses = new ArrayList<>(ops.size());
             ops.forEach(op -> responses.add(op.get()));
             // etcd leaves the header of a nested transaction empty.
-            ResponseHeader header = outermost ? context.headers().at(revision()) : ResponseHeader.of(0);
+            ResponseHeader header = outermost ? context.headers().forRevision(revision()) : ResponseHeader.of(0);
             return new TxnResponse(header, succeeded, responses);
         };
     }
 
-    private Supplier<? extends ResponseOp> op(RequestOp op, Result.Step step) {
-        long view = Position.of(before + 1, changes);
+    private Supplier<? extends ResponseOp> op(RequestOp op, Result.OpResult step) {
+        long view = Position.of(baseRevision + 1, changes);
         changes += step.number();
-        ResponseHeader header = call.plain() ? context.headers().at(revision()) : ResponseHeader.of(revision());
+        ResponseHeader header =
+                call.implicit() ? context.headers().forRevision(revision()) : ResponseHeader.of(revision());
         if (op instanceof RangeRequest range) {
             RangeReader reader = reader(range, range.revision() > 0 ? Position.after(range.revision()) : view, step);
             return () -> reader.response(header);
@@ -124,7 +125,7 @@ final class Transaction {
         return () -> new DeleteRangeResponse(header, step.number(), previous.get());
     }
 
-    private Supplier<List<KeyValue>> previous(boolean wanted, Bytes key, Bytes end, long view, Result.Step step) {
+    private Supplier<List<KeyValue>> previous(boolean wanted, Bytes key, Bytes end, long view, Result.OpResult step) {
         if (!wanted) {
             return List::of;
         }
@@ -132,42 +133,42 @@ final class Transaction {
         return () -> reader.response(ResponseHeader.of(0)).kvs();
     }
 
-    private RangeReader reader(RangeRequest range, long view, Result.Step step) {
-        RangeReader reader = new RangeReader(range, view, context.counts(), claim, values);
+    private RangeReader reader(RangeRequest range, long view, Result.OpResult step) {
+        RangeReader reader = new RangeReader(range, view, context.counts(), reservation, values);
         if (step.page() != null) {
             reader.accept(step.page());
         }
-        unfinished.add(reader);
+        pendingReaders.add(reader);
         return reader;
     }
 
     /** Requests the next missing page or value, or responds if there is none. */
     private void readPages(Supplier<TxnResponse> response) {
         Call next = values.next();
-        while (next == null && !unfinished.isEmpty()) {
-            next = unfinished.element().next();
+        while (next == null && !pendingReaders.isEmpty()) {
+            next = pendingReaders.element().next();
             if (next == null) {
-                unfinished.remove();
+                pendingReaders.remove();
                 next = values.next();
             }
         }
         if (next == null) {
-            claim.release();
+            reservation.release();
             callback.succeed(response.get());
         } else {
-            context.dispatcher().readPast(next, Callback.of(page -> received(page, response), this::fail));
+            context.dispatcher().readHistory(next, Callback.of(page -> onResult(page, response), this::fail));
         }
     }
 
-    private void received(Result result, Supplier<TxnResponse> response) {
-        if (result instanceof Result.Gone && call.isReadOnly() && attempt < READ_ATTEMPTS) {
-            claim.release();
+    private void onResult(Result result, Supplier<TxnResponse> response) {
+        if (result instanceof Result.Compacted && call.isReadOnly() && attempt < READ_ATTEMPTS) {
+            reservation.release();
             new Transaction(context, call, callback, attempt + 1).submit();
             return;
         }
         try {
             if (result instanceof Result.Page page) {
-                unfinished.element().accept(page);
+                pendingReaders.element().accept(page);
             } else if (result instanceof Result.ValuePart part) {
                 values.accept(part);
             } else {
@@ -182,7 +183,7 @@ final class Transaction {
 
     /** Fails after the execution. An error that invites a retry would hide that a write has taken effect. */
     private void fail(EtcdException error) {
-        claim.release();
+        reservation.release();
         boolean tooLarge =
                 error.error() == EtcdError.TOO_MANY_REQUESTS || error.error() == EtcdError.RESPONSE_TOO_LARGE;
         callback.fail(tooLarge && !call.isReadOnly() ? new EtcdException(EtcdError.RESPONSE_DROPPED) : error);

@@ -16,56 +16,57 @@ final class WatchOutput {
     private static final int RESPONSE_BYTES = 128;
 
     private final Watch.Listener listener;
-    private final Headers headers;
+    private final ResponseHeaders headers;
     private final long windowBytes;
     private final ArrayDeque<Long> sizes = new ArrayDeque<>();
-    private long unacknowledged;
+    private long unacknowledgedBytes;
 
-    WatchOutput(Watch.Listener listener, Headers headers, long windowBytes) {
+    WatchOutput(Watch.Listener listener, ResponseHeaders headers, long windowBytes) {
         this.listener = listener;
         this.headers = headers;
         this.windowBytes = windowBytes;
     }
 
     /** Returns the bytes that may still be sent. The last response may exceed them, because it is never split. */
-    long space() {
-        return windowBytes - unacknowledged;
+    long remainingBytes() {
+        return windowBytes - unacknowledgedBytes;
     }
 
     boolean isFull() {
-        return space() <= 0;
+        return remainingBytes() <= 0;
     }
 
     void acknowledge() {
         if (!sizes.isEmpty()) {
-            unacknowledged -= sizes.remove();
+            unacknowledgedBytes -= sizes.remove();
         }
     }
 
-    void created(long id, long revision) {
-        send(new WatchResponse(headers.at(revision), id, true, false, 0, "", false, List.of()));
+    void sendCreated(long id, long revision) {
+        send(new WatchResponse(headers.forRevision(revision), id, true, false, 0, "", false, List.of()));
     }
 
-    void rejected(long revision, String reason) {
-        send(new WatchResponse(headers.at(revision), NO_WATCHER, true, true, 0, reason, false, List.of()));
+    void sendRejected(long revision, String reason) {
+        send(new WatchResponse(headers.forRevision(revision), NO_WATCHER, true, true, 0, reason, false, List.of()));
     }
 
-    void canceled(long id, String reason) {
-        send(new WatchResponse(headers.at(headers.latest()), id, false, true, 0, reason, false, List.of()));
+    void sendCanceled(long id, String reason) {
+        send(new WatchResponse(
+                headers.forRevision(headers.latestRevision()), id, false, true, 0, reason, false, List.of()));
     }
 
     /** Cancels a watcher whose events have been compacted. As in etcd, the header has no revision. */
-    void compacted(long id, long compactRevision) {
-        send(new WatchResponse(headers.at(0), id, false, true, compactRevision, "", false, List.of()));
+    void sendCompacted(long id, long compactRevision) {
+        send(new WatchResponse(headers.forRevision(0), id, false, true, compactRevision, "", false, List.of()));
     }
 
-    void progress(long id, long revision) {
-        send(new WatchResponse(headers.at(revision), id, false, false, 0, "", false, List.of()));
+    void sendProgress(long id, long revision) {
+        send(new WatchResponse(headers.forRevision(revision), id, false, false, 0, "", false, List.of()));
     }
 
     /** Sends the events of complete revisions. They form one response unless the watcher has allowed fragments. */
-    void events(Watcher watcher, long revision, List<Event> events) {
-        ResponseHeader header = headers.at(revision);
+    void sendEvents(Watcher watcher, long revision, List<Event> events) {
+        ResponseHeader header = headers.forRevision(revision);
         int start = 0;
         long bytes = 0;
         for (int i = 0; watcher.fragment && i < events.size(); i++) {
@@ -78,13 +79,13 @@ final class WatchOutput {
             bytes += size;
         }
         send(new WatchResponse(header, watcher.id, false, false, 0, "", false, events.subList(start, events.size())));
-        watcher.quiet = false;
+        watcher.idle = false;
     }
 
     private void send(WatchResponse response) {
         long size = RESPONSE_BYTES + Watcher.size(response.events());
         sizes.add(size);
-        unacknowledged += size;
+        unacknowledgedBytes += size;
         listener.onResponse(response);
     }
 }

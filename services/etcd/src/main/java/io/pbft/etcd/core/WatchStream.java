@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One watch stream. Each watcher receives its events exactly once and in order, from the {@link Feed} while it is
- * synced, and from the feed's buffer or {@link CatchUp} while it is behind. A watcher falls behind if the client
+ * One watch stream. Each watcher receives its events exactly once and in order, from the {@link WatchFeed} while it is
+ * synced, and from the feed's buffer or {@link WatcherCatchUp} while it is behind. A watcher falls behind if the client
  * stops acknowledging responses, so no events are ever queued for a slow client.
  *
  * <p>Progress at a revision is sent only if every watcher has been sent all its events up to that revision and none
@@ -33,7 +33,7 @@ final class WatchStream implements Watch.Stream {
     private static final int REQUEST_OVERHEAD_BYTES = 200;
 
     /** A request that waits for earlier requests. */
-    private static final class Waiting {
+    private static final class QueuedRequest {
         final WatchRequest request;
         final long bytes;
 
@@ -41,9 +41,9 @@ final class WatchStream implements Watch.Stream {
         final long revision;
 
         /** For a new watcher, the state of the store at some time after the request arrived. */
-        Result.@Nullable Store store;
+        Result.@Nullable StoreStatus store;
 
-        Waiting(WatchRequest request, long revision) {
+        QueuedRequest(WatchRequest request, long revision) {
             this.request = request;
             this.revision = revision;
             this.bytes = REQUEST_OVERHEAD_BYTES
@@ -57,16 +57,16 @@ final class WatchStream implements Watch.Stream {
 
     final long number;
     private final Watches watches;
-    private final Feed feed;
+    private final WatchFeed feed;
     private final Watch.Listener listener;
     private final WatchOutput output;
-    private final ArrayDeque<Waiting> requests = new ArrayDeque<>();
+    private final ArrayDeque<QueuedRequest> requests = new ArrayDeque<>();
 
     /** The watchers by ID. As in etcd, a watcher that a compaction has closed keeps its ID until it is canceled. */
     private final Map<Long, Watcher> watchers = new TreeMap<>();
 
     /** The watchers that are behind, in round-robin order. It may also contain watchers that have been closed. */
-    private final ArrayDeque<Watcher> behind = new ArrayDeque<>();
+    private final ArrayDeque<Watcher> unsyncedWatchers = new ArrayDeque<>();
 
     private long requestBytes;
     private int openWatchers;
@@ -94,7 +94,7 @@ final class WatchStream implements Watch.Stream {
         if (closed) {
             return;
         }
-        Waiting waiting = new Waiting(request, watches.headers.latest());
+        QueuedRequest waiting = new QueuedRequest(request, watches.headers.latestRevision());
         requests.add(waiting);
         requestBytes += waiting.bytes;
         watches.markBusy(this);
@@ -102,7 +102,7 @@ final class WatchStream implements Watch.Stream {
             fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
         } else if (request instanceof WatchCreateRequest) {
             watches.dispatcher.call(
-                    new Call.Status(), Callback.of(store -> waiting.store = (Result.Store) store, this::fail));
+                    new Call.Status(), Callback.of(store -> waiting.store = (Result.StoreStatus) store, this::fail));
         }
     }
 
@@ -119,9 +119,9 @@ final class WatchStream implements Watch.Stream {
         closed = true;
         watchers.values().forEach(this::discard);
         watchers.clear();
-        behind.clear();
+        unsyncedWatchers.clear();
         requests.clear();
-        watches.closed(this);
+        watches.onStreamClosed(this);
     }
 
     void fail(EtcdException error) {
@@ -132,7 +132,7 @@ final class WatchStream implements Watch.Stream {
     }
 
     /** Does the work that is currently possible, and returns whether more can be done before an acknowledgment. */
-    boolean work() {
+    boolean processPending() {
         while (!requests.isEmpty() && !output.isFull() && handle(requests.element())) {
             requestBytes -= requests.remove().bytes;
         }
@@ -140,19 +140,21 @@ final class WatchStream implements Watch.Stream {
         if (openWatchers == 0) {
             progressRequests = 0;
         }
-        boolean synced = behind.isEmpty() && readingWatchers == 0 && feed.head() >= progressRevision;
-        if (synced && progressRequests > 0 && watchers.values().stream().anyMatch(w -> w.startsBeyond(feed.head()))) {
+        boolean synced = unsyncedWatchers.isEmpty() && readingWatchers == 0 && feed.headRevision() >= progressRevision;
+        if (synced
+                && progressRequests > 0
+                && watchers.values().stream().anyMatch(w -> w.startsAfter(feed.headRevision()))) {
             // The client would resume that watcher before its start revision.
             progressRequests = 0;
         }
         for (; synced && progressRequests > 0 && !output.isFull(); progressRequests--) {
-            output.progress(WatchOutput.NO_WATCHER, feed.head());
+            output.sendProgress(WatchOutput.NO_WATCHER, feed.headRevision());
         }
-        return !output.isFull() && (!requests.isEmpty() || !behind.isEmpty() || progressRequests > 0);
+        return !output.isFull() && (!requests.isEmpty() || !unsyncedWatchers.isEmpty() || progressRequests > 0);
     }
 
     /** Handles a request, or returns false if it has to wait. */
-    private boolean handle(Waiting waiting) {
+    private boolean handle(QueuedRequest waiting) {
         if (waiting.request instanceof WatchCreateRequest create) {
             if (waiting.store == null) {
                 return false;
@@ -160,13 +162,13 @@ final class WatchStream implements Watch.Stream {
             create(create, waiting.store);
         } else if (waiting.request instanceof WatchCancelRequest cancel) {
             // Deliver the events of the writes that completed before the cancellation first, as etcd usually does.
-            if (feed.head() < waiting.revision) {
+            if (feed.headRevision() < waiting.revision) {
                 return false;
             }
             Watcher watcher = watchers.remove(cancel.watchId());
             if (watcher != null) {
                 discard(watcher);
-                output.canceled(watcher.id, "");
+                output.sendCanceled(watcher.id, "");
             }
         } else if (openWatchers > 0) {
             progressRequests++;
@@ -175,14 +177,14 @@ final class WatchStream implements Watch.Stream {
         return true;
     }
 
-    private void create(WatchCreateRequest request, Result.Store store) {
+    private void create(WatchCreateRequest request, Result.StoreStatus store) {
         String rejection = rejection(request);
         if (rejection != null) {
-            output.rejected(store.revision(), rejection);
+            output.sendRejected(store.revision(), rejection);
             return;
         }
         long id = request.watchId() != 0 ? request.watchId() : unusedId();
-        output.created(id, store.revision());
+        output.sendCreated(id, store.revision());
         Watcher watcher = new Watcher(watches.addWatcher(), id, this, request, store);
         watchers.put(id, watcher);
         watches.addWatcherBytes(watcher.bytes());
@@ -237,33 +239,33 @@ final class WatchStream implements Watch.Stream {
 
     /** Receives a new revision for a synced watcher. */
     void deliver(Watcher watcher, long revision, List<Event> events) {
-        if (revision < watcher.next) {
+        if (revision < watcher.nextRevision) {
             return;
         }
         List<Event> selected = new ArrayList<>(events.size());
         watcher.select(events, selected);
         if (!selected.isEmpty() && output.isFull()) {
-            fallBehind(watcher, revision);
+            markUnsynced(watcher, revision);
         } else if (!selected.isEmpty()) {
-            output.events(watcher, revision, selected);
+            output.sendEvents(watcher, revision, selected);
         }
     }
 
     /** Makes a synced watcher catch up, starting at {@code revision}. */
-    void fallBehind(Watcher watcher, long revision) {
+    void markUnsynced(Watcher watcher, long revision) {
         feed.remove(watcher);
         watcher.state = Watcher.State.BEHIND;
-        watcher.next = Math.max(watcher.next, revision);
-        behind.add(watcher);
+        watcher.nextRevision = Math.max(watcher.nextRevision, revision);
+        unsyncedWatchers.add(watcher);
         watches.markBusy(this);
     }
 
     /** Hands a watcher to the feed if it has reached the head, and otherwise queues it for catching up. */
     private void schedule(Watcher watcher) {
-        if (watcher.state == Watcher.State.BEHIND && watcher.next > feed.head()) {
+        if (watcher.state == Watcher.State.BEHIND && watcher.nextRevision > feed.headRevision()) {
             feed.add(watcher);
         } else if (watcher.state == Watcher.State.BEHIND) {
-            behind.add(watcher);
+            unsyncedWatchers.add(watcher);
             watches.markBusy(this);
         }
     }
@@ -273,8 +275,8 @@ final class WatchStream implements Watch.Stream {
         return output.isFull();
     }
 
-    /** Receives a watcher back from {@link CatchUp}. */
-    void takeBack(Watcher watcher) {
+    /** Receives a watcher back from {@link WatcherCatchUp}. */
+    void resumeAfterCatchUp(Watcher watcher) {
         readingWatchers--;
         watcher.state = Watcher.State.BEHIND;
         schedule(watcher);
@@ -282,23 +284,24 @@ final class WatchStream implements Watch.Stream {
 
     void cancelCompacted(Watcher watcher, long compactRevision) {
         closeWatcher(watcher);
-        output.compacted(watcher.id, compactRevision);
+        output.sendCompacted(watcher.id, compactRevision);
     }
 
     void cancelTooLarge(Watcher watcher) {
         closeWatcher(watcher);
-        output.canceled(watcher.id, "pbft: the events of revision " + watcher.next + " are too large to send");
+        output.sendCanceled(
+                watcher.id, "pbft: the events of revision " + watcher.nextRevision + " are too large to send");
     }
 
     private void catchUp() {
-        while (!behind.isEmpty() && !output.isFull()) {
-            Watcher watcher = behind.remove();
+        while (!unsyncedWatchers.isEmpty() && !output.isFull()) {
+            Watcher watcher = unsyncedWatchers.remove();
             if (watcher.state == Watcher.State.CLOSED) {
                 continue;
             }
-            if (watcher.next > feed.head()) {
+            if (watcher.nextRevision > feed.headRevision()) {
                 schedule(watcher);
-            } else if (feed.isBuffered(watcher.next) && watches.roundEvents > 0) {
+            } else if (feed.isBuffered(watcher.nextRevision) && watches.roundEvents > 0) {
                 sendBuffered(watcher);
                 schedule(watcher);
             } else {
@@ -310,9 +313,9 @@ final class WatchStream implements Watch.Stream {
 
     private void sendBuffered(Watcher watcher) {
         List<Event> selected = new ArrayList<>();
-        long space = output.space();
+        long space = output.remainingBytes();
         long last = 0;
-        for (Map.Entry<Long, List<Event>> revision : feed.since(watcher.next)) {
+        for (Map.Entry<Long, List<Event>> revision : feed.eventsSince(watcher.nextRevision)) {
             int before = selected.size();
             watcher.select(revision.getValue(), selected);
             space -= Watcher.size(selected.subList(before, selected.size()));
@@ -328,9 +331,9 @@ final class WatchStream implements Watch.Stream {
     /** Sends all events that a watcher needs up to and including a revision. */
     void sendUpTo(Watcher watcher, long lastRevision, List<Event> selected) {
         if (!selected.isEmpty()) {
-            output.events(watcher, lastRevision, selected);
+            output.sendEvents(watcher, lastRevision, selected);
         }
-        watcher.next = lastRevision + 1;
+        watcher.nextRevision = lastRevision + 1;
     }
 
     /** Reports the current revision to the watchers that have requested it and have been idle for one interval. */
@@ -341,12 +344,12 @@ final class WatchStream implements Watch.Stream {
         periodicProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressMillis();
         for (Watcher watcher : watchers.values()) {
             boolean synced = watcher.state == Watcher.State.SYNCED
-                    && feed.head() >= watcher.createdRevision
-                    && !watcher.startsBeyond(feed.head());
-            if (watcher.progressNotify && watcher.quiet && synced && !output.isFull()) {
-                output.progress(watcher.id, feed.head());
+                    && feed.headRevision() >= watcher.createdRevision
+                    && !watcher.startsAfter(feed.headRevision());
+            if (watcher.progressNotify && watcher.idle && synced && !output.isFull()) {
+                output.sendProgress(watcher.id, feed.headRevision());
             }
-            watcher.quiet = true;
+            watcher.idle = true;
         }
     }
 }

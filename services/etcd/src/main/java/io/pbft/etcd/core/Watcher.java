@@ -13,11 +13,11 @@ import java.util.List;
 /** One watcher of a stream. Not thread-safe. */
 final class Watcher {
     enum State {
-        /** The watcher has been sent all its events up to the head of the {@link Feed}, which delivers new ones. */
+        /** The watcher has been sent all its events up to the head of the {@link WatchFeed}, which delivers new ones. */
         SYNCED,
-        /** The watcher needs the events from {@link Watcher#next} on, and waits in its stream's queue. */
+        /** The watcher needs the events from {@link Watcher#nextRevision} on, and waits in its stream's queue. */
         BEHIND,
-        /** The watcher is behind, and {@link CatchUp} reads its events from the cluster. */
+        /** The watcher is behind, and {@link WatcherCatchUp} reads its events from the cluster. */
         READING,
         /** The watcher receives no more events. */
         CLOSED
@@ -33,7 +33,7 @@ final class Watcher {
 
     final WatchStream stream;
     final KeyRange range;
-    final boolean previous;
+    final boolean wantsPrevKv;
     final boolean fragment;
     final boolean progressNotify;
 
@@ -47,27 +47,27 @@ final class Watcher {
     State state = State.BEHIND;
 
     /** The watcher needs no event before this revision. */
-    long next;
+    long nextRevision;
 
-    /** The number of reads that {@link CatchUp} had started when it last served or received this watcher. */
+    /** The number of reads that {@link WatcherCatchUp} had started when it last served or received this watcher. */
     long waitingSince;
 
     /** Whether no event has been sent since the last periodic progress check. */
-    boolean quiet = true;
+    boolean idle = true;
 
-    Watcher(long number, long id, WatchStream stream, WatchCreateRequest request, Result.Store store) {
+    Watcher(long number, long id, WatchStream stream, WatchCreateRequest request, Result.StoreStatus store) {
         this.number = number;
         this.id = id;
         this.stream = stream;
         this.range = range(request);
-        this.previous = request.prevKv();
+        this.wantsPrevKv = request.prevKv();
         this.fragment = request.fragment();
         this.progressNotify = request.progressNotify();
         this.createdRevision = store.revision();
         this.compactedAtCreation = store.compactRevision();
         this.puts = !request.filters().contains(FilterType.NOPUT);
         this.deletes = !request.filters().contains(FilterType.NODELETE);
-        this.next = request.startRevision() > 0 ? request.startRevision() : store.revision() + 1;
+        this.nextRevision = request.startRevision() > 0 ? request.startRevision() : store.revision() + 1;
     }
 
     /** Returns the watched keys. An empty key stands for the smallest valid key. */
@@ -81,7 +81,7 @@ final class Watcher {
         for (Event event : events) {
             KeyValue kv = event.kv();
             if ((event.type() == EventType.PUT ? puts : deletes) && range.contains(kv.key())) {
-                boolean withPrevious = previous && kv.modRevision() > compactedAtCreation;
+                boolean withPrevious = wantsPrevKv && kv.modRevision() > compactedAtCreation;
                 selected.add(withPrevious || event.prevKv() == null ? event : new Event(event.type(), kv, null));
             }
         }
@@ -93,8 +93,8 @@ final class Watcher {
     }
 
     /** Returns whether this watcher has requested to skip a revision after {@code revision}. */
-    boolean startsBeyond(long revision) {
-        return state != State.CLOSED && next > revision + 1;
+    boolean startsAfter(long revision) {
+        return state != State.CLOSED && nextRevision > revision + 1;
     }
 
     /** Estimates the memory of an event. */
@@ -111,6 +111,6 @@ final class Watcher {
     }
 
     private static long size(KeyValue kv) {
-        return (long) Memory.ITEM_BYTES + kv.key().size() + kv.value().size();
+        return (long) ResponseMemory.ITEM_BYTES + kv.key().size() + kv.value().size();
     }
 }

@@ -26,9 +26,9 @@ final class Watches {
     private static final Comparator<WatchStream> BY_NUMBER = Comparator.comparingLong(stream -> stream.number);
 
     final Dispatcher dispatcher;
-    final Headers headers;
-    final Feed feed;
-    final CatchUp catchUp;
+    final ResponseHeaders headers;
+    final WatchFeed feed;
+    final WatcherCatchUp catchUp;
     final FrontEnd.Settings settings;
 
     private final Set<WatchStream> streams = new TreeSet<>(BY_NUMBER);
@@ -37,7 +37,7 @@ final class Watches {
      * The streams that have unhandled requests, watchers that are behind, or a pending progress request, and
      * that can send.
      */
-    private final Set<WatchStream> busy = new TreeSet<>(BY_NUMBER);
+    private final Set<WatchStream> busyStreams = new TreeSet<>(BY_NUMBER);
 
     /** The part of {@link #ROUND_EVENTS_MAX} that is left in this round. */
     long roundEvents;
@@ -45,17 +45,17 @@ final class Watches {
     private long lastNumber;
     private int watchers;
     private long watcherBytes;
-    private boolean notified;
+    private boolean subscribed;
     private boolean polling;
     private long pollMillis = Long.MIN_VALUE;
     private long sweepMillis = Long.MIN_VALUE;
 
-    Watches(Dispatcher dispatcher, Headers headers, Memory memory, FrontEnd.Settings settings) {
+    Watches(Dispatcher dispatcher, ResponseHeaders headers, ResponseMemory memory, FrontEnd.Settings settings) {
         this.dispatcher = dispatcher;
         this.headers = headers;
         this.settings = settings;
-        this.feed = new Feed(dispatcher, headers, memory, settings.bufferBytes());
-        this.catchUp = new CatchUp(dispatcher, memory, feed);
+        this.feed = new WatchFeed(dispatcher, headers, memory, settings.bufferBytes());
+        this.catchUp = new WatcherCatchUp(dispatcher, memory, feed);
     }
 
     WatchStream open(Watch.Listener listener) {
@@ -64,13 +64,13 @@ final class Watches {
         return stream;
     }
 
-    void closed(WatchStream stream) {
+    void onStreamClosed(WatchStream stream) {
         streams.remove(stream);
-        busy.remove(stream);
+        busyStreams.remove(stream);
     }
 
     void markBusy(WatchStream stream) {
-        busy.add(stream);
+        busyStreams.add(stream);
     }
 
     boolean isFull() {
@@ -94,8 +94,8 @@ final class Watches {
         watchers--;
     }
 
-    void setNotified(boolean enabled) {
-        notified = enabled;
+    void setSubscribed(boolean enabled) {
+        subscribed = enabled;
         if (enabled && !streams.isEmpty()) {
             // A revision may have been committed since the last poll, or since the read for a watcher that is still
             // being created.
@@ -105,7 +105,7 @@ final class Watches {
 
     void tick() {
         long now = dispatcher.nowMillis();
-        if (!notified && watchers > 0 && !polling && now >= pollMillis) {
+        if (!subscribed && watchers > 0 && !polling && now >= pollMillis) {
             poll();
         }
         if (now >= sweepMillis) {
@@ -117,22 +117,22 @@ final class Watches {
     private void poll() {
         polling = true;
         pollMillis = dispatcher.nowMillis() + POLL_MILLIS;
-        dispatcher.call(new Call.Status(), Callback.of(this::polled, error -> polling = false));
+        dispatcher.call(new Call.Status(), Callback.of(this::onPollResult, error -> polling = false));
     }
 
-    private void polled(Result result) {
+    private void onPollResult(Result result) {
         polling = false;
-        headers.observe(((Result.Store) result).revision());
+        headers.observe(((Result.StoreStatus) result).revision());
     }
 
     /** Lets the feed, the busy streams and the watchers that are behind make progress. */
     void flush() {
         roundEvents = ROUND_EVENTS_MAX;
         feed.advance(watchers > 0);
-        if (!busy.isEmpty()) {
-            for (WatchStream stream : List.copyOf(busy)) {
-                if (!stream.work()) {
-                    busy.remove(stream);
+        if (!busyStreams.isEmpty()) {
+            for (WatchStream stream : List.copyOf(busyStreams)) {
+                if (!stream.processPending()) {
+                    busyStreams.remove(stream);
                 }
             }
         }

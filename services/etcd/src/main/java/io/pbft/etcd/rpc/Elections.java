@@ -50,7 +50,7 @@ final class Elections {
     CompletableFuture<HeaderOnly> proclaim(ProclaimRequest request) {
         LeaderKey leader = required(request.leader());
         PutRequest put = PutRequest.of(leader.key(), request.value(), leader.lease());
-        return WaitQueue.reportAsEtcd(WaitQueue.ifPresent(etcd, leader.key(), leader.rev(), put))
+        return WaitQueue.mapLeaseError(WaitQueue.ifPresent(etcd, leader.key(), leader.rev(), put))
                 .thenApply(response -> {
                     if (!response.succeeded()) {
                         throw new RpcException(Code.UNKNOWN, NOT_LEADER);

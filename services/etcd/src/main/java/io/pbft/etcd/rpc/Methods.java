@@ -33,7 +33,7 @@ public final class Methods {
 
     public Methods(Etcd etcd, Members members) {
         addStore(etcd);
-        addRecipes(new Locks(etcd), new Elections(etcd));
+        addLocksAndElections(new Locks(etcd), new Elections(etcd));
         addAdministration(new Administration(etcd, members));
     }
 
@@ -78,7 +78,7 @@ public final class Methods {
         add("etcdserverpb.Lease/LeaseLeases", unary(etcd::leaseLeases), "lease/leases", "kv/lease/leases");
     }
 
-    private void addRecipes(Locks locks, Elections elections) {
+    private void addLocksAndElections(Locks locks, Elections elections) {
         add("v3lockpb.Lock/Lock", method(Method.Kind.UNARY, LockRequest.class, locks::lock), "lock/lock");
         add("v3lockpb.Lock/Unlock", unary(UnlockRequest.class, locks::unlock), "lock/unlock");
         add(

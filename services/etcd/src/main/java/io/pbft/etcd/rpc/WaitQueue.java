@@ -54,7 +54,7 @@ final class WaitQueue {
         CompletableFuture<Long> session = lease != 0
                 ? completedFuture(lease)
                 : etcd.leaseGrant(new LeaseGrantRequest(DEFAULT_TTL_SECONDS, 0)).thenApply(LeaseGrantResponse::id);
-        return reportAsEtcd(session.thenCompose(id -> join(id, value))
+        return mapLeaseError(session.thenCompose(id -> join(id, value))
                 .thenCompose(entry -> awaitTurn(entry, call, expired).whenComplete((ticket, failure) -> {
                     if (failure != null) {
                         // If this fails too, the key disappears with its lease.
@@ -124,7 +124,7 @@ final class WaitQueue {
     }
 
     /** etcd's Lock and Election services report a missing lease with the code {@code UNKNOWN}. */
-    static <T> CompletableFuture<T> reportAsEtcd(CompletableFuture<T> result) {
+    static <T> CompletableFuture<T> mapLeaseError(CompletableFuture<T> result) {
         return result.exceptionally(failure -> {
             RpcException status = RpcException.of(failure);
             throw status.code() == Code.NOT_FOUND ? new RpcException(Code.UNKNOWN, status.text()) : status;

@@ -55,10 +55,10 @@ final class GrpcCall extends ServerCall {
     private ByteBuf input = Unpooled.EMPTY_BUFFER;
 
     /** Received bytes that still count against the stream's flow-control window. */
-    private int withheld;
+    private int unreleasedWindowBytes;
 
     /** The memory of {@link #input} that the connection's account includes. */
-    private int accounted;
+    private int accountedBytes;
 
     private boolean inputEnded;
     private boolean headersWritten;
@@ -89,7 +89,7 @@ final class GrpcCall extends ServerCall {
         if (!input.isReadable()) {
             input = Unpooled.buffer(data.readableBytes());
         }
-        withheld += data.readableBytes();
+        unreleasedWindowBytes += data.readableBytes();
         input.discardSomeReadBytes().writeBytes(data, data.readerIndex(), data.readableBytes());
         inputEnded = last;
         advance();
@@ -101,8 +101,8 @@ final class GrpcCall extends ServerCall {
         if (hasEnded() || !input.isReadable()) {
             input = Unpooled.EMPTY_BUFFER;
         }
-        account.add((long) input.capacity() - accounted);
-        accounted = input.capacity();
+        account.add((long) input.capacity() - accountedBytes);
+        accountedBytes = input.capacity();
     }
 
     void endRequests() {
@@ -129,8 +129,8 @@ final class GrpcCall extends ServerCall {
             throw new RpcException(Code.INTERNAL, "unexpected EOF");
         }
         // The window reopens only when the call needs more input. This applies backpressure to the client.
-        int bytes = withheld;
-        withheld = 0;
+        int bytes = unreleasedWindowBytes;
+        unreleasedWindowBytes = 0;
         connection.grant(stream, bytes);
         return null;
     }

@@ -35,7 +35,7 @@ abstract class ServerCall implements Call {
     private Method.@Nullable Handler handler;
     private @Nullable Runnable endAction;
     private @Nullable Future<?> deadline;
-    private int unwritten;
+    private int pendingWriteCount;
     private boolean requiresLeader;
     private boolean ended;
 
@@ -131,7 +131,7 @@ abstract class ServerCall implements Call {
 
     private boolean readRequest() {
         boolean single = method.kind() == Method.Kind.UNARY || method.kind() == Method.Kind.SUBSCRIPTION;
-        if ((single && handler != null) || pending.size() + unwritten >= BACKLOG_MAX) {
+        if ((single && handler != null) || pending.size() + pendingWriteCount >= BACKLOG_MAX) {
             return false;
         }
         Object request = nextRequest(method.requestType());
@@ -153,9 +153,9 @@ abstract class ServerCall implements Call {
     }
 
     private void writeCounted(Object response, Runnable written) {
-        unwritten++;
+        pendingWriteCount++;
         write(response).addListener(result -> {
-            if (pending.size() + unwritten-- >= BACKLOG_MAX) {
+            if (pending.size() + pendingWriteCount-- >= BACKLOG_MAX) {
                 execute(this::advance);
             }
             if (result.isSuccess()) {

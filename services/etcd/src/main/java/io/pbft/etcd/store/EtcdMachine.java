@@ -83,10 +83,10 @@ public final class EtcdMachine implements StateMachine {
         if (state.get(Keys.META).isEmpty()) {
             return OptionalLong.empty();
         }
-        Meta meta = Meta.read(state, true);
+        StoreMetadata meta = StoreMetadata.read(state, true);
         long byClock = (nowMillis - RESTORE_ORIGIN_MILLIS) * REVISIONS_PER_MILLI;
         meta.revision = Math.max(meta.revision + RESTORE_STEP_MIN, Math.min(byClock, RESTORE_CLOCK_REVISION_MAX));
-        meta.compacted = meta.revision;
+        meta.compactRevision = meta.revision;
         state.put(Keys.META, meta.encode());
         return OptionalLong.of(meta.revision);
     }
@@ -99,27 +99,27 @@ public final class EtcdMachine implements StateMachine {
 
     private Bytes execute(Operation operation, State state) {
         Command command = command(operation);
-        Meta meta = Meta.read(state, hasIndex);
-        long quota =
-                meta.bytes + Math.min(quotaBytes - meta.bytes, state.sizeLimit().availableBytes());
+        StoreMetadata meta = StoreMetadata.read(state, hasIndex);
+        long quota = meta.usedBytes
+                + Math.min(quotaBytes - meta.usedBytes, state.sizeLimit().availableBytes());
         long before = meta.revision;
         // Only one heartbeat in a batch cleans up. Its result is too small to be rejected and rolled back.
         boolean cleans = isHeartbeat(command) && meta.cleanupSeq != operation.seq();
         if (cleans) {
             meta.cleanupSeq = operation.seq();
         }
-        int units = cleans ? Budget.BULK_UNITS : Budget.OPERATION_UNITS;
-        Bytes result = new Execution(operation, state, meta, quota, units).run(command, cleans);
+        int units = cleans ? CommandBudget.BULK_UNITS : CommandBudget.OPERATION_UNITS;
+        Bytes result = new CommandExecution(operation, state, meta, quota, units).run(command, cleans);
         if (!isReadOnly(command)) {
             state.put(Keys.META, meta.encode());
         }
         if (meta.revision > before) {
-            announce(meta.revision, state);
+            emitRevision(meta.revision, state);
         }
         return result;
     }
 
-    private static void announce(long revision, State state) {
+    private static void emitRevision(long revision, State state) {
         WireWriter body = new WireWriter();
         body.i64(revision);
         try {
@@ -135,7 +135,8 @@ public final class EtcdMachine implements StateMachine {
         if (!isReadOnly(command)) {
             throw new IllegalArgumentException("this request writes, so it must be ordered");
         }
-        return new Execution(operation, state, Meta.read(state, hasIndex), quotaBytes, Budget.BULK_UNITS)
+        return new CommandExecution(
+                        operation, state, StoreMetadata.read(state, hasIndex), quotaBytes, CommandBudget.BULK_UNITS)
                 .run(command, false);
     }
 
@@ -154,6 +155,6 @@ public final class EtcdMachine implements StateMachine {
     private static boolean isHeartbeat(Command command) {
         return command instanceof Command.Batch batch
                 && batch.calls().size() == 1
-                && batch.calls().get(0) instanceof Call.Beat;
+                && batch.calls().get(0) instanceof Call.Heartbeat;
     }
 }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class History {
     /** The view that contains all changes so far. */
-    static final long NOW = Long.MAX_VALUE;
+    static final long LATEST_VIEW = Long.MAX_VALUE;
 
     /** Changes contain values, so reading ahead costs more than for heads. */
     private static final int CHANGES_CHUNK = 16;
@@ -26,10 +26,10 @@ final class History {
     }
 
     private final StateView state;
-    private final Meta meta;
+    private final StoreMetadata meta;
     private final KeyIndex index;
 
-    History(StateView state, Meta meta, KeyIndex index) {
+    History(StateView state, StoreMetadata meta, KeyIndex index) {
         this.state = state;
         this.meta = meta;
         this.index = index;
@@ -38,12 +38,12 @@ final class History {
     @Nullable
     Item head(Bytes key) {
         Bytes stored = get(Keys.head(key));
-        return stored == null ? null : Version.decodeHead(key, stored);
+        return stored == null ? null : HistoryEntry.decodeHead(key, stored);
     }
 
     /** Returns the head of a key that currently exists. */
     @Nullable
-    Item live(Bytes key) {
+    Item liveHead(Bytes key) {
         Item head = head(key);
         return head == null || head.isDelete() || isBeingDeleted(key) ? null : head;
     }
@@ -58,30 +58,30 @@ final class History {
     }
 
     /** Returns the heads of the keys that may exist in a view. */
-    Heads heads(KeyRange range, long view) {
-        return new Heads(state, index, range, view, meta.largeDelete.hiddenIn(view));
+    HeadIterator heads(KeyRange range, long view) {
+        return new HeadIterator(state, index, range, view, meta.largeDelete.deletedRangesAt(view));
     }
 
     /** Returns the heads of the keys that may exist or that {@linkplain #isBeingDeleted are being deleted}. */
-    Heads storedHeads(KeyRange range) {
-        return new Heads(state, index, range, NOW, List.of());
+    HeadIterator storedHeads(KeyRange range) {
+        return new HeadIterator(state, index, range, LATEST_VIEW, List.of());
     }
 
     /** Counts the keys that currently exist. The work is bounded only if the history {@link #isIndexed}. */
     int count(KeyRange range) {
-        Heads heads = heads(range, NOW);
+        HeadIterator heads = heads(range, LATEST_VIEW);
         int count = 0;
         Item head;
         do {
             head = heads.next(Integer.MAX_VALUE);
-            count += heads.counted() + (head == null || head.isDelete() ? 0 : 1);
+            count += heads.countedKeys() + (head == null || head.isDelete() ? 0 : 1);
         } while (head != null);
         return count;
     }
 
     /** Returns a key's change at a position, or null if there is none or a compaction has removed it. */
     @Nullable
-    Version at(long position, Bytes key) {
+    HistoryEntry at(long position, Bytes key) {
         if (position == 0) {
             return null;
         }
@@ -89,24 +89,24 @@ final class History {
         if (stored == null && meta.hasIndex) {
             stored = get(Keys.sharedChange(position, key));
         }
-        return stored == null ? null : Version.decode(position, stored);
+        return stored == null ? null : HistoryEntry.decode(position, stored);
     }
 
     /** Returns the changes from a position onwards, in order. */
-    Sequence<Version> changes(long from) {
+    Sequence<HistoryEntry> changes(long from) {
         Cursor cursor = new Cursor(state, Keys.CHANGES, Keys.change(from), CHANGES_CHUNK);
         return () -> {
             StateView.Entry entry = cursor.next();
-            return entry == null ? null : Version.decode(Keys.number(entry.key(), 0), entry.value());
+            return entry == null ? null : HistoryEntry.decode(Keys.number(entry.key(), 0), entry.value());
         };
     }
 
     /** Adds the value to a head, unless the value is stored in parts. */
     Item withInlineValue(Item head) {
-        if (!head.lacksValue() || head.parts() > 0) {
+        if (!head.isValueOmitted() || head.partCount() > 0) {
             return head;
         }
-        Version stored = at(head.position(), head.key());
+        HistoryEntry stored = at(head.position(), head.key());
         if (stored == null) {
             throw new IllegalStateException("the history lacks the change at position " + head.position());
         }
@@ -115,11 +115,11 @@ final class History {
 
     /** Returns the complete value of a head. */
     Bytes value(Item head) {
-        if (head.parts() == 0) {
+        if (head.partCount() == 0) {
             return withInlineValue(head).value();
         }
         WireWriter value = new WireWriter();
-        for (int part = 0; part < head.parts(); part++) {
+        for (int part = 0; part < head.partCount(); part++) {
             value.raw(valuePart(head.position(), part));
         }
         return value.toBytes();

@@ -73,11 +73,11 @@ final class KeyIndex {
     }
 
     private final State state;
-    private final Meta meta;
+    private final StoreMetadata meta;
     private final Map<Long, List<Child>> nodes = new TreeMap<>();
     private final Set<Long> dirty = new TreeSet<>();
 
-    KeyIndex(State state, Meta meta) {
+    KeyIndex(State state, StoreMetadata meta) {
         this.state = state;
         this.meta = meta;
     }
@@ -88,7 +88,7 @@ final class KeyIndex {
     }
 
     /** Adds the heads that version 2 wrote while the budget lasts, and returns whether some remain. */
-    boolean build(Budget budget) {
+    boolean build(CommandBudget budget) {
         if (!meta.hasIndex || meta.unindexed == null) {
             return false;
         }
@@ -99,7 +99,7 @@ final class KeyIndex {
                 meta.unindexed = null;
                 return false;
             }
-            Item head = Version.decodeHead(entry);
+            Item head = HistoryEntry.decodeHead(entry);
             meta.unindexed = KeyRange.successor(head.key());
             replace(null, head);
         }
@@ -171,11 +171,11 @@ final class KeyIndex {
         Cursor cursor = new Cursor(state, Keys.HEADS, Keys.head(from), CHUNK / 4);
         Child left = new Child(from, 0);
         Bytes last = from;
-        Item head = Version.decodeHead(Objects.requireNonNull(cursor.next()));
+        Item head = HistoryEntry.decodeHead(Objects.requireNonNull(cursor.next()));
         while (left.heads < BUCKET_HEADS_MAX / 2) {
             left.add(1, keys(head), 0);
             last = head.key();
-            head = Version.decodeHead(Objects.requireNonNull(cursor.next()));
+            head = HistoryEntry.decodeHead(Objects.requireNonNull(cursor.next()));
         }
         Child right = new Child(shortestBound(last, head.key()), 0);
         right.add(bucket.heads - left.heads, bucket.keys - left.keys, bucket.changed);

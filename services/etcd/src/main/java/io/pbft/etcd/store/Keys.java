@@ -14,7 +14,7 @@ import java.nio.ByteBuffer;
  *   i node             a node of the {@link KeyIndex}
  *   k key              the key's latest change, without its value
  *   l lease            a lease
- *   m                  the global counters ({@link Meta})
+ *   m                  the global counters ({@link StoreMetadata})
  *   s speaker          a front end, stored by the session clock
  *   u speaker part     a part of a large call that is being uploaded
  *   v position part    a part of a large value
@@ -26,7 +26,7 @@ final class Keys {
     static final Bytes HEADS = Bytes.utf8("k");
     static final Bytes LEASES = Bytes.utf8("l");
     static final Bytes META = Bytes.utf8("m");
-    static final Bytes SPEAKERS = Bytes.utf8("s");
+    static final Bytes FRONT_ENDS = Bytes.utf8("s");
     static final Bytes UPLOADS = Bytes.utf8("u");
 
     private Keys() {}

@@ -53,12 +53,12 @@ final class LargeDelete {
     }
 
     /** Returns the ranges that are empty in a view, regardless of their heads. */
-    List<KeyRange> hiddenIn(long view) {
+    List<KeyRange> deletedRangesAt(long view) {
         return view > position ? ranges : List.of();
     }
 
     /** Deletes a range that contains {@code rangeKeys} keys, as part of a revision. */
-    void add(KeyRange range, int rangeKeys, Revision revision) {
+    void add(KeyRange range, int rangeKeys, RevisionWriter revision) {
         if (!isPending()) {
             position = revision.reserve(POSITIONS);
             keys = 0;
@@ -68,9 +68,9 @@ final class LargeDelete {
     }
 
     /** Writes deletes while the budget lasts. */
-    void proceed(History history, Revision writer, Meta meta, Budget budget) {
-        while (isPending() && !budget.isExhausted() && meta.debt <= Execution.DEBT_MAX) {
-            Heads heads = history.storedHeads(ranges.get(0));
+    void writeDeletes(History history, RevisionWriter writer, StoreMetadata meta, CommandBudget budget) {
+        while (isPending() && !budget.isExhausted() && meta.writeDebtBytes <= CommandExecution.WRITE_DEBT_MAX) {
+            HeadIterator heads = history.storedHeads(ranges.get(0));
             Item head = nextLive(heads);
             while (head != null && !budget.isExhausted()) {
                 head = fillPosition(head, heads, writer);
@@ -84,11 +84,11 @@ final class LargeDelete {
     }
 
     /** Deletes the keys of one position, and returns the first key that remains. */
-    private @Nullable Item fillPosition(Item first, Heads heads, Revision writer) {
+    private @Nullable Item fillPosition(Item first, HeadIterator heads, RevisionWriter writer) {
         Item head = first;
         int bytes = 0;
         for (int left = keys / POSITIONS_BY_COUNT + 1; head != null && left > 0; left--) {
-            bytes += Pages.space(Item.delete(head.key(), position), head);
+            bytes += PageReader.changeBytes(Item.delete(head.key(), position), head);
             if (bytes > POSITION_BYTES_MAX) {
                 break;
             }
@@ -99,7 +99,7 @@ final class LargeDelete {
         return head;
     }
 
-    private static @Nullable Item nextLive(Heads heads) {
+    private static @Nullable Item nextLive(HeadIterator heads) {
         Item head = heads.next();
         while (head != null && head.isDelete()) {
             head = heads.next();

@@ -34,7 +34,7 @@ final class Leases {
 
     private static final int CHUNK = 256;
 
-    /** A stored lease and the total {@link Revision#weight} of its keys. */
+    /** A stored lease and the total {@link RevisionWriter#keyWeight} of its keys. */
     record Lease(long id, long ttl, long deadlineMillis, int keys) {
         static Lease decode(long id, Bytes encoded) {
             WireReader in = new WireReader(encoded);
@@ -51,12 +51,12 @@ final class Leases {
     }
 
     private final StateView view;
-    private final Meta meta;
-    private final Budget budget;
+    private final StoreMetadata meta;
+    private final CommandBudget budget;
     private final History history;
     private final KeyIndex index;
 
-    Leases(StateView view, Meta meta, Budget budget, History history, KeyIndex index) {
+    Leases(StateView view, StoreMetadata meta, CommandBudget budget, History history, KeyIndex index) {
         this.view = view;
         this.meta = meta;
         this.budget = budget;
@@ -78,14 +78,14 @@ final class Leases {
         return lease;
     }
 
-    Result grant(State state, Call.Grant grant, Digest seed) {
+    Result grant(State state, Call.GrantLease grant, Digest seed) {
         if (grant.ttl() > TTL_MAX) {
             throw new EtcdException(EtcdError.LEASE_TTL_TOO_LARGE);
         }
         if (grant.id() != 0 && find(grant.id()) != null) {
             throw new EtcdException(EtcdError.LEASE_EXISTS);
         }
-        meta.bytes += LEASE_BYTES;
+        meta.usedBytes += LEASE_BYTES;
         return start(state, grant.id() != 0 ? grant.id() : generateId(seed), Math.max(TTL_MIN, grant.ttl()), 0);
     }
 
@@ -102,7 +102,7 @@ final class Leases {
     Result keepAlive(State state, long id) {
         Lease lease = find(id);
         if (lease == null) {
-            return missing(id);
+            return notFoundResult(id);
         }
         state.delete(Keys.deadline(lease.deadlineMillis(), id));
         return start(state, id, lease.ttl(), lease.keys());
@@ -116,19 +116,19 @@ final class Leases {
         return new Result.LeaseState(meta.revision, id, ttl, ttl, List.of(), false);
     }
 
-    private Result missing(long id) {
+    private Result notFoundResult(long id) {
         return new Result.LeaseState(meta.revision, id, -1, 0, List.of(), false);
     }
 
     /** Moves a key from one lease to another. The ID 0 means no lease. */
-    void move(State state, Bytes key, long from, long to) {
+    void moveKey(State state, Bytes key, long from, long to) {
         if (from != to && from != 0) {
             state.delete(Keys.attachments(from).concat(key));
-            addKeys(state, from, -Revision.weight(key));
+            addKeys(state, from, -RevisionWriter.keyWeight(key));
         }
         if (from != to && to != 0) {
             state.put(Keys.attachments(to).concat(key), Bytes.EMPTY);
-            addKeys(state, to, Revision.weight(key));
+            addKeys(state, to, RevisionWriter.keyWeight(key));
         }
     }
 
@@ -151,16 +151,16 @@ final class Leases {
     /** Deletes a lease, and all its keys in one revision. */
     void revoke(State state, long id) {
         Lease lease = require(id);
-        Revision revision = new Revision(state, meta, this, index);
+        RevisionWriter revision = new RevisionWriter(state, meta, this, index);
         History.Sequence<Bytes> keys = keys(id, Bytes.EMPTY);
         for (Bytes key = keys.next(); key != null; key = keys.next()) {
-            Item head = Objects.requireNonNull(history.live(key));
+            Item head = Objects.requireNonNull(history.liveHead(key));
             revision.delete(head);
         }
         revision.commit();
         state.delete(Keys.deadline(lease.deadlineMillis(), id));
         state.delete(Keys.lease(id));
-        meta.bytes -= LEASE_BYTES;
+        meta.usedBytes -= LEASE_BYTES;
     }
 
     private History.Sequence<Bytes> keys(long id, Bytes from) {
@@ -180,7 +180,9 @@ final class Leases {
         Cursor deadlines = new Cursor(view, Keys.DEADLINES, Keys.deadline(meta.expiryMillis, 0), CHUNK);
         for (StateView.Entry next = deadlines.next(); next != null; next = deadlines.next()) {
             long deadlineMillis = Keys.number(next.key(), 0);
-            if (deadlineMillis > meta.clock.millis() || budget.isExhausted() || meta.debt > Execution.DEBT_MAX) {
+            if (deadlineMillis > meta.clock.millis()
+                    || budget.isExhausted()
+                    || meta.writeDebtBytes > CommandExecution.WRITE_DEBT_MAX) {
                 return deadlineMillis;
             }
             long id = Keys.number(next.key(), 1);
@@ -195,10 +197,10 @@ final class Leases {
     Result timeToLive(Call.TimeToLive call) {
         Lease lease = find(call.id());
         if (lease == null) {
-            return missing(call.id());
+            return notFoundResult(call.id());
         }
         if (call.keys() && hasDeletedKeys(lease.id())) {
-            return new Result.NotYet();
+            return new Result.RevisionNotReached();
         }
         List<Bytes> page = new ArrayList<>();
         History.Sequence<Bytes> keys = keys(lease.id(), call.from());

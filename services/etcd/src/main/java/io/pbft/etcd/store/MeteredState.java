@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** Charges every access to a budget. It also lets queries, whose view cannot write, use the same code as operations. */
-record MeteredState(StateView view, Budget budget) implements State {
+record MeteredState(StateView view, CommandBudget budget) implements State {
     @Override
     public Optional<Bytes> get(Bytes key) {
         Optional<Bytes> value = view.get(key);

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses the branches of a transaction and checks the chosen operations, so that executing them cannot fail. As in
  * etcd, all comparisons and checks see the store before the transaction, including those of nested transactions. The
- * plan {@linkplain Budget#pay pays} for the entries that it reads and the entries that the execution will add. Not
+ * plan {@linkplain CommandBudget#pay pays} for the entries that it reads and the entries that the execution will add. Not
  * thread-safe.
  */
 final class TxnPlan {
@@ -42,8 +42,8 @@ final class TxnPlan {
 
     private final History history;
     private final Leases leases;
-    private final Meta meta;
-    private final Budget budget;
+    private final StoreMetadata meta;
+    private final CommandBudget budget;
     private final List<RequestOp> ops = new ArrayList<>();
     private final BitSet succeeded = new BitSet();
     private final Map<Long, Integer> leaseKeys = new TreeMap<>();
@@ -60,17 +60,17 @@ final class TxnPlan {
      * @throws EtcdException if the transaction must be rejected
      * @throws Postponed if it must wait for a large delete
      */
-    TxnPlan(Call.Txn txn, History history, Leases leases, Meta meta, Budget budget) {
+    TxnPlan(Call.Txn txn, History history, Leases leases, StoreMetadata meta, CommandBudget budget) {
         this.history = history;
         this.leases = leases;
         this.meta = meta;
         this.budget = budget;
-        this.workBefore = budget.work();
+        this.workBefore = budget.workUnits();
         this.paidWork = workBefore;
-        choose(txn.request());
+        chooseBranch(txn.request());
         for (RequestOp op : ops) {
             if (op instanceof PutRequest put) {
-                checkPut(put, txn.plain());
+                checkPut(put, txn.implicit());
             }
         }
         int lastRead = ops.size() - 1;
@@ -81,7 +81,7 @@ final class TxnPlan {
             RequestOp op = ops.get(i);
             if (op instanceof RangeRequest range) {
                 // Outside a transaction, etcd reads the current revision if the requested one is negative.
-                checkRevision(txn.plain() ? Math.max(0, range.revision()) : range.revision());
+                checkRevision(txn.implicit() ? Math.max(0, range.revision()) : range.revision());
             } else if (op instanceof DeleteRangeRequest delete) {
                 // Front ends derive an operation's view from the number of changes before it, so no operation may read
                 // pages after a large delete.
@@ -120,36 +120,36 @@ final class TxnPlan {
         return addedBytes;
     }
 
-    private void choose(TxnRequest txn) {
+    private void chooseBranch(TxnRequest txn) {
         boolean success = true;
         for (int i = 0; success && i < txn.compare().size(); i++) {
-            success = holds(txn.compare().get(i));
+            success = evaluateCompare(txn.compare().get(i));
         }
         succeeded.set(ops.size(), success);
         ops.add(txn);
         for (RequestOp op : success ? txn.success() : txn.failure()) {
             if (op instanceof TxnRequest nested) {
-                choose(nested);
+                chooseBranch(nested);
             } else {
                 ops.add(op);
             }
         }
     }
 
-    private boolean holds(Compare compare) {
-        Heads heads = history.heads(KeyRange.of(compare.key(), compare.rangeEnd()), History.NOW);
+    private boolean evaluateCompare(Compare compare) {
+        HeadIterator heads = history.heads(KeyRange.of(compare.key(), compare.rangeEnd()), History.LATEST_VIEW);
         Item head = nextLive(heads);
         if (head == null) {
             // A missing key has the number 0 in all fields, but it has no value to compare.
-            return compare.target() != CompareTarget.VALUE && holds(compare, Item.delete(compare.key(), 0));
+            return compare.target() != CompareTarget.VALUE && evaluateCompare(compare, Item.delete(compare.key(), 0));
         }
-        while (head != null && holds(compare, head)) {
+        while (head != null && evaluateCompare(compare, head)) {
             head = nextLive(heads);
         }
         return head == null;
     }
 
-    private boolean holds(Compare compare, Item head) {
+    private boolean evaluateCompare(Compare compare, Item head) {
         int order = switch (compare.target()) {
             case VERSION -> Long.compare(head.version(), compare.number());
             case CREATE -> Long.compare(head.createRevision(), compare.number());
@@ -176,18 +176,18 @@ final class TxnPlan {
     }
 
     private void payForReads() {
-        budget.pay(budget.work() - paidWork);
-        paidWork = budget.work();
+        budget.pay(budget.workUnits() - paidWork);
+        paidWork = budget.workUnits();
     }
 
     /** Returns the next existing key, and counts it against the transaction's limits. */
-    private @Nullable Item nextLive(Heads heads) {
+    private @Nullable Item nextLive(HeadIterator heads) {
         Item head;
         do {
             head = heads.next();
             payForReads();
         } while (head != null && head.isDelete());
-        keys += head == null ? 0 : Revision.weight(head.key());
+        keys += head == null ? 0 : RevisionWriter.keyWeight(head.key());
         require(keys <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_KEYS);
         return head;
     }
@@ -195,16 +195,16 @@ final class TxnPlan {
     /** Finds the keys in a range that exist or that the transaction puts, unless there are too many. */
     private void planDelete(int index, KeyRange range, boolean noLaterReads) {
         boolean mayBeLarge = noLaterReads && mayBeLarge(range);
-        long smallWorkMax = budget.work() + SMALL_DELETE_UNITS;
+        long smallWorkMax = budget.workUnits() + SMALL_DELETE_UNITS;
         int keysBefore = keys;
         int count = -1;
         Set<Bytes> found = new TreeSet<>();
-        Heads heads = history.heads(range, History.NOW);
+        HeadIterator heads = history.heads(range, History.LATEST_VIEW);
         for (Item head = nextLive(heads); head != null; head = nextLive(heads)) {
             found.add(head.key());
-            if (mayBeLarge && budget.work() > smallWorkMax) {
+            if (mayBeLarge && budget.workUnits() > smallWorkMax) {
                 count = count < 0 ? history.count(range) : count;
-                if (budget.work() - workBefore + count - found.size() > DELETE_UNITS_MAX) {
+                if (budget.workUnits() - workBefore + count - found.size() > DELETE_UNITS_MAX) {
                     payForReads();
                     postponeIf(meta.largeDelete.isPending());
                     keys = keysBefore;
@@ -217,7 +217,7 @@ final class TxnPlan {
             if (!range.endsAfter(key)) {
                 break;
             }
-            budget.pay(Revision.weight(key));
+            budget.pay(RevisionWriter.keyWeight(key));
             found.add(key);
         }
         keysToDelete.put(index, found);
@@ -242,13 +242,13 @@ final class TxnPlan {
         if (plain && attaches) {
             leases.require(put.lease());
         }
-        Item current = attaches || put.ignoreValue() || put.ignoreLease() ? history.live(put.key()) : null;
+        Item current = attaches || put.ignoreValue() || put.ignoreLease() ? history.liveHead(put.key()) : null;
         require(current != null || !(put.ignoreValue() || put.ignoreLease()), EtcdError.KEY_NOT_FOUND);
         if (attaches) {
             int before = leases.require(put.lease()).keys();
             int added = leaseKeys.merge(
                     put.lease(),
-                    current != null && current.lease() == put.lease() ? 0 : Revision.weight(put.key()),
+                    current != null && current.lease() == put.lease() ? 0 : RevisionWriter.keyWeight(put.key()),
                     Integer::sum);
             require(before + added <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_LEASE_KEYS);
         }
@@ -257,14 +257,14 @@ final class TxnPlan {
             valueBytes = current.size();
             copiedBytes += valueBytes;
             require(copiedBytes <= COPIED_BYTES_MAX, EtcdError.REQUEST_TOO_LARGE);
-            budget.pay(Budget.units(valueBytes));
+            budget.pay(CommandBudget.units(valueBytes));
         }
-        addedBytes += Revision.cost(put.key(), valueBytes);
+        addedBytes += RevisionWriter.quotaBytes(put.key(), valueBytes);
     }
 
     private void checkRevision(long revision) {
         require(revision <= meta.revision, EtcdError.FUTURE_REVISION);
-        require(revision == 0 || revision >= meta.compacted, EtcdError.COMPACTED);
+        require(revision == 0 || revision >= meta.compactRevision, EtcdError.COMPACTED);
     }
 
     private static void require(boolean condition, EtcdError error) {

@@ -28,7 +28,7 @@ public final class Protobuf {
 
     /** Encodes a message into a new array, and leaves {@code offset} bytes at its start for the caller. */
     public static byte[] encode(Object message, int offset) {
-        Measured measured = new Measured(message.getClass(), message);
+        SizedMessage measured = new SizedMessage(message.getClass(), message);
         byte[] bytes = new byte[offset + measured.size];
         try {
             measured.write(CodedOutputStream.newInstance(bytes, offset, measured.size));
@@ -40,7 +40,7 @@ public final class Protobuf {
 
     /** Returns the length of a message's encoding. */
     public static int size(Object message) {
-        return new Measured(message.getClass(), message).size;
+        return new SizedMessage(message.getClass(), message).size;
     }
 
     private static Object readMessage(CodedInputStream in, Class<?> type, int depth) throws IOException {
@@ -93,13 +93,13 @@ public final class Protobuf {
     }
 
     /** A message with its size. A nested message is preceded by its size, so it must be measured before writing. */
-    private static final class Measured {
+    private static final class SizedMessage {
         private record Entry(int number, Object value) {}
 
         private final List<Entry> entries = new ArrayList<>();
         private int size;
 
-        Measured(Class<?> type, Object message) {
+        SizedMessage(Class<?> type, Object message) {
             Schema schema = Schema.of(type);
             @Nullable Object[] values = schema.values(message);
             for (int i = 0; i < values.length; i++) {
@@ -121,13 +121,13 @@ public final class Protobuf {
                 case BOOL -> (Boolean) value ? 1L : 0L;
                 case ENUM -> (long) ((Enum<?>) value).ordinal();
                 case STRING -> Bytes.utf8((String) value);
-                case MESSAGE -> new Measured(field.type(), value);
+                case MESSAGE -> new SizedMessage(field.type(), value);
             };
             entries.add(new Entry(field.number(), encodable));
             if (encodable instanceof Long number) {
                 size += CodedOutputStream.computeInt64Size(field.number(), number);
             } else {
-                int length = encodable instanceof Bytes bytes ? bytes.size() : ((Measured) encodable).size;
+                int length = encodable instanceof Bytes bytes ? bytes.size() : ((SizedMessage) encodable).size;
                 size += CodedOutputStream.computeUInt32Size(field.number(), length) + length;
             }
         }
@@ -139,7 +139,7 @@ public final class Protobuf {
                 } else if (entry.value() instanceof Bytes bytes) {
                     out.writeByteArray(entry.number(), bytes.toByteArray());
                 } else {
-                    Measured nested = (Measured) entry.value();
+                    SizedMessage nested = (SizedMessage) entry.value();
                     out.writeTag(entry.number(), WireFormat.WIRETYPE_LENGTH_DELIMITED);
                     out.writeUInt32NoTag(nested.size);
                     nested.write(out);

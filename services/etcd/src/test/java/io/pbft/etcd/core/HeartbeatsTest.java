@@ -71,7 +71,7 @@ class HeartbeatsTest {
         }
         assertThat(core.hasLeader()).isFalse();
         assertThat(isLost(core)).isFalse();
-        core.failed(sent.get(0), new EtcdException(EtcdError.TIMEOUT));
+        core.onFailure(sent.get(0), new EtcdException(EtcdError.TIMEOUT));
         assertThat(isLost(core)).isTrue();
     }
 }

@@ -49,14 +49,14 @@ class HostileClientTest {
         long small = random.nextInt(4);
         long view = Position.of(random.nextInt(60), random.nextInt(3));
         Call call = switch (random.nextInt(16)) {
-            case 0 -> new Call.Grant(small, small);
-            case 1 -> new Call.Revoke(small);
+            case 0 -> new Call.GrantLease(small, small);
+            case 1 -> new Call.RevokeLease(small);
             case 2 -> new Call.KeepAlive(small);
             case 3 -> new Call.Compact(random.nextInt(60));
-            case 4 -> new Call.Beat(random.nextInt(2), random.nextLong());
+            case 4 -> new Call.Heartbeat(random.nextInt(2), random.nextLong());
             case 5 -> new Call.Scan(KeyRange.ALL, view, view + small, (int) small, true);
-            case 6 -> new Call.Log(KeyRange.ALL, view, random.nextInt(60), true);
-            case 7 -> new Call.Value(view, view, (int) small);
+            case 6 -> new Call.ReadChanges(KeyRange.ALL, view, random.nextInt(60), true);
+            case 7 -> new Call.ReadValue(view, view, (int) small);
             case 8 -> new Call.TimeToLive(small, true, Bytes.EMPTY);
             case 9 -> new Call.ListLeases(random.nextLong());
             default -> new Call.Txn(new RandomRequests(random, 10, 3).txn(random.nextInt(60)), random.nextBoolean());
@@ -134,16 +134,16 @@ class HostileClientTest {
     void uploadBelongsToOneClientAndOneCall() {
         Bytes call = CallCodec.encode(txn(List.of(PutRequest.of(utf8("k"), Bytes.wrap(new byte[300_000]), 0))));
         Bytes start = call.slice(0, EtcdLimits.COMMAND_BYTES_MAX);
-        Operation part = Operation.of(Command.part(1, 0, call.slice(start.size(), call.size())));
+        Operation part = Operation.of(Command.uploadPart(1, 0, call.slice(start.size(), call.size())));
         assertThatThrownBy(() -> cluster.state.apply(machine, part.withClient(5)))
                 .hasMessageContaining("heartbeat");
         cluster.state.apply(machine, part);
-        assertThatThrownBy(() -> apply(Command.whole(1, start, 1, Digest.ZERO)))
+        assertThatThrownBy(() -> apply(Command.finishUpload(1, start, 1, Digest.ZERO)))
                 .hasMessageContaining("different request");
-        assertThatThrownBy(() -> apply(Command.whole(1, start, 2, Digest.of(call))))
+        assertThatThrownBy(() -> apply(Command.finishUpload(1, start, 2, Digest.of(call))))
                 .hasMessageContaining("part");
-        apply(Command.whole(1, start, 1, Digest.of(call)));
-        assertThatThrownBy(() -> apply(Command.whole(1, start, 1, Digest.of(call))))
+        apply(Command.finishUpload(1, start, 1, Digest.of(call)));
+        assertThatThrownBy(() -> apply(Command.finishUpload(1, start, 1, Digest.of(call))))
                 .hasMessageContaining("part");
         assertThat(cluster.get("k").kvs().get(0).version()).isOne();
     }
@@ -163,7 +163,7 @@ class HostileClientTest {
 
     @Test
     void longKeysCountSeveralTimesAgainstTheLimits() {
-        apply(command(new Call.Grant(7, 60)));
+        apply(command(new Call.GrantLease(7, 60)));
         String prefix = "k".repeat(3_990);
         for (int i = 0; i < 1_250; i++) {
             cluster.put(prefix + i, Bytes.EMPTY, 7);
@@ -178,7 +178,7 @@ class HostileClientTest {
     @Test
     void inventedFrontEndsCannotLockOutARealOne() {
         for (int speaker = 100; speaker < 500; speaker++) {
-            apply(command(new Call.Beat(speaker, 0)));
+            apply(command(new Call.Heartbeat(speaker, 0)));
         }
         cluster.advance(3_000);
         assertThat(cluster.core.hasLeader()).isTrue();

@@ -123,8 +123,8 @@ class LargeRangesTest {
         // The delete cannot proceed, because no time passes and so there is no heartbeat.
         for (int commands = 0; commands < 500 && other.isEmpty(); commands++) {
             cluster.core.flush();
-            LocalCluster.Sent command = cluster.sent.remove();
-            cluster.core.answered(command.id(), cluster.execute(command));
+            LocalCluster.SentCommand command = cluster.sent.remove();
+            cluster.core.onResponse(command.id(), cluster.execute(command));
         }
         assertThat(other).singleElement().isInstanceOf(PutResponse.class);
         assertThat(waiting).allMatch(List::isEmpty);

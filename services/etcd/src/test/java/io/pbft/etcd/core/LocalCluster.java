@@ -34,12 +34,12 @@ import java.util.function.Predicate;
 
 /** Connects a front end to one copy of the state machine, in virtual time. */
 final class LocalCluster {
-    record Sent(long id, Effects.Mode mode, Bytes command) {}
+    record SentCommand(long id, Effects.Mode mode, Bytes command) {}
 
     private static final Bytes NOT_YET = Bytes.wrap(new byte[] {2});
 
     final InMemoryState state = new InMemoryState();
-    final ArrayDeque<Sent> sent = new ArrayDeque<>();
+    final ArrayDeque<SentCommand> sent = new ArrayDeque<>();
     final FrontEnd core;
 
     /** Assign a different version to activate it. */
@@ -54,7 +54,7 @@ final class LocalCluster {
     InMemoryState staleState = state;
 
     /** Selects the commands that stay in {@link #sent} instead of being answered. */
-    Predicate<Sent> held = command -> false;
+    Predicate<SentCommand> held = command -> false;
 
     /** The difference between the agreed time and the front end's clock. */
     long agreedOffsetMillis = 1_000_000;
@@ -68,8 +68,8 @@ final class LocalCluster {
 
     LocalCluster(EtcdMachine machine, FrontEnd.Settings settings) {
         this.machine = machine;
-        this.core = new FrontEnd(settings, (id, mode, command) -> sent.add(new Sent(id, mode, command)));
-        core.setNotified(true);
+        this.core = new FrontEnd(settings, (id, mode, command) -> sent.add(new SentCommand(id, mode, command)));
+        core.setSubscribed(true);
         core.tick(nowMillis);
         settle();
     }
@@ -82,13 +82,13 @@ final class LocalCluster {
     /** Answers commands until the front end sends no more. Time passes while commands only wait for heartbeats. */
     void settle() {
         core.flush();
-        for (List<Sent> due = due(); !due.isEmpty(); due = due()) {
+        for (List<SentCommand> due = due(); !due.isEmpty(); due = due()) {
             sent.removeAll(due);
             boolean waiting = true;
-            for (Sent command : due) {
+            for (SentCommand command : due) {
                 Bytes result = execute(command);
                 waiting &= command.mode() != Effects.Mode.STALE && (result.isEmpty() || result.equals(NOT_YET));
-                core.answered(command.id(), result);
+                core.onResponse(command.id(), result);
             }
             if (waiting) {
                 nowMillis += 20;
@@ -98,11 +98,11 @@ final class LocalCluster {
         }
     }
 
-    private List<Sent> due() {
+    private List<SentCommand> due() {
         return sent.stream().filter(held.negate()).toList();
     }
 
-    Bytes execute(Sent command) {
+    Bytes execute(SentCommand command) {
         assertThat(command.command().size()).isLessThan(Limits.OPERATION_BYTES_MAX - 64);
         commands++;
         Operation operation =

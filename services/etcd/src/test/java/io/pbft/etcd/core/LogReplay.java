@@ -46,16 +46,16 @@ final class LogReplay {
             model.txn(txn.request());
         } else if (call instanceof Call.Compact compact) {
             model.compact(compact.revision());
-        } else if (call instanceof Call.Grant grant) {
+        } else if (call instanceof Call.GrantLease grant) {
             Model.require(model.leases.add(grant.id()), EtcdError.LEASE_EXISTS);
             ttls.put(grant.id(), grant.ttl());
             renew(grant.id());
         } else if (call instanceof Call.KeepAlive keepAlive && model.leases.contains(keepAlive.id())) {
             renew(keepAlive.id());
-        } else if (call instanceof Call.Revoke revoke) {
+        } else if (call instanceof Call.RevokeLease revoke) {
             model.revoke(revoke.id());
-        } else if (call instanceof Call.Beat beat) {
-            clock.beat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
+        } else if (call instanceof Call.Heartbeat beat) {
+            clock.heartbeat(beat.frontEndId(), beat.clockMillis(), operation.client(), operation.timeMillis());
             if (operation.seq() != beatSeq) {
                 beatSeq = operation.seq();
                 expire();

@@ -39,10 +39,10 @@ final class SimulatedEtcd implements Application {
     final LogReplay log = new LogReplay();
 
     /** Changes a result on its way to the front end, to show that the checks can fail. */
-    BiFunction<LocalCluster.Sent, Bytes, Bytes> tamper = (command, result) -> result;
+    BiFunction<LocalCluster.SentCommand, Bytes, Bytes> tamper = (command, result) -> result;
 
     private final List<SimulatedFrontEnd> frontEnds = new ArrayList<>();
-    private final Map<Long, LocalCluster.Sent> inFlight = new HashMap<>();
+    private final Map<Long, LocalCluster.SentCommand> inFlight = new HashMap<>();
     private final long busyOperations;
     private final long[] rounds;
 
@@ -73,7 +73,7 @@ final class SimulatedEtcd implements Application {
         if (frontEnd.sent.isEmpty()) {
             frontEnd.round(busy, frontEnds);
         }
-        LocalCluster.Sent command = frontEnd.sent.poll();
+        LocalCluster.SentCommand command = frontEnd.sent.poll();
         if (command == null) {
             return new Call(number, "get", "-", Command.batch(List.of()).toHex(), "");
         }
@@ -87,20 +87,20 @@ final class SimulatedEtcd implements Application {
     }
 
     @Override
-    public void ended(Call call, Optional<KeyModel.Answer> answer) {
-        LocalCluster.Sent command = inFlight.remove(call.number());
+    public void onCallEnded(Call call, Optional<KeyModel.Response> answer) {
+        LocalCluster.SentCommand command = inFlight.remove(call.number());
         FrontEnd core = frontEnd(call.number()).core;
         if (command != null && answer.isPresent()) {
-            core.answered(
+            core.onResponse(
                     command.id(),
                     tamper.apply(command, Bytes.fromHex(answer.get().text())));
         } else if (command != null) {
-            core.failed(command.id(), new EtcdException(EtcdError.TIMEOUT));
+            core.onFailure(command.id(), new EtcdException(EtcdError.TIMEOUT));
         }
     }
 
     @Override
-    public boolean fast(long number) {
+    public boolean isFastRead(long number) {
         return true;
     }
 
@@ -115,7 +115,7 @@ final class SimulatedEtcd implements Application {
     }
 
     private static Bytes command(Bytes payload) {
-        return Bytes.fromHex(Call.decode(payload).orElseThrow().first());
+        return Bytes.fromHex(Call.decode(payload).orElseThrow().firstArgument());
     }
 
     private static final class HexMachine implements StateMachine {
@@ -140,11 +140,12 @@ final class SimulatedEtcd implements Application {
         private final InMemoryState state = new InMemoryState();
 
         @Override
-        public Optional<KeyModel.Answer> apply(Effect.Execute batch, Effect.Call call, ResultBudget.Meter room) {
+        public Optional<KeyModel.Response> apply(
+                Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter room) {
             Operation operation =
                     new Operation(call.operation(), call.client(), batch.seq(), batch.timeMillis(), batch.seed());
             String result = state.apply(machine, operation).toUtf8();
-            if (!room.take(call.client(), result.length())) {
+            if (!room.tryCharge(call.client(), result.length())) {
                 throw new IllegalStateException("resultBytesMax is too small for this run");
             }
             List<Result> results = ResultCodec.decode(Bytes.fromHex(result));
@@ -152,12 +153,12 @@ final class SimulatedEtcd implements Application {
             for (int i = 0; i < results.size(); i++) {
                 log.apply(operation, command.calls().get(i), results.get(i));
             }
-            return Optional.of(new KeyModel.Answer(false, result));
+            return Optional.of(new KeyModel.Response(false, result));
         }
 
         @Override
-        public KeyModel.Answer query(int client, Call call) {
-            return new KeyModel.Answer(
+        public KeyModel.Response query(int client, Call call) {
+            return new KeyModel.Response(
                     false, state.query(machine, Operation.of(call.encode())).toUtf8());
         }
 

@@ -25,7 +25,7 @@ final class SimulatedFrontEnd {
     private static final int WATCHERS = 3;
 
     final FrontEnd core;
-    final ArrayDeque<LocalCluster.Sent> sent = new ArrayDeque<>();
+    final ArrayDeque<LocalCluster.SentCommand> sent = new ArrayDeque<>();
     private final History history;
     private final Random random;
     private final RandomRequests requests;
@@ -39,7 +39,7 @@ final class SimulatedFrontEnd {
         // The small buffer and window make watchers fall behind often.
         this.core = new FrontEnd(
                 LocalCluster.settings(index, 3_000, 600),
-                (id, mode, command) -> sent.add(new LocalCluster.Sent(id, mode, command)));
+                (id, mode, command) -> sent.add(new LocalCluster.SentCommand(id, mode, command)));
         for (int i = 0; i < WATCHERS; i++) {
             History.Subscription subscription = new History.Subscription(requests.watch(1));
             history.subscriptions.add(subscription);

@@ -80,7 +80,7 @@ class SimulationTest {
                     List<Result> results = ResultCodec.decode(result);
                     if (command.mode() == Effects.Mode.FAST
                             && results.size() == 1
-                            && results.get(0) instanceof Result.Executed) {
+                            && results.get(0) instanceof Result.TxnResult) {
                         return empty.execute(command);
                     }
                     return results.get(0) instanceof Result.Changes page

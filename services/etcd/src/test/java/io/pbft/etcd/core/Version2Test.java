@@ -56,7 +56,7 @@ class Version2Test {
             }
             Operation operation = Operation.of(Command.batch(List.of(padded)));
             Bytes result = state.apply(machine, operation.withSeq(seq).withTimeMillis(seq * 100L));
-            if (ResultCodec.decode(result).get(0) instanceof Result.Executed executed) {
+            if (ResultCodec.decode(result).get(0) instanceof Result.TxnResult executed) {
                 revision = executed.revision();
             }
             digest = Digest.of(digest.toBytes().concat(result));
@@ -73,12 +73,13 @@ class Version2Test {
         long past = Math.max(1, revision - random.nextInt(50));
         long lease = 1L + random.nextInt(3);
         return switch (random.nextInt(16)) {
-            case 0 -> new Call.Grant(lease, 5);
-            case 1 -> random.nextInt(4) == 0 ? new Call.Revoke(lease) : new Call.TimeToLive(lease, true, range.from());
+            case 0 -> new Call.GrantLease(lease, 5);
+            case 1 ->
+                random.nextInt(4) == 0 ? new Call.RevokeLease(lease) : new Call.TimeToLive(lease, true, range.from());
             case 2 -> new Call.Compact(random.nextInt(4) == 0 ? past : 0);
-            case 3, 4 -> new Call.Beat(1, millis);
+            case 3, 4 -> new Call.Heartbeat(1, millis);
             case 5, 6 -> new Call.Scan(range, Position.after(past), 0, random.nextInt(3) * 20, true);
-            case 7 -> new Call.Log(range, Position.of(past, 0), revision, true);
+            case 7 -> new Call.ReadChanges(range, Position.of(past, 0), revision, true);
             case 8 -> txn(List.of(RangeRequest.of(range.from(), range.to(), random.nextInt(3), past)));
             case 9 -> txn(List.of(new DeleteRangeRequest(range.from(), range.to(), random.nextBoolean())));
             case 10 -> txn(List.of(new DeleteRangeRequest(range.from(), Bytes.EMPTY, true)));

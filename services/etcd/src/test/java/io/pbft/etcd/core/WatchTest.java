@@ -45,30 +45,30 @@ class WatchTest {
 
     @Test
     void revisionJustBeforeTheFirstNotificationIsDeliveredWithoutAHeartbeat() {
-        cluster.core.setNotified(false);
+        cluster.core.setSubscribed(false);
         client.send(ALL);
         putThroughADifferentFrontEnd();
-        cluster.core.setNotified(true);
+        cluster.core.setSubscribed(true);
         assertThat(client.events()).hasSize(1);
     }
 
     @Test
     void revisionIsDeliveredWithoutAHeartbeatIfNotificationsStartWhileTheWatcherIsCreated() {
-        cluster.core.setNotified(false);
+        cluster.core.setSubscribed(false);
         client.stream.send(ALL);
         cluster.core.flush();
-        LocalCluster.Sent status = cluster.sent.remove();
+        LocalCluster.SentCommand status = cluster.sent.remove();
         Bytes beforeThePut = cluster.execute(status);
         putThroughADifferentFrontEnd();
-        cluster.core.setNotified(true);
-        cluster.core.answered(status.id(), beforeThePut);
+        cluster.core.setSubscribed(true);
+        cluster.core.onResponse(status.id(), beforeThePut);
         assertThat(client.events()).hasSize(1);
     }
 
     private void putThroughADifferentFrontEnd() {
         TxnRequest put = new TxnRequest(List.of(), List.of(PutRequest.of(utf8("k"), utf8("v"), 0)), List.of());
         Bytes command = Command.batch(List.of(CallCodec.encode(new Call.Txn(put, true))));
-        cluster.execute(new LocalCluster.Sent(0, Effects.Mode.ORDERED, command));
+        cluster.execute(new LocalCluster.SentCommand(0, Effects.Mode.ORDERED, command));
     }
 
     @Test

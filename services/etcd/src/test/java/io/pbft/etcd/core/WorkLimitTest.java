@@ -88,15 +88,15 @@ class WorkLimitTest {
 
     @Test
     void smallCommandCannotVisitManyKeys() {
-        cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.Grant(7, 60))));
+        cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.GrantLease(7, 60))));
         cluster.fill(5_000, 0, 7);
         long revision = cluster.status().header().revision();
         assertCheap(
                 command(10, txn(List.of(allExist()), List.of())),
                 command(10, new Call.Scan(KeyRange.ALL, Position.after(revision), 0, 0, false)),
-                command(10, new Call.Log(KeyRange.of(END, Bytes.EMPTY), 0, revision, false)),
+                command(10, new Call.ReadChanges(KeyRange.of(END, Bytes.EMPTY), 0, revision, false)),
                 command(10, new Call.TimeToLive(7, true, Bytes.EMPTY)),
-                command(1, new Call.Revoke(7)),
+                command(1, new Call.RevokeLease(7)),
                 command(1, txn(List.of(), List.of(DELETE_ALL))));
     }
 
@@ -126,7 +126,7 @@ class WorkLimitTest {
         for (int i = 0; i < 5; i++) {
             cluster.put("k" + i, Bytes.wrap(new byte[90_000]), 0);
         }
-        assertCheap(command(50, new Call.Log(KeyRange.ALL, 0, 0, false)));
+        assertCheap(command(50, new Call.ReadChanges(KeyRange.ALL, 0, 0, false)));
     }
 
     @Test
@@ -160,9 +160,9 @@ class WorkLimitTest {
         while (cluster.status().dbSize() == full) {
             cluster.advance(100);
         }
-        assertCheap(command(2, new Call.Beat(9, 0)));
+        assertCheap(command(2, new Call.Heartbeat(9, 0)));
         long before = cluster.status().dbSize();
-        Bytes beat = command(1, new Call.Beat(9, 0));
+        Bytes beat = command(1, new Call.Heartbeat(9, 0));
         cluster.state.apply(new EtcdMachine(), Operation.of(beat).withSeq(1_000_000));
         assertThat(cluster.status().dbSize()).isLessThan(before).isGreaterThan(full / 2);
         assertCheap(beat);
@@ -172,7 +172,9 @@ class WorkLimitTest {
     void heartbeatScansOnlyWhenSomethingIsDue() {
         AccessCounter counter = new AccessCounter();
         new EtcdMachine()
-                .apply(Operation.of(command(1, new Call.Beat(9, 0))).withSeq(1_000_000), counter.wrap(cluster.state));
+                .apply(
+                        Operation.of(command(1, new Call.Heartbeat(9, 0))).withSeq(1_000_000),
+                        counter.wrap(cluster.state));
         assertThat(counter.scans).isZero();
         cluster.advance(59_000);
         assertThat(cluster.state.scan(utf8("s"), Bytes.EMPTY, 10)).hasSize(2);
@@ -183,11 +185,11 @@ class WorkLimitTest {
     @Test
     void expiryDoesNotScanTheDeadlinesThatItHasDeleted() {
         for (int id = 1; id <= 2_000; id++) {
-            cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.Grant(id, 5 + id % 10))));
+            cluster.state.apply(new EtcdMachine(), Operation.of(command(1, new Call.GrantLease(id, 5 + id % 10))));
         }
         AccessCounter counter = new AccessCounter();
         for (long millis = 0; millis < 20_000; millis += 100) {
-            Operation beat = Operation.of(command(1, new Call.Beat(9, millis)));
+            Operation beat = Operation.of(command(1, new Call.Heartbeat(9, millis)));
             new EtcdMachine()
                     .apply(
                             beat.withSeq(1_000_000 + millis).withTimeMillis(1_000_000 + millis),

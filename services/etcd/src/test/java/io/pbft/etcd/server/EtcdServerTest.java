@@ -1,6 +1,6 @@
 package io.pbft.etcd.server;
 
-import static io.pbft.etcd.server.GrpcTestClient.PATIENCE_SECONDS;
+import static io.pbft.etcd.server.GrpcTestClient.TIMEOUT_SECONDS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -98,7 +98,7 @@ class EtcdServerTest {
                 .withLiar(3, "lie-reply,lie-read,lie-events")
                 .start();
         server = start(ListenOptions.loopback(ANY_PORT));
-        server.ready().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+        server.ready().get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         grpc = new GrpcTestClient(server.address());
     }
 
@@ -275,7 +275,7 @@ class EtcdServerTest {
     }
 
     private static void awaitBuffered(long bytes) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         do {
             grpc.ping(1);
         } while (BUFFERS.total() != bytes && System.nanoTime() - deadline < 0);
@@ -423,7 +423,7 @@ class EtcdServerTest {
 
     /** The status has no leader while a heartbeat is overdue, which can happen on a busy machine. */
     private static JsonNode statusWithLeader(String api) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         JsonNode status;
         do {
             status = fetch(api + "maintenance/status");
@@ -555,7 +555,7 @@ class EtcdServerTest {
     private static Socket connect() throws IOException {
         Socket socket = new Socket();
         socket.setReceiveBufferSize(64 << 10);
-        socket.setSoTimeout((int) TimeUnit.SECONDS.toMillis(PATIENCE_SECONDS));
+        socket.setSoTimeout((int) TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS));
         socket.connect(server.address());
         return socket;
     }
@@ -588,7 +588,7 @@ class EtcdServerTest {
 
     private static HttpRequest http(String url, String body) {
         return HttpRequest.newBuilder(URI.create(url))
-                .timeout(Duration.ofSeconds(PATIENCE_SECONDS))
+                .timeout(Duration.ofSeconds(TIMEOUT_SECONDS))
                 .POST(HttpRequest.BodyPublishers.ofString(body))
                 .build();
     }

@@ -38,7 +38,7 @@ import java.util.concurrent.TimeUnit;
 
 /** A gRPC client on one connection that gives tests control over frames and flow control. */
 final class GrpcTestClient implements AutoCloseable {
-    static final long PATIENCE_SECONDS = 60;
+    static final long TIMEOUT_SECONDS = 60;
 
     private final EventLoopGroup loop = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
     private final BlockingQueue<Long> pongs = new LinkedBlockingQueue<>();
@@ -99,12 +99,12 @@ final class GrpcTestClient implements AutoCloseable {
 
     long ping(long content) throws InterruptedException {
         channel.writeAndFlush(new DefaultHttp2PingFrame(content));
-        return pongs.poll(PATIENCE_SECONDS, TimeUnit.SECONDS);
+        return pongs.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     /** Returns whether the server closes the connection. */
     boolean awaitClosed() throws InterruptedException {
-        return channel.closeFuture().await(PATIENCE_SECONDS, TimeUnit.SECONDS);
+        return channel.closeFuture().await(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     }
 
     @Override
@@ -163,7 +163,7 @@ final class GrpcTestClient implements AutoCloseable {
         }
 
         <T> T next(Class<T> type) throws InterruptedException {
-            byte[] message = messages.poll(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            byte[] message = messages.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             assertThat(message)
                     .as("a response; the status is %s", status.getNow("open"))
                     .isNotNull();
@@ -172,7 +172,7 @@ final class GrpcTestClient implements AutoCloseable {
 
         /** Waits for the end of the call, and returns its status code and message. */
         String status() throws Exception {
-            return status.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            return status.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         }
     }
 }

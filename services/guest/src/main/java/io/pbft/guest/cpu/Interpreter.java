@@ -33,13 +33,13 @@ final class Interpreter extends Region {
 
     /** Executes the instructions of an {@link AccessRun} for translated code, which counts them itself. */
     void runAccesses(Processor cpu, long[] x, Memory memory, long site, int count) {
-        long pc = Site.pc(site);
+        long pc = InstructionSite.pc(site);
         for (int i = 0; i < count; i++) {
             Instruction instruction = decode(memory.fetch(pc));
             try {
                 execute(cpu, x, memory, instruction, pc);
             } catch (Fault fault) {
-                memory.site = Site.of(pc, Site.uncounted(site) + i);
+                memory.site = InstructionSite.of(pc, InstructionSite.unchargedInstructions(site) + i);
                 throw fault;
             }
             pc += instruction.length();

@@ -62,7 +62,7 @@ public final class Memory {
     private final long[] codeTags = new long[CODE_TLB_SIZE];
     private final long[][] codeTlb = new long[CODE_TLB_SIZE][];
 
-    /** The {@link Site} in translated code that can have caused the last fault. */
+    /** The {@link InstructionSite} in translated code that can have caused the last fault. */
     long site;
 
     private long cacheLimit = Long.MAX_VALUE;
@@ -335,7 +335,7 @@ public final class Memory {
     public void flipBit(long address) {
         long[] page = pages.forReading(address & -PAGE_SIZE, require(address, READ | WRITE | EXECUTE));
         if (page != Pages.ZEROS) {
-            Words.set(page, offset(address), ~Words.get(page, offset(address)), 1);
+            PageWords.set(page, offset(address), ~PageWords.get(page, offset(address)), 1);
         }
     }
 
@@ -359,7 +359,7 @@ public final class Memory {
         for (int done = 0; done < length; ) {
             int position = offset(address + done);
             int count = Math.min(length - done, PAGE_SIZE - position);
-            Words.read(readable(address + done), position, into, offset + done, count);
+            PageWords.read(readable(address + done), position, into, offset + done, count);
             done += count;
         }
     }
@@ -369,7 +369,7 @@ public final class Memory {
         for (int done = 0; done < length; ) {
             int position = offset(address + done);
             int count = Math.min(length - done, PAGE_SIZE - position);
-            Words.write(writable(address + done), position, from, offset + done, count);
+            PageWords.write(writable(address + done), position, from, offset + done, count);
             done += count;
         }
     }
@@ -413,18 +413,20 @@ public final class Memory {
     long load(long address, int size, long site) {
         int slot = slot(address);
         if (readTags[slot] == (address & (-PAGE_SIZE | (size - 1)))) {
-            return Words.get(tlb[slot], offset(address));
+            return PageWords.get(tlb[slot], offset(address));
         }
         this.site = site;
-        long value = Words.get(readable(address), offset(address));
+        long value = PageWords.get(readable(address), offset(address));
         int done = Long.BYTES - (offset(address) & 7);
-        return done >= size ? value : value | Words.get(readable(address + done), offset(address + done)) << (8 * done);
+        return done >= size
+                ? value
+                : value | PageWords.get(readable(address + done), offset(address + done)) << (8 * done);
     }
 
     void store(long address, long value, int size, long site) {
         int slot = slot(address);
         if (writeTags[slot] == (address & (-PAGE_SIZE | (size - 1)))) {
-            Words.set(tlb[slot], offset(address), value, Words.mask(size));
+            PageWords.set(tlb[slot], offset(address), value, PageWords.mask(size));
             return;
         }
         this.site = site;
@@ -432,9 +434,13 @@ public final class Memory {
         long[] first = writable(address);
         int done = Long.BYTES - (offset(address) & 7);
         if (done < size) {
-            Words.set(writable(address + done), offset(address + done), value >>> (8 * done), Words.mask(size - done));
+            PageWords.set(
+                    writable(address + done),
+                    offset(address + done),
+                    value >>> (8 * done),
+                    PageWords.mask(size - done));
         }
-        Words.set(first, offset(address), value, Words.mask(size));
+        PageWords.set(first, offset(address), value, PageWords.mask(size));
     }
 
     /**
@@ -478,7 +484,7 @@ public final class Memory {
             }
             pages.markRecent(page);
         }
-        return enter(page, pages.forReading(page, mapping), NO_PAGE);
+        return addToTlb(page, pages.forReading(page, mapping), NO_PAGE);
     }
 
     private long[] loadForWriting(long address) {
@@ -489,10 +495,10 @@ public final class Memory {
             throw new Fault(Trap.OUT_OF_MEMORY, address);
         }
         addCharge(dirty ? MISS_CHARGE : PAGE_CHARGE);
-        return enter(page, pages.forWriting(page, mapping), page);
+        return addToTlb(page, pages.forWriting(page, mapping), page);
     }
 
-    private long[] enter(long page, long[] data, long writeTag) {
+    private long[] addToTlb(long page, long[] data, long writeTag) {
         int slot = slot(page);
         readTags[slot] = page;
         writeTags[slot] = writeTag;
@@ -537,7 +543,7 @@ public final class Memory {
             // A write replaces the shared page of zeros, but changes any other page in place.
             codeTags[slot] = codeTlb[slot] == Pages.ZEROS ? NO_PAGE : page;
         }
-        return (int) Words.get(codeTlb[slot], offset(address)) & 0xffff;
+        return (int) PageWords.get(codeTlb[slot], offset(address)) & 0xffff;
     }
 
     private Mapping require(long address, int anyOf) {

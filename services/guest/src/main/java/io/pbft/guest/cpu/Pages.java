@@ -16,7 +16,7 @@ import java.util.function.Consumer;
  * snapshot, and stored afterwards. Stored pages and file pages are clean, and their loaded copies are only a cache.
  */
 final class Pages {
-    static final long[] ZEROS = new long[Words.PER_PAGE];
+    static final long[] ZEROS = new long[PageWords.PER_PAGE];
     static final int DELETES_PER_SNAPSHOT = 4096;
     /** The limit on page tables that are in use. It bounds the heap that a guest can occupy with scattered pages. */
     static final int TABLES_MAX = 16_384;
@@ -118,7 +118,7 @@ final class Pages {
     long[] forWriting(long page, Mapping mapping) {
         long[] words = forReading(page, mapping);
         if (!isDirty(page)) {
-            makeDirty(page, words == ZEROS ? new long[Words.PER_PAGE] : words);
+            makeDirty(page, words == ZEROS ? new long[PageWords.PER_PAGE] : words);
         }
         return table(page).content(page);
     }
@@ -139,8 +139,8 @@ final class Pages {
         } else {
             source.readFile(mapping.file(), mapping.offsetOf(page), buffer);
         }
-        long[] words = new long[Words.PER_PAGE];
-        Words.write(words, 0, buffer, 0, buffer.length);
+        long[] words = new long[PageWords.PER_PAGE];
+        PageWords.write(words, 0, buffer, 0, buffer.length);
         return words;
     }
 
@@ -207,7 +207,7 @@ final class Pages {
             }
             for (long left = each.dirty; left != 0; left &= left - 1) {
                 byte[] bytes = new byte[Memory.PAGE_SIZE];
-                Words.read(each.content(each.first(left)), 0, bytes, 0, bytes.length);
+                PageWords.read(each.content(each.first(left)), 0, bytes, 0, bytes.length);
                 sink.put(each.first(left), bytes);
             }
             long remaining = outdated;

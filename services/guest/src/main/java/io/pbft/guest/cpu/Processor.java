@@ -34,7 +34,7 @@ public final class Processor {
     long budget;
 
     private final Interpreter interpreter = new Interpreter();
-    private final Regions regions;
+    private final TranslationCache regions;
     private final FloatUnit floatUnit = new FloatUnit();
     private final Atomics atomics = new Atomics();
 
@@ -59,7 +59,7 @@ public final class Processor {
     }
 
     Processor(int threshold, Function<FlowGraph, Region> translator) {
-        regions = new Regions(interpreter, threshold, translator);
+        regions = new TranslationCache(interpreter, threshold, translator);
     }
 
     /**
@@ -76,7 +76,7 @@ public final class Processor {
         startNanos = nanos;
         trap = null;
         atomics.clearReservation();
-        regions.use(memory);
+        regions.prepareRun(memory);
         memory.limitCharge(budget);
         try {
             while (trap == null) {
@@ -84,12 +84,12 @@ public final class Processor {
             }
             return trap;
         } catch (Fault fault) {
-            this.budget -= Site.uncounted(memory.site);
-            stop(fault, Site.pc(memory.site));
+            this.budget -= InstructionSite.unchargedInstructions(memory.site);
+            stop(fault, InstructionSite.pc(memory.site));
             return fault.trap();
         } finally {
             memory.limitCharge(Long.MAX_VALUE);
-            regions.earn(executed());
+            regions.addCredit(executed());
         }
     }
 
@@ -143,7 +143,7 @@ public final class Processor {
 
     /** Preempts the hart if its budget is used up. */
     void checkBudget(Memory memory, long site) {
-        if (budget <= Site.uncounted(site)) {
+        if (budget <= InstructionSite.unchargedInstructions(site)) {
             memory.site = site;
             throw Fault.PREEMPTED;
         }
@@ -173,7 +173,7 @@ public final class Processor {
         try {
             switch (bits & 0x7f) {
                 case 0x2f -> atomics.execute(bits, hart, memory);
-                case 0x73 -> executeCsr(bits, Site.uncounted(site));
+                case 0x73 -> executeCsr(bits, InstructionSite.unchargedInstructions(site));
                 default -> {
                     memory.addCharge(FLOAT_CHARGE);
                     floatUnit.execute(bits, hart);

@@ -72,7 +72,7 @@ final class Translator {
     private static final String MEMORY = Type.getInternalName(Memory.class);
     private static final String FAULT = Type.getInternalName(Fault.class);
     private static final String ALU = Type.getInternalName(Alu.class);
-    private static final String WORDS = Type.getInternalName(Words.class);
+    private static final String WORDS = Type.getInternalName(PageWords.class);
     private static final String RUN = "(L" + PROCESSOR + ";[JL" + MEMORY + ";JI)J";
 
     // The local variables of Region.run.
@@ -168,7 +168,7 @@ final class Translator {
     /** Generates a run, which the interpreter executes if there is no single page for it. Returns the next address. */
     private long accessRun(AccessRun run, long start) {
         Instruction first = run.instructions().get(0);
-        long site = Site.of(start, uncounted);
+        long site = InstructionSite.of(start, uncounted);
         code.visitVarInsn(ALOAD, MEM);
         address(first.rs1(), run.start());
         emit(DUP2, L2I);
@@ -263,7 +263,7 @@ final class Translator {
             code.visitVarInsn(ALOAD, MEM);
             address(instruction.rs1(), instruction.immediate());
             integer(size);
-            constant(Site.of(pc, uncounted));
+            constant(InstructionSite.of(pc, uncounted));
             invoke(MEMORY, "load", "(JIJ)J");
         } else if (size == Long.BYTES) {
             wordOfRun(instruction, run);
@@ -274,7 +274,7 @@ final class Translator {
         }
         emit(signExtension);
         if (op == Op.LBU || op == Op.LHU || op == Op.LWU) {
-            constant(Words.mask(size));
+            constant(PageWords.mask(size));
             code.visitInsn(LAND);
         } else if (op == Op.FLW) {
             constant(FloatUnit.BOX);
@@ -290,7 +290,7 @@ final class Translator {
             address(instruction.rs1(), instruction.immediate());
             register(instruction.rs2());
             integer(size);
-            constant(Site.of(pc, uncounted));
+            constant(InstructionSite.of(pc, uncounted));
             invoke(MEMORY, "store", "(JJIJ)V");
         } else if (size == Long.BYTES) {
             wordOfRun(instruction, run);
@@ -299,7 +299,7 @@ final class Translator {
         } else {
             offsetInRun(instruction, run);
             register(instruction.rs2());
-            constant(Words.mask(size));
+            constant(PageWords.mask(size));
             code.visitMethodInsn(INVOKESTATIC, WORDS, "set", "([JIJJ)V", false);
         }
     }
@@ -436,7 +436,7 @@ final class Translator {
 
     private void site(long pc) {
         code.visitVarInsn(ALOAD, MEM);
-        constant(Site.of(pc, uncounted));
+        constant(InstructionSite.of(pc, uncounted));
     }
 
     private void address(int base, int offset) {

@@ -70,7 +70,7 @@ public final class Forwarder implements AutoCloseable {
     private final Map<Integer, ClientSocket> sockets = new HashMap<>();
 
     /** The sockets to flush in the next {@link #poll}. */
-    private final Set<ClientSocket> touched = new LinkedHashSet<>();
+    private final Set<ClientSocket> socketsToFlush = new LinkedHashSet<>();
 
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private @Nullable Future<?> timer;
@@ -205,8 +205,8 @@ public final class Forwarder implements AutoCloseable {
 
     private void poll() {
         pollQueued = false;
-        List<ClientSocket> changed = List.copyOf(touched);
-        touched.clear();
+        List<ClientSocket> changed = List.copyOf(socketsToFlush);
+        socketsToFlush.clear();
         changed.forEach(this::flush);
         if (core.isStopped()) {
             finish(null);
@@ -223,7 +223,7 @@ public final class Forwarder implements AutoCloseable {
 
     private void housekeeping() {
         listener.config().setAutoRead(true);
-        sockets.values().stream().filter(socket -> socket.isFinished()).forEach(touched::add);
+        sockets.values().stream().filter(socket -> socket.isFinished()).forEach(socketsToFlush::add);
         requestPoll();
     }
 
@@ -250,9 +250,9 @@ public final class Forwarder implements AutoCloseable {
     private void register(SocketChannel channel) {
         do {
             lastNumber = (lastNumber + 1) & Integer.MAX_VALUE;
-        } while (sockets.containsKey(lastNumber) || !core.isFree(lastNumber));
+        } while (sockets.containsKey(lastNumber) || !core.isConnectionIdFree(lastNumber));
         int number = lastNumber;
-        ClientSocket socket = new ClientSocket(number, channel, Forwarder::now, () -> touch(number));
+        ClientSocket socket = new ClientSocket(number, channel, Forwarder::now, () -> markForFlush(number));
         if (!core.connected(number)) {
             LOG.warn("Rejected a connection because the limit of {} is reached.", GuestLimits.CONNECTIONS_MAX);
             channel.close();
@@ -274,7 +274,7 @@ public final class Forwarder implements AutoCloseable {
 
     private void drop(ClientSocket socket) {
         sockets.remove(socket.number);
-        touched.remove(socket);
+        socketsToFlush.remove(socket);
         socket.close();
     }
 
@@ -288,7 +288,7 @@ public final class Forwarder implements AutoCloseable {
             StepResult result = StepResult.decode(reply.result());
             core.completed(result, now());
             // The guest has accepted input, so these sockets may be read again.
-            result.outputs().forEach(output -> touch(output.connection()));
+            result.outputs().forEach(output -> markForFlush(output.connection()));
         } else if (failure instanceof OperationFailedException rejected) {
             core.rejected(String.valueOf(rejected.getMessage()), now());
         } else if (failure instanceof OutcomeUnknownException unknown && !overdue) {
@@ -300,15 +300,15 @@ public final class Forwarder implements AutoCloseable {
         }
     }
 
-    private void touch(int connection) {
-        touch(connection, socket -> {});
+    private void markForFlush(int connection) {
+        markForFlush(connection, socket -> {});
     }
 
     /** Applies an action to a socket unless it was dropped, and schedules its flush. */
-    private void touch(int connection, Consumer<ClientSocket> action) {
+    private void markForFlush(int connection, Consumer<ClientSocket> action) {
         ClientSocket socket = sockets.get(connection);
         if (socket != null) {
-            touched.add(socket);
+            socketsToFlush.add(socket);
             action.accept(socket);
             requestPoll();
         }
@@ -344,7 +344,7 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, ByteBuf data) {
-            touch(socket.number, same -> {
+            markForFlush(socket.number, same -> {
                 core.received(socket.number, Bytes.wrap(ByteBufUtil.getBytes(data)));
                 socket.setReading(core.wantsInput(socket.number));
             });
@@ -353,7 +353,7 @@ public final class Forwarder implements AutoCloseable {
         @Override
         public void userEventTriggered(ChannelHandlerContext context, Object event) {
             if (event instanceof ChannelInputShutdownEvent) {
-                touch(socket.number, same -> {
+                markForFlush(socket.number, same -> {
                     socket.inputEnded();
                     core.inputEnded(socket.number);
                 });
@@ -362,7 +362,7 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
-            touch(socket.number);
+            markForFlush(socket.number);
         }
 
         @Override
@@ -381,7 +381,7 @@ public final class Forwarder implements AutoCloseable {
         }
 
         private void disconnect() {
-            touch(socket.number, same -> {
+            markForFlush(socket.number, same -> {
                 drop(socket);
                 core.disconnected(socket.number);
             });
@@ -398,22 +398,22 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         public void write(int connection, Bytes data) {
-            touch(connection, socket -> socket.send(data.compact().asReadOnlyBuffer()));
+            markForFlush(connection, socket -> socket.send(data.compact().asReadOnlyBuffer()));
         }
 
         @Override
         public void shutdown(int connection) {
-            touch(connection, ClientSocket::endOutput);
+            markForFlush(connection, ClientSocket::endOutput);
         }
 
         @Override
         public void close(int connection) {
-            touch(connection, ClientSocket::beginClose);
+            markForFlush(connection, ClientSocket::beginClose);
         }
 
         @Override
         public void abort(int connection) {
-            touch(connection, Forwarder.this::drop);
+            markForFlush(connection, Forwarder.this::drop);
         }
 
         @Override

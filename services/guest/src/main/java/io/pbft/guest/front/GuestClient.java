@@ -5,11 +5,11 @@ import io.pbft.client.Reply;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.image.RootFileSystem;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.service.Service;
 import io.pbft.protocol.wire.WireReader;
@@ -49,10 +49,10 @@ public final class GuestClient {
         this.client = client;
     }
 
-    /** Uploads an image unless this client has already done so, and returns its name for a {@link Launch}. */
+    /** Uploads an image unless this client has already done so, and returns its name for a {@link LaunchSpec}. */
     public Digest upload(RootFileSystem files) {
         List<Bytes> chunks = files.pack();
-        Digest image = Digest.of(Fields.encode(out -> chunks.forEach(chunk -> out.digest(Digest.of(chunk)))));
+        Digest image = Digest.of(FieldCodec.encode(out -> chunks.forEach(chunk -> out.digest(Digest.of(chunk)))));
         if (flag(new GuestRequest.Prepare(image, chunks.size()))) {
             return image;
         }
@@ -69,7 +69,7 @@ public final class GuestClient {
     }
 
     /** Creates a guest. It runs only while a {@link Forwarder} or {@link #awaitListening} sends steps. */
-    public void start(String name, Launch launch) {
+    public void start(String name, LaunchSpec launch) {
         launch(new GuestRequest.Start(name, launch));
     }
 
@@ -105,7 +105,7 @@ public final class GuestClient {
     }
 
     /** Replaces a guest's process immediately. Its memory is lost, and its writable files are retained. */
-    public void restart(String name, Launch changes) {
+    public void restart(String name, LaunchSpec changes) {
         launch(new GuestRequest.Restart(name, changes));
         collect();
     }
@@ -132,7 +132,7 @@ public final class GuestClient {
     }
 
     public List<String> names() {
-        return Fields.decode(call(new GuestRequest.Names()), in -> Fields.words(in, "names"));
+        return FieldCodec.decode(call(new GuestRequest.Names()), in -> FieldCodec.words(in, "names"));
     }
 
     public GuestStatus status(String name) {
@@ -163,7 +163,7 @@ public final class GuestClient {
     }
 
     private boolean flag(GuestRequest request) {
-        return Fields.decode(call(request), in -> in.bool("result"));
+        return FieldCodec.decode(call(request), in -> in.bool("result"));
     }
 
     private Bytes call(GuestRequest request) {

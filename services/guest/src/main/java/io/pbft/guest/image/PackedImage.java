@@ -64,7 +64,7 @@ public final class PackedImage implements Image {
         for (int i = 0; i < positions.length; i++) {
             positions[i] = contents + readEntry(in, size - contents);
         }
-        in.end();
+        in.requireEnd();
         paths = entries.keySet().toArray(String[]::new);
     }
 

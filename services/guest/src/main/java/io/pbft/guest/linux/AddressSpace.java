@@ -275,7 +275,7 @@ final class AddressSpace implements PageSource {
                 .array();
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         limitBytes = coder.number(limitBytes);
         heapStart = coder.number(heapStart);
         heapEnd = coder.number(heapEnd);

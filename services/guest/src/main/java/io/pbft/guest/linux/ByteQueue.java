@@ -42,7 +42,7 @@ final class ByteQueue {
         start = 0;
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         byte[] bytes = coder.bytes(peek(size()));
         if (coder.decoding) {
             add(bytes, bytes.length);

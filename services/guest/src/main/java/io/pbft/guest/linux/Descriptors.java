@@ -151,7 +151,7 @@ final class Descriptors {
             case 3 -> file.flags; // F_GETFL
             case 4 -> setFlags(file, O_APPEND | O_NONBLOCK, (int) argument); // F_SETFL
             // Record locks never conflict within one process.
-            case 5 -> kernel.space.write(argument, new byte[] {2, 0}); // F_GETLK returns F_UNLCK
+            case 5 -> kernel.addressSpace.write(argument, new byte[] {2, 0}); // F_GETLK returns F_UNLCK
             case 6, 7 -> 0; // F_SETLK, F_SETLKW
             default -> -EINVAL;
         };
@@ -161,10 +161,11 @@ final class Descriptors {
         OpenFile file = get(fd);
         return switch (request) {
             case 0x541b -> { // FIONREAD
-                kernel.space.memory.writeInt(argument, file.available());
+                kernel.addressSpace.memory.writeInt(argument, file.available());
                 yield 0;
             }
-            case 0x5421 -> setFlags(file, O_NONBLOCK, kernel.space.memory.readInt(argument) == 0 ? 0 : -1); // FIONBIO
+            case 0x5421 ->
+                setFlags(file, O_NONBLOCK, kernel.addressSpace.memory.readInt(argument) == 0 ? 0 : -1); // FIONBIO
             case 0x5450, 0x5451 -> setCloseOnExec(fd, request == 0x5451); // FIONCLEX, FIOCLEX
             default -> -Errno.ENOTTY;
         };
@@ -189,7 +190,7 @@ final class Descriptors {
     long[] vector(long address, long count) {
         require(count >= 0 && count <= VECTOR_MAX, EINVAL);
         kernel.charge(10 * count);
-        ByteBuffer entries = kernel.space.readStruct(address, 16 * (int) count);
+        ByteBuffer entries = kernel.addressSpace.readStruct(address, 16 * (int) count);
         long[] vector = new long[2 * (int) count];
         entries.asLongBuffer().get(vector);
         return vector;
@@ -213,9 +214,9 @@ final class Descriptors {
             long offset = Math.min(skip, vector[i + 1]);
             int count = (int) Math.min(vector[i + 1] - offset, bytes.length - done);
             if (toGuest) {
-                kernel.space.write(vector[i] + offset, bytes, done, count);
+                kernel.addressSpace.write(vector[i] + offset, bytes, done, count);
             } else {
-                kernel.space.read(vector[i] + offset, bytes, done, count);
+                kernel.addressSpace.read(vector[i] + offset, bytes, done, count);
             }
             skip -= offset;
             done += count;
@@ -296,7 +297,7 @@ final class Descriptors {
         OpenFile target = get(targetFd);
         Named file = named(sourceFd, EINVAL);
         require(target.writable() && file.readable(), EBADF);
-        Named source = offset == 0 ? file : file.at(kernel.space.memory.readLong(offset));
+        Named source = offset == 0 ? file : file.at(kernel.addressSpace.memory.readLong(offset));
         require(count >= 0 && source.position >= 0, EINVAL);
         require(file.node.type == Node.FileType.FILE && target.kind != Kind.EVENT_COUNTER, EINVAL);
         long wanted = Math.min(Math.min(count, Integer.MAX_VALUE) - task.progress, file.node.size - source.position);
@@ -311,17 +312,17 @@ final class Descriptors {
         source.consume(bytes.length);
         task.progress += bytes.length;
         if (offset != 0) {
-            kernel.space.writeLongs(offset, source.position);
+            kernel.addressSpace.writeLongs(offset, source.position);
         }
         return task.block(Task.Wait.NONE, 0, true);
     }
 
     /** Codes a reference to an open file. */
-    OpenFile code(Coder coder, OpenFile file) {
+    OpenFile code(StateCodec coder, OpenFile file) {
         return Objects.requireNonNull(files.get(coder.number(file.id)));
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         lastId = coder.number(lastId);
         epollItems = coder.integer(epollItems);
         OpenFile blank = new Epoll(kernel);

@@ -64,7 +64,7 @@ final class Epoll extends OpenFile {
             kernel.descriptors.epollItems--;
         }
 
-        private Item code(Coder coder) {
+        private Item code(StateCodec coder) {
             fd = coder.integer(fd);
             file = kernel.descriptors.code(coder, file);
             interest = coder.integer(interest);
@@ -94,7 +94,7 @@ final class Epoll extends OpenFile {
         OpenFile file = kernel.descriptors.get(fd);
         require(file.kind != Kind.NAMED, Errno.EPERM);
         require(file.kind != Kind.EPOLL && operation >= ADD && operation <= MODIFY, EINVAL);
-        ByteBuffer given = operation == DELETE ? null : kernel.space.readStruct(event, EVENT_BYTES);
+        ByteBuffer given = operation == DELETE ? null : kernel.addressSpace.readStruct(event, EVENT_BYTES);
         Item item = items.get(fd);
         if (item != null && item.file.id != file.id) {
             // The descriptor was closed and reused while a duplicate kept its previous file open.
@@ -129,7 +129,7 @@ final class Epoll extends OpenFile {
             Item item = candidates.firstEntry().getValue();
             int ready = item.file.events() & item.interest;
             if (ready != 0) {
-                kernel.space.writeLongs(events + (long) EVENT_BYTES * count++, ready, item.data);
+                kernel.addressSpace.writeLongs(events + (long) EVENT_BYTES * count++, ready, item.data);
                 item.interest = (item.interest & ONE_SHOT) != 0 ? 0 : item.interest;
             }
             item.dequeue();
@@ -161,7 +161,7 @@ final class Epoll extends OpenFile {
     }
 
     @Override
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         super.code(coder);
         coder.map(
                 items,

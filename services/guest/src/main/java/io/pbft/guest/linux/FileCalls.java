@@ -53,7 +53,7 @@ final class FileCalls {
     }
 
     private String resolve(int fd, long address, boolean follow) {
-        String path = kernel.space.readPath(address);
+        String path = kernel.addressSpace.readPath(address);
         return kernel.files.resolve(
                 fd == AT_FDCWD || path.startsWith("/") ? workingDirectory : directory(fd).path, path, follow);
     }
@@ -107,7 +107,7 @@ final class FileCalls {
     }
 
     long symlinkat(long target, int fd, long address) {
-        String text = kernel.space.readPath(target);
+        String text = kernel.addressSpace.readPath(target);
         require(!text.isEmpty(), Errno.ENOENT);
         kernel.files.create(newPath(fd, address), FileType.SYMLINK, 0777, text, kernel.now);
         return 0;
@@ -160,7 +160,7 @@ final class FileCalls {
         Node node = lookup(fd, address, AT_SYMLINK_NOFOLLOW);
         require(node.type == FileType.SYMLINK && size > 0, EINVAL);
         int length = Math.min(size, node.text.length());
-        kernel.space.write(buffer, node.text.getBytes(StandardCharsets.ISO_8859_1), 0, length);
+        kernel.addressSpace.write(buffer, node.text.getBytes(StandardCharsets.ISO_8859_1), 0, length);
         return length;
     }
 
@@ -170,7 +170,7 @@ final class FileCalls {
     }
 
     long fstatat(int fd, long address, long result, int flags) {
-        if ((flags & AT_EMPTY_PATH) != 0 && kernel.space.memory.readByte(address) == 0) {
+        if ((flags & AT_EMPTY_PATH) != 0 && kernel.addressSpace.memory.readByte(address) == 0) {
             return fd == AT_FDCWD ? stat(kernel.files.existing(workingDirectory), result) : fstat(fd, result);
         }
         return stat(lookup(fd, address, flags), result);
@@ -182,7 +182,7 @@ final class FileCalls {
             return stat(named.node, result);
         }
         int type = file instanceof Socket socket ? (socket.family == Socket.PIPE ? 0010000 : 0140000) : 0;
-        return kernel.space.write(result, stat(2, file.id, type | 0600, 1));
+        return kernel.addressSpace.write(result, stat(2, file.id, type | 0600, 1));
     }
 
     private static ByteBuffer stat(long device, long inode, int mode, int links) {
@@ -203,7 +203,7 @@ final class FileCalls {
         for (int i = 0; i < 3; i++) {
             out.putLong(node.modified / Kernel.NANOS_PER_SECOND).putLong(node.modified % Kernel.NANOS_PER_SECOND);
         }
-        return kernel.space.write(result, out);
+        return kernel.addressSpace.write(result, out);
     }
 
     long statfs(long address, long result) {
@@ -221,7 +221,8 @@ final class FileCalls {
         long total = kernel.files.limitBytes / block;
         long free = Math.max(0, kernel.files.limitBytes - kernel.files.usedBytes) / block;
         long tmpfs = 0x01021994;
-        return kernel.space.writeLongs(result, tmpfs, block, total, free, free, 0, 0, 0, 255, block, 0, 0, 0, 0, 0);
+        return kernel.addressSpace.writeLongs(
+                result, tmpfs, block, total, free, free, 0, 0, 0, 255, block, 0, 0, 0, 0, 0);
     }
 
     long lseek(int fd, long offset, int whence) {
@@ -292,9 +293,9 @@ final class FileCalls {
 
     long utimensat(int fd, long address, long times, int flags) {
         Node node = modifiable(fd, address, flags);
-        long nanos = times == 0 ? UTIME_NOW : kernel.space.memory.readLong(times + 24);
+        long nanos = times == 0 ? UTIME_NOW : kernel.addressSpace.memory.readLong(times + 24);
         if (nanos != UTIME_OMIT) {
-            node.modified = nanos == UTIME_NOW ? kernel.now : kernel.space.readTimespec(times + 16);
+            node.modified = nanos == UTIME_NOW ? kernel.now : kernel.addressSpace.readTimespec(times + 16);
         }
         return 0;
     }
@@ -316,7 +317,7 @@ final class FileCalls {
             Node node = kernel.files.existing(kernel.files.resolve(directory.path, name, false));
             ByteBuffer entry = AddressSpace.struct(length).putLong(node.id).putLong(directory.position + 1);
             entry.putShort((short) length).put((byte) node.type.code).put(name.getBytes(StandardCharsets.ISO_8859_1));
-            kernel.space.write(buffer + written, entry);
+            kernel.addressSpace.write(buffer + written, entry);
             written += length;
             directory.listed = directory.position++ < 2 ? "" : name;
         }
@@ -338,7 +339,7 @@ final class FileCalls {
     long getcwd(long buffer, long size) {
         byte[] path = (workingDirectory + '\0').getBytes(StandardCharsets.ISO_8859_1);
         require(size >= path.length, Errno.ERANGE);
-        kernel.space.write(buffer, path);
+        kernel.addressSpace.write(buffer, path);
         return path.length;
     }
 
@@ -354,7 +355,7 @@ final class FileCalls {
         return 0;
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         workingDirectory = coder.text(workingDirectory);
         umask = coder.integer(umask);
     }

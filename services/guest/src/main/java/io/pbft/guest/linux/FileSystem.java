@@ -492,7 +492,7 @@ final class FileSystem {
         garbage.values().removeIf(BitSet::isEmpty);
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         if (!coder.decoding) {
             flush();
         }

@@ -57,7 +57,7 @@ public final class Guest {
         KernelVersion version = stored == null ? KernelVersion.V2 : KernelVersion.valueOf(new String(stored, US_ASCII));
         Guest guest = new Guest(image, store, processor, version);
         int[] parts = {0};
-        guest.kernel.code(Coder.decoder(
+        guest.kernel.code(StateCodec.decoder(
                 () -> Objects.requireNonNull(store.get(partKey(parts[0]++)), "The snapshot is incomplete")));
         return guest;
     }
@@ -72,7 +72,7 @@ public final class Guest {
     public long start(Image image, Program program, long timeMillis, byte[] seed) {
         kernel.advance(timeMillis, seed);
         kernel.start(image, program);
-        return kernel.settle();
+        return kernel.advanceClockByCost();
     }
 
     /**
@@ -104,7 +104,7 @@ public final class Guest {
     public void signal(int signal) {
         if (Signals.isValid(signal)) {
             kernel.signals.sendToProcess(signal);
-            kernel.settle();
+            kernel.advanceClockByCost();
         }
     }
 
@@ -217,19 +217,19 @@ public final class Guest {
 
     /** Returns the size of the memory pages that hold data. */
     public long memoryBytes() {
-        return kernel.space.memory.privateBytes();
+        return kernel.addressSpace.memory.privateBytes();
     }
 
     /** Returns the size of the memory pages and file blocks that were changed since the last snapshot. */
     public long dirtyBytes() {
-        return kernel.space.memory.dirtyBytes() + kernel.files.dirtyBytes();
+        return kernel.addressSpace.memory.dirtyBytes() + kernel.files.dirtyBytes();
     }
 
     /** Writes all changes to the store. Returns the size of the kernel's own state, which excludes pages and file blocks. */
     public long snapshot() {
         int[] parts = {0};
         long[] bytes = {0};
-        Coder coder = Coder.encoder(part -> {
+        StateCodec coder = StateCodec.encoder(part -> {
             store.put(partKey(parts[0]++), part);
             bytes[0] += part.length;
         });
@@ -246,7 +246,7 @@ public final class Guest {
 
     /** Returns the memory of the process, for scrubbing and fault injection. */
     public Memory memory() {
-        return kernel.space.memory;
+        return kernel.addressSpace.memory;
     }
 
     public Processor processor() {

@@ -22,13 +22,13 @@ final class Kernel {
 
     final Processor processor;
     final FileSystem files;
-    final AddressSpace space;
+    final AddressSpace addressSpace;
     final Descriptors descriptors = new Descriptors(this);
     final Network network = new Network(this);
     final Scheduler scheduler = new Scheduler(this);
     final Signals signals = new Signals(this);
     final ProcessCalls process = new ProcessCalls(this);
-    final FileCalls paths = new FileCalls(this);
+    final FileCalls fileCalls = new FileCalls(this);
     final SystemCalls calls = new SystemCalls(this);
     final ByteQueue log = new ByteQueue();
     final TreeMap<Integer, Long> unsupported = new TreeMap<>();
@@ -49,7 +49,7 @@ final class Kernel {
         this.version = version;
         this.processor = processor;
         files = new FileSystem(image, store, version);
-        space = new AddressSpace(this, store);
+        addressSpace = new AddressSpace(this, store);
         try {
             sha256 = MessageDigest.getInstance("SHA-256");
         } catch (NoSuchAlgorithmException e) {
@@ -62,10 +62,10 @@ final class Kernel {
         exit = null;
         version = program.version();
         cpuNanos = 0;
-        space.limit(program.memoryMax());
+        addressSpace.limit(program.memoryMax());
         process.reset();
         signals.reset();
-        paths.reset();
+        fileCalls.reset();
         try {
             if (!files.mount(image, version, program.filesMax())) {
                 throw new Loader.Failure("Cannot keep the guest's files, because this image lacks too many of their"
@@ -88,7 +88,7 @@ final class Kernel {
             scheduler.tasks.clear();
             signals.reset();
             descriptors.closeAll();
-            space.unmapAll();
+            addressSpace.unmapAll();
         }
     }
 
@@ -109,8 +109,8 @@ final class Kernel {
     }
 
     /** Advances the clock by the cost since the previous call, and returns that cost. */
-    long settle() {
-        long total = cost + space.memory.takeCharge() + files.takeCharge();
+    long advanceClockByCost() {
+        long total = cost + addressSpace.memory.takeCharge() + files.takeCharge();
         cost = 0;
         now += total;
         cpuNanos += total;
@@ -142,7 +142,7 @@ final class Kernel {
     }
 
     /** Codes all state. An encoder also writes the changed memory pages and file blocks to the store. */
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         now = coder.number(now);
         cpuNanos = coder.number(cpuNanos);
         cost = coder.number(cost);
@@ -153,13 +153,13 @@ final class Kernel {
                 : new Guest.Exit(coder.integer(ended.status()), coder.text(ended.reason()));
         process.code(coder);
         signals.code(coder);
-        paths.code(coder);
+        fileCalls.code(coder);
         files.code(coder);
         scheduler.code(coder);
         log.code(coder);
         coder.map(unsupported, 0, coder::integer, 0L, coder::number);
         descriptors.code(coder);
         network.code(coder);
-        space.code(coder);
+        addressSpace.code(coder);
     }
 }

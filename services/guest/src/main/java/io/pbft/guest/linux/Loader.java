@@ -57,7 +57,7 @@ final class Loader {
 
     Loader(Kernel kernel) {
         this.kernel = kernel;
-        this.space = kernel.space;
+        this.space = kernel.addressSpace;
     }
 
     /** Returns the main thread. */

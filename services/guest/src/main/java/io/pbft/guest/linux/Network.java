@@ -189,7 +189,7 @@ final class Network {
         requireSockets(2);
         int firstFd = kernel.descriptors.lowestFree(0);
         int secondFd = kernel.descriptors.lowestFree(firstFd + 1);
-        kernel.space.writeLongs(result, (long) secondFd << 32 | firstFd);
+        kernel.addressSpace.writeLongs(result, (long) secondFd << 32 | firstFd);
         Socket first = newSocket(family);
         Socket second = newSocket(family);
         first.connectTo(second);
@@ -207,7 +207,7 @@ final class Network {
 
     private Address readAddress(Socket socket, long address, int length) {
         require(length >= (socket.family == AF_INET ? 16 : 24), EINVAL);
-        ByteBuffer in = kernel.space.readStruct(address, socket.family == AF_INET ? 16 : 24);
+        ByteBuffer in = kernel.addressSpace.readStruct(address, socket.family == AF_INET ? 16 : 24);
         require(in.getShort(0) == socket.family, EAFNOSUPPORT);
         int port = in.order(ByteOrder.BIG_ENDIAN).getChar(2);
         if (socket.family == AF_INET) {
@@ -300,18 +300,18 @@ final class Network {
             out.putLong(16, host == LOOPBACK ? 1 : 0xffffL << 32 | host);
         }
         writeTruncated(out, address, length);
-        kernel.space.memory.writeInt(length, out.capacity());
+        kernel.addressSpace.memory.writeInt(length, out.capacity());
         return 0;
     }
 
     /** Writes as much of a value as the caller's {@code socklen_t} allows, and stores the number of bytes there. */
     private void writeTruncated(ByteBuffer value, long address, long length) {
-        int available = kernel.space.memory.readInt(length);
+        int available = kernel.addressSpace.memory.readInt(length);
         require(available >= 0, EINVAL);
         byte[] bytes = new byte[Math.min(available, value.capacity())];
         value.get(0, bytes);
-        kernel.space.write(address, bytes);
-        kernel.space.memory.writeInt(length, bytes.length);
+        kernel.addressSpace.write(address, bytes);
+        kernel.addressSpace.memory.writeInt(length, bytes.length);
     }
 
     long shutdown(int fd, int how) {
@@ -334,11 +334,11 @@ final class Network {
         int index = BOOLEAN_OPTIONS.indexOf(option);
         if (index >= 0) {
             require(length >= 4, EINVAL);
-            socket.options =
-                    (socket.options & ~(1 << index)) | (kernel.space.memory.readInt(value) == 0 ? 0 : 1 << index);
+            socket.options = (socket.options & ~(1 << index))
+                    | (kernel.addressSpace.memory.readInt(value) == 0 ? 0 : 1 << index);
         } else if (option == SO_RCVTIMEO || option == SO_SNDTIMEO) {
             require(length >= 16, EINVAL);
-            socket.timeouts[option - SO_RCVTIMEO] = kernel.space.readTime(value, 1000);
+            socket.timeouts[option - SO_RCVTIMEO] = kernel.addressSpace.readTime(value, 1000);
         }
         return 0;
     }
@@ -368,14 +368,14 @@ final class Network {
     long recvfrom(Task task, int fd, long buffer, long length, int flags, long address, long addressLength) {
         Socket socket = get(fd);
         if (address != 0) {
-            kernel.space.memory.writeInt(addressLength, 0);
+            kernel.addressSpace.memory.writeInt(addressLength, 0);
         }
         return kernel.descriptors.read(task, socket, Descriptors.buffer(buffer, length), flags);
     }
 
     long sendmsg(Task task, int fd, long message, int flags) {
         Socket socket = get(fd);
-        ByteBuffer header = kernel.space.readStruct(message, 56);
+        ByteBuffer header = kernel.addressSpace.readStruct(message, 56);
         require(header.getLong(40) == 0, EOPNOTSUPP);
         return kernel.descriptors.write(
                 task, socket, kernel.descriptors.vector(header.getLong(16), header.getLong(24)), flags);
@@ -383,19 +383,19 @@ final class Network {
 
     long recvmsg(Task task, int fd, long message, int flags) {
         Socket socket = get(fd);
-        ByteBuffer header = kernel.space.readStruct(message, 56);
+        ByteBuffer header = kernel.addressSpace.readStruct(message, 56);
         // A stream has no sender address, control data or flags.
-        kernel.space.write(message, header.putInt(8, 0).putLong(40, 0).putInt(48, 0));
+        kernel.addressSpace.write(message, header.putInt(8, 0).putLong(40, 0).putInt(48, 0));
         return kernel.descriptors.read(
                 task, socket, kernel.descriptors.vector(header.getLong(16), header.getLong(24)), flags);
     }
 
     /** Codes a reference to a socket. */
-    Socket code(Coder coder, Socket socket) {
+    Socket code(StateCodec coder, Socket socket) {
         return (Socket) kernel.descriptors.code(coder, socket);
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         writtenBytes = coder.number(writtenBytes);
         inboundBytes = coder.number(inboundBytes);
         sockets = coder.integer(sockets);

@@ -54,7 +54,7 @@ final class Node {
         return id < FIRST_WRITABLE;
     }
 
-    Node code(Coder coder) {
+    Node code(StateCodec coder) {
         id = coder.number(id);
         type = coder.constant(type);
         mode = coder.integer(mode);

@@ -92,7 +92,7 @@ abstract class OpenFile {
         }
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         flags = coder.integer(flags);
         references = coder.integer(references);
     }
@@ -162,7 +162,7 @@ abstract class OpenFile {
         }
 
         @Override
-        void code(Coder coder) {
+        void code(StateCodec coder) {
             super.code(coder);
             node = kernel.files.byId(coder.number(node.id));
             path = coder.text(path);
@@ -217,7 +217,7 @@ abstract class OpenFile {
         }
 
         @Override
-        void code(Coder coder) {
+        void code(StateCodec coder) {
             super.code(coder);
             count = coder.number(count);
             semaphore = coder.flag(semaphore);

@@ -30,7 +30,7 @@ final class Polling {
         require(count >= 0 && count <= Descriptors.MAX, EINVAL);
         kernel.signals.useTemporaryMask(task, mask);
         kernel.charge(20 * count);
-        ByteBuffer entries = kernel.space.readStruct(address, 8 * (int) count);
+        ByteBuffer entries = kernel.addressSpace.readStruct(address, 8 * (int) count);
         int ready = 0;
         for (int at = 0; at < entries.capacity(); at += 8) {
             int fd = entries.getInt(at);
@@ -44,18 +44,18 @@ final class Polling {
             entries.putShort(at + 6, (short) events);
             ready += events != 0 ? 1 : 0;
         }
-        kernel.space.write(address, entries);
+        kernel.addressSpace.write(address, entries);
         return timesOut(task, timeout) || ready > 0 ? ready : task.block(Task.Wait.ANY_FILE, 0, false);
     }
 
     long pselect(Task task, int limit, long[] sets, long timeout, long maskAndSize) {
         require(limit >= 0, EINVAL);
-        kernel.signals.useTemporaryMask(task, maskAndSize == 0 ? 0 : kernel.space.memory.readLong(maskAndSize));
+        kernel.signals.useTemporaryMask(task, maskAndSize == 0 ? 0 : kernel.addressSpace.memory.readLong(maskAndSize));
         int bytes = (Math.min(limit, Descriptors.MAX) + 63) / 64 * 8;
         BitSet[] results = {new BitSet(), new BitSet(), new BitSet()};
         int ready = 0;
         for (int i = 0; i < sets.length; i++) {
-            BitSet wanted = sets[i] == 0 ? new BitSet() : BitSet.valueOf(kernel.space.read(sets[i], bytes));
+            BitSet wanted = sets[i] == 0 ? new BitSet() : BitSet.valueOf(kernel.addressSpace.read(sets[i], bytes));
             for (int fd = wanted.nextSetBit(0); fd >= 0 && fd < limit; fd = wanted.nextSetBit(fd + 1)) {
                 kernel.charge(20);
                 results[i].set(fd, (kernel.descriptors.get(fd).events() & SELECT_EVENTS[i]) != 0);
@@ -67,7 +67,7 @@ final class Polling {
         }
         for (int i = 0; i < sets.length; i++) {
             if (sets[i] != 0) {
-                kernel.space.write(sets[i], Arrays.copyOf(results[i].toByteArray(), bytes));
+                kernel.addressSpace.write(sets[i], Arrays.copyOf(results[i].toByteArray(), bytes));
             }
         }
         return ready;
@@ -75,10 +75,10 @@ final class Polling {
 
     /** Returns whether the timeout has expired, and replaces it with the remaining time as Linux does. */
     private boolean timesOut(Task task, long timeout) {
-        long duration = kernel.space.readTimeout(timeout);
+        long duration = kernel.addressSpace.readTimeout(timeout);
         boolean expired = task.timesOut(kernel.now, duration);
         if (timeout != 0 && duration != 0) {
-            kernel.space.writeTime(timeout, Math.max(0, task.deadline - kernel.now), 1);
+            kernel.addressSpace.writeTime(timeout, Math.max(0, task.deadline - kernel.now), 1);
         }
         return expired;
     }

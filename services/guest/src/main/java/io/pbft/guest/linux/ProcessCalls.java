@@ -54,55 +54,56 @@ final class ProcessCalls {
         require(resource >= 0 && resource < RESOURCES, EINVAL);
         long[] previous = {softLimits[resource], hardLimits[resource]};
         if (limits != 0) {
-            long soft = kernel.space.memory.readLong(limits);
-            long hard = kernel.space.memory.readLong(limits + 8);
+            long soft = kernel.addressSpace.memory.readLong(limits);
+            long hard = kernel.addressSpace.memory.readLong(limits + 8);
             require(Long.compareUnsigned(soft, hard) <= 0, EINVAL);
             require(Long.compareUnsigned(hard, hardLimits[resource]) <= 0, Errno.EPERM);
             softLimits[resource] = soft;
             hardLimits[resource] = hard;
         }
-        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+        return old == 0 ? 0 : kernel.addressSpace.writeLongs(old, previous);
     }
 
     /** Reads a clock. All clocks show the same time, except that the CPU-time clocks show the cost of the process so far. */
     long clockGettime(int clock, long result) {
         require(clock <= 11, EINVAL);
-        return kernel.space.writeTime(result, clock < 0 || clock == 2 || clock == 3 ? kernel.cpuNanos : kernel.now, 1);
+        return kernel.addressSpace.writeTime(
+                result, clock < 0 || clock == 2 || clock == 3 ? kernel.cpuNanos : kernel.now, 1);
     }
 
     long clockGetres(int clock, long result) {
         require(clock <= 11, EINVAL);
-        return result == 0 ? 0 : kernel.space.writeTime(result, 1, 1);
+        return result == 0 ? 0 : kernel.addressSpace.writeTime(result, 1, 1);
     }
 
     long gettimeofday(long time, long zone) {
         if (zone != 0) {
-            kernel.space.writeLongs(zone, 0);
+            kernel.addressSpace.writeLongs(zone, 0);
         }
-        return time == 0 ? 0 : kernel.space.writeTime(time, kernel.now, 1000);
+        return time == 0 ? 0 : kernel.addressSpace.writeTime(time, kernel.now, 1000);
     }
 
     long times(long result) {
         if (result != 0) {
-            kernel.space.writeLongs(result, kernel.cpuNanos / NANOS_PER_TICK, 0, 0, 0);
+            kernel.addressSpace.writeLongs(result, kernel.cpuNanos / NANOS_PER_TICK, 0, 0, 0);
         }
         return kernel.now / NANOS_PER_TICK;
     }
 
     long getrusage(int who, long result) {
-        kernel.space.write(result, new byte[144]);
+        kernel.addressSpace.write(result, new byte[144]);
         if (who >= 0) {
-            kernel.space.writeTime(result, kernel.cpuNanos, 1000);
-            kernel.space.writeLongs(result + 32, kernel.space.memory.privateBytes() / 1024);
+            kernel.addressSpace.writeTime(result, kernel.cpuNanos, 1000);
+            kernel.addressSpace.writeLongs(result + 32, kernel.addressSpace.memory.privateBytes() / 1024);
         }
         return 0;
     }
 
     long sysinfo(long result) {
-        long total = kernel.space.limitBytes;
+        long total = kernel.addressSpace.limitBytes;
         ByteBuffer out = AddressSpace.struct(112).putLong(kernel.now / Kernel.NANOS_PER_SECOND);
-        out.putLong(32, total).putLong(40, total - kernel.space.memory.privateBytes());
-        return kernel.space.write(result, out.putShort(80, (short) 1).putInt(104, 1));
+        out.putLong(32, total).putLong(40, total - kernel.addressSpace.memory.privateBytes());
+        return kernel.addressSpace.write(result, out.putShort(80, (short) 1).putInt(104, 1));
     }
 
     long uname(long result) {
@@ -111,26 +112,26 @@ final class ProcessCalls {
         for (int i = 0; i < fields.size(); i++) {
             out.put(65 * i, fields.get(i).getBytes(StandardCharsets.US_ASCII));
         }
-        return kernel.space.write(result, out);
+        return kernel.addressSpace.write(result, out);
     }
 
     long getrandom(long buffer, long length) {
         require(length >= 0, EINVAL);
         byte[] bytes = kernel.randomBytes((int) Math.min(length, Descriptors.TRANSFER_MAX));
-        kernel.space.write(buffer, bytes);
+        kernel.addressSpace.write(buffer, bytes);
         return bytes.length;
     }
 
     long getAffinity(int size, long result) {
         require(size >= 8, EINVAL);
-        kernel.space.writeLongs(result, 1);
+        kernel.addressSpace.writeLongs(result, 1);
         return 8;
     }
 
     long getcpu(long cpu, long node) {
         for (long address : new long[] {cpu, node}) {
             if (address != 0) {
-                kernel.space.memory.writeInt(address, 0);
+                kernel.addressSpace.memory.writeInt(address, 0);
             }
         }
         return 0;
@@ -140,12 +141,12 @@ final class ProcessCalls {
         return switch (option) {
             case PR_SET_DUMPABLE -> 0;
             case PR_SET_NAME -> {
-                String name = kernel.space.readPath(argument);
+                String name = kernel.addressSpace.readPath(argument);
                 task.name = Arrays.copyOf(name.getBytes(StandardCharsets.ISO_8859_1), 16);
                 task.name[15] = 0;
                 yield 0;
             }
-            case PR_GET_NAME -> kernel.space.write(argument, task.name);
+            case PR_GET_NAME -> kernel.addressSpace.write(argument, task.name);
             default -> kernel.version.isAtLeast(KernelVersion.V3) ? privilegeOption(option, argument) : -EINVAL;
         };
     }
@@ -160,7 +161,7 @@ final class ProcessCalls {
         return IGNORED_OPTIONS.contains(option) ? 0 : -EINVAL;
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         coder.numbers(softLimits);
         coder.numbers(hardLimits);
     }

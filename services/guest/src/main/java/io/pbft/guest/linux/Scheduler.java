@@ -35,9 +35,9 @@ final class Scheduler {
     private long sliceLeft;
     private int lastId;
     /** No deadline is earlier than this time. */
-    private long earliest;
+    private long earliestDeadline;
     /** The cost by which earlier runs exceeded their budget. It keeps expensive calls within the budget on average. */
-    private long debt;
+    private long budgetOverrun;
 
     Scheduler(Kernel kernel) {
         this.kernel = kernel;
@@ -50,9 +50,9 @@ final class Scheduler {
     }
 
     long run(long budget) {
-        long used = debt + kernel.settle();
+        long used = budgetOverrun + kernel.advanceClockByCost();
         while (used < budget && kernel.exit == null) {
-            if (kernel.now >= earliest) {
+            if (kernel.now >= earliestDeadline) {
                 expireDeadlines();
             }
             Task task = pick();
@@ -61,12 +61,12 @@ final class Scheduler {
             }
             // Prefer to end a slice at a system call, because a preempted thread resumes in the interpreter.
             step(task, Math.min(TIME_SLICE, budget - used));
-            earliest = Math.min(earliest, task.deadline);
-            long cost = kernel.settle();
+            earliestDeadline = Math.min(earliestDeadline, task.deadline);
+            long cost = kernel.advanceClockByCost();
             used += cost;
             sliceLeft -= cost;
         }
-        debt = kernel.exit == null ? Math.max(0, used - budget) : 0;
+        budgetOverrun = kernel.exit == null ? Math.max(0, used - budget) : 0;
         return Math.min(used, budget);
     }
 
@@ -90,7 +90,7 @@ final class Scheduler {
         if (task.blocked) {
             kernel.calls.execute(task);
         } else if (!kernel.signals.deliverPending(task)) {
-            Trap trap = kernel.processor.run(task.hart, kernel.space.memory, budget, kernel.now);
+            Trap trap = kernel.processor.run(task.hart, kernel.addressSpace.memory, budget, kernel.now);
             kernel.charge(kernel.processor.executed() + 1);
             switch (trap) {
                 case PREEMPTED -> {}
@@ -109,12 +109,12 @@ final class Scheduler {
                 task.waiting = Wait.NONE;
             }
         }
-        earliest = deadline();
+        earliestDeadline = deadline();
     }
 
     /** Makes the scheduler check all deadlines again, after a change to one that is not the current thread's. */
     void deadlineChanged() {
-        earliest = 0;
+        earliestDeadline = 0;
     }
 
     long deadline() {
@@ -126,7 +126,7 @@ final class Scheduler {
     }
 
     boolean runnable() {
-        return (debt > 0 && kernel.exit == null)
+        return (budgetOverrun > 0 && kernel.exit == null)
                 || deadline() <= kernel.now
                 || tasks.stream().anyMatch(task -> task.waiting == Wait.NONE);
     }
@@ -174,10 +174,10 @@ final class Scheduler {
             child.hart.set(Hart.TP, tls);
         }
         if ((flags & CLONE_PARENT_SETTID) != 0) {
-            kernel.space.memory.writeInt(parentId, child.id);
+            kernel.addressSpace.memory.writeInt(parentId, child.id);
         }
         if ((flags & CLONE_CHILD_SETTID) != 0) {
-            kernel.space.memory.writeInt(childId, child.id);
+            kernel.addressSpace.memory.writeInt(childId, child.id);
         }
         child.exitFutex = (flags & CLONE_CHILD_CLEARTID) != 0 ? childId : 0;
         tasks.add(child);
@@ -195,7 +195,7 @@ final class Scheduler {
             return exitProcess(status);
         }
         try {
-            kernel.space.memory.writeInt(task.exitFutex, 0);
+            kernel.addressSpace.memory.writeInt(task.exitFutex, 0);
             return wakeFutex(task.exitFutex, 1, -1);
         } catch (Fault e) {
             // Linux also ignores an invalid address here.
@@ -209,12 +209,12 @@ final class Scheduler {
     }
 
     long sleep(Task task, boolean absolute, long time, long remaining) {
-        long duration = kernel.space.readTimespec(time) - (absolute ? kernel.now : 0);
+        long duration = kernel.addressSpace.readTimespec(time) - (absolute ? kernel.now : 0);
         if (task.timesOut(kernel.now, duration)) {
             return 0;
         }
         if (!absolute && remaining != 0 && kernel.signals.next(task) != 0) {
-            kernel.space.writeTime(remaining, task.deadline - kernel.now, 1);
+            kernel.addressSpace.writeTime(remaining, task.deadline - kernel.now, 1);
         }
         return task.block(Wait.SLEEP, 0, false);
     }
@@ -223,15 +223,15 @@ final class Scheduler {
         require((address & 3) == 0, EINVAL);
         // The private and real-time flags make no difference with one process and one clock.
         return switch (operation & 0x7f) {
-            case 0 -> awaitFutex(task, address, value, kernel.space.readTimeout(timeout), -1);
+            case 0 -> awaitFutex(task, address, value, kernel.addressSpace.readTimeout(timeout), -1);
             case 1 -> wakeFutex(address, value, -1);
             case 3 -> requeueFutex(address, value, address2, (int) timeout);
             case 4 ->
-                kernel.space.memory.readInt(address) != value3
+                kernel.addressSpace.memory.readInt(address) != value3
                         ? -EAGAIN
                         : requeueFutex(address, value, address2, (int) timeout);
             case 9 -> {
-                long duration = timeout == 0 ? Task.NEVER : kernel.space.readTimespec(timeout) - kernel.now;
+                long duration = timeout == 0 ? Task.NEVER : kernel.addressSpace.readTimespec(timeout) - kernel.now;
                 yield awaitFutex(task, address, value, duration, value3);
             }
             case 10 -> wakeFutex(address, value, value3);
@@ -241,7 +241,7 @@ final class Scheduler {
 
     private long awaitFutex(Task task, long address, int expected, long duration, int bits) {
         require(bits != 0, EINVAL);
-        if (kernel.space.memory.readInt(address) != expected) {
+        if (kernel.addressSpace.memory.readInt(address) != expected) {
             return -EAGAIN;
         }
         if (task.timesOut(kernel.now, duration)) {
@@ -279,12 +279,12 @@ final class Scheduler {
         return waiters.subList(0, Math.min(max, waiters.size()));
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         current = coder.integer(current);
         sliceLeft = coder.number(sliceLeft);
         lastId = coder.integer(lastId);
-        earliest = coder.number(earliest);
-        debt = coder.number(debt);
+        earliestDeadline = coder.number(earliestDeadline);
+        budgetOverrun = coder.number(budgetOverrun);
         coder.collection(tasks, new Task(), task -> (coder.decoding ? new Task() : task).code(coder));
     }
 }

@@ -189,13 +189,13 @@ final class Signals {
                 .putLong(task.signalStack)
                 .putLong(stackFlags(task))
                 .putLong(task.signalStackSize);
-        frame.putLong(FRAME_MASK, task.outerMask).putInt(FRAME_FLOATS + 256, hart.fcsr());
+        frame.putLong(FRAME_MASK, task.savedSignalMask).putInt(FRAME_FLOATS + 256, hart.fcsr());
         for (int i = 0; i < 32; i++) {
             frame.putLong(FRAME_REGISTERS + 8 * i, i == 0 ? hart.pc() : hart.get(i));
             frame.putLong(FRAME_FLOATS + 8 * i, hart.getFloatBits(i));
         }
         try {
-            kernel.space.write(address, frame);
+            kernel.addressSpace.write(address, frame);
         } catch (Fault e) {
             if (e.trap() == Trap.OUT_OF_MEMORY) {
                 kernel.terminateOutOfMemory();
@@ -222,7 +222,7 @@ final class Signals {
 
     long sigreturn(Task task) {
         Hart hart = task.hart;
-        ByteBuffer frame = kernel.space.readStruct(hart.get(Hart.SP), FRAME_BYTES);
+        ByteBuffer frame = kernel.addressSpace.readStruct(hart.get(Hart.SP), FRAME_BYTES);
         for (int i = 0; i < 32; i++) {
             hart.set(i, frame.getLong(FRAME_REGISTERS + 8 * i));
             hart.setFloatBits(i, frame.getLong(FRAME_FLOATS + 8 * i));
@@ -259,7 +259,7 @@ final class Signals {
         require(isValid(signal) && (action == 0 || (bit(signal) & UNBLOCKABLE) == 0), EINVAL);
         long[] previous = {handlers[signal], flags[signal], masks[signal]};
         if (action != 0) {
-            ByteBuffer struct = kernel.space.readStruct(action, 24);
+            ByteBuffer struct = kernel.addressSpace.readStruct(action, 24);
             handlers[signal] = struct.getLong();
             flags[signal] = struct.getLong();
             masks[signal] = struct.getLong() & ~UNBLOCKABLE;
@@ -269,7 +269,7 @@ final class Signals {
                 pending &= ~bit(signal);
             }
         }
-        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+        return old == 0 ? 0 : kernel.addressSpace.writeLongs(old, previous);
     }
 
     long sigprocmask(Task task, int how, long set, long old) {
@@ -284,11 +284,11 @@ final class Signals {
                         default -> throw new Errno(EINVAL);
                     });
         }
-        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+        return old == 0 ? 0 : kernel.addressSpace.writeLongs(old, previous);
     }
 
     private long readSet(long address) {
-        return kernel.space.memory.readLong(address) & ~UNBLOCKABLE;
+        return kernel.addressSpace.memory.readLong(address) & ~UNBLOCKABLE;
     }
 
     /** Replaces the mask for the duration of the current system call, unless the address is null. */
@@ -299,7 +299,7 @@ final class Signals {
     }
 
     long sigpending(Task task, long set) {
-        return kernel.space.writeLongs(set, (task.pendingSignals | pending) & task.signalMask);
+        return kernel.addressSpace.writeLongs(set, (task.pendingSignals | pending) & task.signalMask);
     }
 
     long sigsuspend(Task task, long set) {
@@ -310,14 +310,14 @@ final class Signals {
     long sigtimedwait(Task task, long set, long info, long timeout) {
         long available = readSet(set) & (task.pendingSignals | pending);
         if (available == 0) {
-            return task.timesOut(kernel.now, kernel.space.readTimeout(timeout))
+            return task.timesOut(kernel.now, kernel.addressSpace.readTimeout(timeout))
                     ? -EAGAIN
                     : task.block(Wait.SLEEP, 0, false);
         }
         int signal = Long.numberOfTrailingZeros(available) + 1;
         int code = take(task, signal);
         if (info != 0) {
-            kernel.space.write(info, senderInfo(signal, code));
+            kernel.addressSpace.write(info, senderInfo(signal, code));
         }
         return signal;
     }
@@ -325,7 +325,7 @@ final class Signals {
     long sigaltstack(Task task, long stack, long old) {
         long[] previous = {task.signalStack, stackFlags(task), task.signalStackSize};
         if (stack != 0) {
-            ByteBuffer struct = kernel.space.readStruct(stack, 24);
+            ByteBuffer struct = kernel.addressSpace.readStruct(stack, 24);
             boolean disable = struct.getInt(8) == SS_DISABLE;
             require(stackFlags(task) != SS_ONSTACK, EPERM);
             require(disable || struct.getInt(8) == 0, EINVAL);
@@ -333,7 +333,7 @@ final class Signals {
             task.signalStack = disable ? 0 : struct.getLong(0);
             task.signalStackSize = disable ? 0 : struct.getLong(16);
         }
-        return old == 0 ? 0 : kernel.space.writeLongs(old, previous);
+        return old == 0 ? 0 : kernel.addressSpace.writeLongs(old, previous);
     }
 
     private static int stackFlags(Task task) {
@@ -350,14 +350,14 @@ final class Signals {
         long interval = timerInterval;
         long remaining = timerDeadline == Task.NEVER ? 0 : Math.max(1000, timerDeadline - kernel.now);
         if (value != 0) {
-            long delay = kernel.space.readTime(value + 16, 1000);
-            timerInterval = kernel.space.readTime(value, 1000);
+            long delay = kernel.addressSpace.readTime(value + 16, 1000);
+            timerInterval = kernel.addressSpace.readTime(value, 1000);
             timerDeadline = delay == 0 ? Task.NEVER : kernel.now + delay;
             kernel.scheduler.deadlineChanged();
         }
         if (old != 0) {
-            kernel.space.writeTime(old, interval, 1000);
-            kernel.space.writeTime(old + 16, remaining, 1000);
+            kernel.addressSpace.writeTime(old, interval, 1000);
+            kernel.addressSpace.writeTime(old + 16, remaining, 1000);
         }
         return 0;
     }
@@ -373,7 +373,7 @@ final class Signals {
         }
     }
 
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         coder.numbers(handlers);
         coder.numbers(flags);
         coder.numbers(masks);

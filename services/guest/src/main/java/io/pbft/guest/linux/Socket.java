@@ -164,7 +164,7 @@ final class Socket extends OpenFile {
     }
 
     @Override
-    void code(Coder coder) {
+    void code(StateCodec coder) {
         super.code(coder);
         family = coder.integer(family);
         state = coder.constant(state);

@@ -37,7 +37,7 @@ final class SystemCalls {
         }
         if (!task.blocked) {
             task.complete(result);
-            task.signalMask = task.outerMask;
+            task.signalMask = task.savedSignalMask;
         } else if (task.waiting != Task.Wait.NONE) {
             kernel.signals.interrupt(task);
         }
@@ -95,7 +95,7 @@ final class SystemCalls {
             case 211 -> network.sendmsg(task, fd, b, (int) c);
             case 212 -> network.recvmsg(task, fd, b, (int) c);
             case 242 -> network.accept(task, fd, b, c, (int) d);
-            case 441 -> polling.epollWait(task, fd, b, (int) c, kernel.space.readTimeout(d), e);
+            case 441 -> polling.epollWait(task, fd, b, (int) c, kernel.addressSpace.readTimeout(d), e);
             default -> threadCall(task, number, a, b, c, d, e, f);
         };
     }
@@ -103,7 +103,7 @@ final class SystemCalls {
     private long threadCall(Task task, int number, long a, long b, long c, long d, long e, long f) {
         Scheduler scheduler = kernel.scheduler;
         Signals signals = kernel.signals;
-        AddressSpace space = kernel.space;
+        AddressSpace space = kernel.addressSpace;
         return switch (number) {
             case 93 -> scheduler.exitThread(task, (int) a);
             case 94 -> scheduler.exitProcess((int) a);
@@ -173,7 +173,7 @@ final class SystemCalls {
     }
 
     private long fileCall(int number, long a, long b, long c, long d, long e) {
-        FileCalls files = kernel.paths;
+        FileCalls files = kernel.fileCalls;
         int fd = (int) a;
         return switch (number) {
             case 17 -> files.getcwd(a, b);

@@ -44,7 +44,7 @@ final class Task {
 
     long signalMask;
     /** The signal mask to restore after the current system call, which may use a temporary one. */
-    long outerMask;
+    long savedSignalMask;
 
     long pendingSignals;
     /** The pending signals that were sent to this thread instead of the process. */
@@ -86,10 +86,10 @@ final class Task {
 
     void setSignalMask(long mask) {
         signalMask = mask;
-        outerMask = mask;
+        savedSignalMask = mask;
     }
 
-    Task code(Coder coder) {
+    Task code(StateCodec coder) {
         id = coder.integer(id);
         hart = Hart.restore(coder.bytes(hart.save()));
         name = coder.bytes(name);
@@ -104,7 +104,7 @@ final class Task {
         deadline = coder.number(deadline);
         progress = coder.number(progress);
         signalMask = coder.number(signalMask);
-        outerMask = coder.number(outerMask);
+        savedSignalMask = coder.number(savedSignalMask);
         pendingSignals = coder.number(pendingSignals);
         directedSignals = coder.number(directedSignals);
         signalStack = coder.number(signalStack);

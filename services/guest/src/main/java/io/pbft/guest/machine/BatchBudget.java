@@ -1,7 +1,7 @@
 package io.pbft.guest.machine;
 
 import io.pbft.checkpoint.State;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.protocol.wire.WireReader;
 import java.util.List;
 import java.util.Map;
@@ -60,11 +60,11 @@ final class BatchBudget {
     }
 
     private void save() {
-        state.put(Keys.BUDGET, Fields.encode(out -> {
+        state.put(Keys.BUDGET, FieldCodec.encode(out -> {
             out.i64(seq);
             out.i64(mainSpent);
-            Fields.putList(out, List.copyOf(reserveSpent.entrySet()), spent -> {
-                Fields.putText(out, spent.getKey());
+            FieldCodec.putList(out, List.copyOf(reserveSpent.entrySet()), spent -> {
+                FieldCodec.putText(out, spent.getKey());
                 out.i64(spent.getValue());
             });
         }));
@@ -73,8 +73,8 @@ final class BatchBudget {
     private void read(WireReader in) {
         in.i64("seq");
         mainSpent = in.i64("spent");
-        for (int left = Fields.number(in, "accounts"); left > 0; left--) {
-            reserveSpent.put(Fields.text(in, "account"), in.i64("spent"));
+        for (int left = FieldCodec.number(in, "accounts"); left > 0; left--) {
+            reserveSpent.put(FieldCodec.text(in, "account"), in.i64("spent"));
         }
     }
 }

@@ -9,7 +9,7 @@ import io.pbft.guest.linux.Guest;
 import io.pbft.guest.linux.Image;
 import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.linux.Store;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.Objects;
@@ -19,9 +19,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * A running guest, which caches the snapshot and the log in the state.
  *
- * <p>The cache is valid only if its digest equals {@link Head#chain}. Otherwise, {@link #load} rebuilds it. This one rule
- * covers a restart of the replica, a state transfer, a rollback to a checkpoint and an operation that was undone. The
- * digest is cleared before the guest changes and set by {@link #commit}, so an exception leaves the cache invalid.
+ * <p>The cache is valid only if its digest equals {@link GuestProgress#historyDigest}. Otherwise, {@link #load} rebuilds it.
+ * This one rule covers a restart of the replica, a state transfer, a rollback to a checkpoint and an operation that was
+ * undone. The digest is cleared before the guest changes and set by {@link #commit}, so an exception leaves the cache
+ * invalid.
  */
 final class CachedGuest {
     /** A deletion reads the old value and changes the state's tree, so it counts like writing this many bytes. */
@@ -66,20 +67,20 @@ final class CachedGuest {
     }
 
     /** Returns the guest that {@code head} describes. The caller may only inspect it. */
-    Guest load(Head head) {
-        if (digest == null || !digest.equals(head.chain)) {
+    Guest load(GuestProgress head) {
+        if (digest == null || !digest.equals(head.historyDigest)) {
             reload(head);
         }
         return guest();
     }
 
-    private void reload(Head head) {
-        listener.began();
+    private void reload(GuestProgress head) {
+        listener.operationStarted();
         digest = null;
         // The processor holds only translated code, which takes seconds to create and is validated before each use.
         Processor processor = guest == null ? null : guest.processor();
         guest = null;
-        Definition definition = Definition.of(state(), name);
+        GuestDefinition definition = GuestDefinition.of(state(), name);
         space = definition.space();
         guest = processor == null
                 ? Guest.restore(image(definition), new SnapshotStore())
@@ -88,7 +89,7 @@ final class CachedGuest {
         boolean same = true;
         for (int i = 0; i < head.logEntries; i++) {
             Bytes stored = state().get(Keys.log(space, i)).orElseThrow();
-            LogEntry entry = Fields.decode(stored.view(Digest.SIZE, stored.size()), LogEntry::read);
+            LogEntry entry = FieldCodec.decode(stored.view(Digest.SIZE, stored.size()), LogEntry::read);
             // Memory may have been corrupt during the first execution. The replica must then keep running, because it
             // repairs its state only after its next checkpoint differs from those of its peers.
             if (!outcome(entry.execute(guest())).isAt(stored, 0) && same) {
@@ -96,12 +97,12 @@ final class CachedGuest {
                 listener.replayDiffered(name, head.steps - head.logEntries + i);
             }
         }
-        digest = head.chain;
+        digest = head.historyDigest;
         listener.reloaded(name, head.logEntries);
     }
 
     /** Starts the program and returns the cost. Unless this is the first start, {@link #load} must have been called. */
-    long start(Head head, Definition definition, KernelVersion version, long timeMillis, Digest seed) {
+    long start(GuestProgress head, GuestDefinition definition, KernelVersion version, long timeMillis, Digest seed) {
         Image image = image(definition);
         digest = null;
         if (head.starts == 0) {
@@ -114,7 +115,7 @@ final class CachedGuest {
                         definition.program(version),
                         timeMillis,
                         seed.toBytes().toByteArray());
-        head.extend(Fields.encode(out -> {
+        head.extend(FieldCodec.encode(out -> {
             out.bytes(definition.encode());
             out.i64(timeMillis);
             out.digest(seed);
@@ -134,7 +135,7 @@ final class CachedGuest {
     }
 
     /** Appends an executed entry to the log. */
-    void append(Head head, LogEntry entry, LogEntry.Effect effect) {
+    void append(GuestProgress head, LogEntry entry, LogEntry.Effect effect) {
         Bytes stored = outcome(effect).toBytes().concat(entry.encode());
         state().put(Keys.log(space, head.logEntries++), stored);
         head.extend(stored);
@@ -146,13 +147,13 @@ final class CachedGuest {
 
     private static Digest outcome(LogEntry.Effect effect) {
         return Digest.ofBoth(
-                Fields.encode(out -> out.i64(effect.instructions())),
+                FieldCodec.encode(out -> out.i64(effect.instructions())),
                 new StepResult(true, effect.truncated(), 0, effect.outputs()).encode());
     }
 
     /** Replaces the log by a snapshot, and returns the bytes that count towards the snapshot rate. */
-    long snapshot(Head head) {
-        listener.began();
+    long snapshot(GuestProgress head) {
+        listener.operationStarted();
         digest = null;
         written.clear();
         writtenBytes = 0;
@@ -170,9 +171,9 @@ final class CachedGuest {
     }
 
     /** Stores {@code head}, which must describe the guest as it is now. */
-    void commit(Head head) {
+    void commit(GuestProgress head) {
         state().put(Keys.head(name), head.encode());
-        digest = head.chain;
+        digest = head.historyDigest;
     }
 
     Guest guest() {
@@ -183,7 +184,7 @@ final class CachedGuest {
         return Objects.requireNonNull(state);
     }
 
-    private Image image(Definition definition) {
+    private Image image(GuestDefinition definition) {
         return new PackedImage(
                 definition.imageChunks(),
                 index -> state().get(Keys.imageBlock(definition.imageSpace(), index))

@@ -5,7 +5,7 @@ public interface GuestListener {
     GuestListener NONE = new GuestListener() {};
 
     /** Reports that a snapshot or a reload begins. The matching call below reports its end. */
-    default void began() {}
+    default void operationStarted() {}
 
     default void snapshotTaken(String guest, long bytes) {}
 

@@ -6,10 +6,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.cpu.Memory;
 import io.pbft.guest.linux.KernelVersion;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.Limits;
@@ -25,8 +25,8 @@ import java.util.function.Consumer;
  * operation. The running guests in this object are a cache that never affects a result; see {@link CachedGuest}.
  */
 public final class GuestMachine implements StateMachine {
-    private static final Launch DEFAULTS =
-            new Launch(Digest.ZERO, List.of(), List.of(), GuestLimits.MEMORY_BYTES_DEFAULT);
+    private static final LaunchSpec DEFAULTS =
+            new LaunchSpec(Digest.ZERO, List.of(), List.of(), GuestLimits.MEMORY_BYTES_DEFAULT);
 
     /**
      * The result of an operation that does not run because its real result might not fit. The client receives {@code
@@ -116,22 +116,22 @@ public final class GuestMachine implements StateMachine {
         if (request instanceof GuestRequest.Prepare prepare) {
             admit(operation, state, BatchBudget.UPLOADS, "uploading images");
             boolean complete = images.prepare(prepare, operation.timeMillis());
-            return Fields.encode(out -> out.bool(complete));
+            return FieldCodec.encode(out -> out.bool(complete));
         } else if (request instanceof GuestRequest.Upload upload) {
             images.upload(upload);
         } else if (request instanceof GuestRequest.Start start) {
             return launch(operation, state, () -> start(start, operation, state, images));
         } else if (request instanceof GuestRequest.Stop stop) {
-            Permissions.requireOwnerOrOperator(operation, Definition.of(state, stop.name()), stop.name());
+            Permissions.requireOwnerOrOperator(operation, GuestDefinition.of(state, stop.name()), stop.name());
             supervisor(stop.name(), operation, state).stop();
         } else if (request instanceof GuestRequest.Restart restart) {
-            Definition old = owned(restart.name(), operation, state);
+            GuestDefinition old = requireOwnedGuest(restart.name(), operation, state);
             return launch(operation, state, () -> restart(restart, old, operation, state, images));
         } else if (request instanceof GuestRequest.Remove remove) {
             remove(remove.name(), operation, state);
         } else {
             boolean more = collect(operation, state, images);
-            return Fields.encode(out -> out.bool(more));
+            return FieldCodec.encode(out -> out.bool(more));
         }
         return Bytes.EMPTY;
     }
@@ -143,7 +143,7 @@ public final class GuestMachine implements StateMachine {
         }
         budget.charge(COLLECTION_CHARGE);
         images.expire(operation.timeMillis());
-        return Spaces.collect(state);
+        return KeySpaces.collect(state);
     }
 
     private static void admit(Operation operation, State state, String account, String activity) {
@@ -159,19 +159,19 @@ public final class GuestMachine implements StateMachine {
         if (request instanceof GuestRequest.Status status) {
             return supervisor(status.name(), operation, state).status().encode();
         } else if (request instanceof GuestRequest.Log log) {
-            owned(log.name(), operation, state);
+            requireOwnedGuest(log.name(), operation, state);
             return Bytes.wrap(supervisor(log.name(), operation, state).guest().log());
         } else if (request instanceof GuestRequest.ReadFile read) {
-            owned(read.name(), operation, state);
+            requireOwnedGuest(read.name(), operation, state);
             byte[] content = supervisor(read.name(), operation, state)
                     .guest()
                     .readFile(read.path(), read.position(), GuestLimits.STEP_BYTES_MAX);
-            return Fields.encode(out -> {
+            return FieldCodec.encode(out -> {
                 out.bool(content != null);
                 out.bytes(content == null ? Bytes.EMPTY : Bytes.wrap(content));
             });
         }
-        return Fields.encode(out -> Fields.putWords(out, Definition.names(state)));
+        return FieldCodec.encode(out -> FieldCodec.putWords(out, GuestDefinition.names(state)));
     }
 
     /** Runs a start or restart if its snapshot is allowed, and returns whether it did. */
@@ -180,19 +180,20 @@ public final class GuestMachine implements StateMachine {
         if (open) {
             action.run();
         }
-        return Fields.encode(out -> out.bool(open));
+        return FieldCodec.encode(out -> out.bool(open));
     }
 
     private void restart(
-            GuestRequest.Restart restart, Definition old, Operation operation, State state, Images images) {
-        Definition changed = define(operation, old.space(), restart.changes().or(old.launch()), images);
+            GuestRequest.Restart restart, GuestDefinition old, Operation operation, State state, Images images) {
+        GuestDefinition changed =
+                define(operation, old.space(), restart.changes().withDefaults(old.launch()), images);
         state.sizeLimit().require(changed.launch().memoryBytes() - old.launch().memoryBytes());
         supervisor(restart.name(), operation, state).start(changed);
         images.release(old.launch().image());
     }
 
     private void start(GuestRequest.Start start, Operation operation, State state, Images images) {
-        List<String> names = Definition.names(state);
+        List<String> names = GuestDefinition.names(state);
         if (names.contains(start.name())) {
             throw new IllegalStateException("A guest named " + start.name() + " already exists. Restart or remove it");
         }
@@ -203,43 +204,43 @@ public final class GuestMachine implements StateMachine {
         if (start.launch().argv().isEmpty()) {
             throw new IllegalArgumentException("A guest needs a program to run");
         }
-        Definition definition =
-                define(operation, Spaces.allocate(state), start.launch().or(DEFAULTS), images);
+        GuestDefinition definition =
+                define(operation, KeySpaces.allocate(state), start.launch().withDefaults(DEFAULTS), images);
         state.sizeLimit().require(definition.launch().memoryBytes());
-        supervisor(start.name(), new Head(), operation, state).start(definition);
+        supervisor(start.name(), new GuestProgress(), operation, state).start(definition);
     }
 
-    private static Definition define(Operation operation, long space, Launch launch, Images images) {
-        Images.Stored image = images.complete(launch.image());
-        return new Definition(operation.client(), space, image.space(), image.chunks(), launch);
+    private static GuestDefinition define(Operation operation, long space, LaunchSpec launch, Images images) {
+        Images.StoredImage image = images.complete(launch.image());
+        return new GuestDefinition(operation.client(), space, image.space(), image.chunks(), launch);
     }
 
     /** Works without loading the guest, so that it can always be removed. */
     private void remove(String name, Operation operation, State state) {
-        Definition definition = Definition.of(state, name);
+        GuestDefinition definition = GuestDefinition.of(state, name);
         Permissions.requireOwnerOrOperator(operation, definition, name);
         state.delete(Keys.definition(name));
         state.delete(Keys.head(name));
-        Spaces.discard(state, definition.space());
+        KeySpaces.discard(state, definition.space());
         new Images(state, definition.owner()).release(definition.launch().image());
         new HeapQuota(state, operation.seq(), policy).recordDirty(name, 0);
         caches.remove(name);
     }
 
-    private static Definition owned(String name, Operation operation, State state) {
-        Definition definition = Definition.of(state, name);
+    private static GuestDefinition requireOwnedGuest(String name, Operation operation, State state) {
+        GuestDefinition definition = GuestDefinition.of(state, name);
         Permissions.requireOwner(operation, definition, name);
         return definition;
     }
 
     private Supervisor supervisor(String name, Operation operation, State state) {
-        return supervisor(name, Head.of(state, name), operation, state);
+        return supervisor(name, GuestProgress.of(state, name), operation, state);
     }
 
-    private Supervisor supervisor(String name, Head head, Operation operation, State state) {
+    private Supervisor supervisor(String name, GuestProgress head, Operation operation, State state) {
         if (!caches.containsKey(name)) {
             // A state transfer or a rollback can remove a guest without an operation.
-            caches.keySet().retainAll(Definition.names(state));
+            caches.keySet().retainAll(GuestDefinition.names(state));
         }
         CachedGuest cache = caches.computeIfAbsent(name, absent -> new CachedGuest(name, listener));
         cache.attach(state, cacheBytes / caches.size());

@@ -1,7 +1,7 @@
 package io.pbft.guest.machine;
 
 import io.pbft.checkpoint.State;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.protocol.wire.WireReader;
 import java.util.List;
 import java.util.Map;
@@ -16,10 +16,10 @@ import java.util.TreeMap;
  */
 final class HeapQuota {
     /** A guest may always have one part in this many of the dirty pages, even if idle guests hold the rest. */
-    private static final int GUARANTEED_PARTS = 4;
+    private static final int GUARANTEED_DIVISOR = 4;
 
     /** Dirty pages are recorded in units of one part in this many, so that few steps change the record. */
-    private static final int RECORDED_PARTS = 16;
+    private static final int RECORDING_DIVISOR = 16;
 
     private final State state;
     private final long seq;
@@ -39,16 +39,16 @@ final class HeapQuota {
 
     /** Returns whether the last snapshot has been paid for. */
     boolean allowsSnapshot() {
-        return havePassed(snapshotSeq, snapshotBatches);
+        return haveBatchesElapsed(snapshotSeq, snapshotBatches);
     }
 
     /** Returns whether a client may start or restart a guest, which writes a snapshot. */
     boolean allowsLaunch() {
-        return allowsSnapshot() && havePassed(launchSeq, launchBatches);
+        return allowsSnapshot() && haveBatchesElapsed(launchSeq, launchBatches);
     }
 
     /** A restored backup may restart the count of batches. */
-    private boolean havePassed(long since, long batches) {
+    private boolean haveBatchesElapsed(long since, long batches) {
         return seq < since || seq - since >= batches;
     }
 
@@ -71,11 +71,11 @@ final class HeapQuota {
         for (Map.Entry<String, Long> guest : dirtyBytes.entrySet()) {
             others += guest.getKey().equals(name) ? 0 : guest.getValue();
         }
-        return Math.max(policy.dirtyBytes() - others, policy.dirtyBytes() / GUARANTEED_PARTS);
+        return Math.max(policy.dirtyBytes() - others, policy.dirtyBytes() / GUARANTEED_DIVISOR);
     }
 
     void recordDirty(String name, long bytes) {
-        long rounded = bytes - bytes % (policy.dirtyBytes() / RECORDED_PARTS);
+        long rounded = bytes - bytes % (policy.dirtyBytes() / RECORDING_DIVISOR);
         if (rounded != dirtyBytes.getOrDefault(name, 0L)) {
             dirtyBytes.compute(name, (guest, old) -> rounded == 0 ? null : rounded);
             save();
@@ -83,13 +83,13 @@ final class HeapQuota {
     }
 
     private void save() {
-        state.put(Keys.QUOTA, Fields.encode(out -> {
+        state.put(Keys.QUOTA, FieldCodec.encode(out -> {
             out.i64(snapshotSeq);
             out.i64(snapshotBatches);
             out.i64(launchSeq);
             out.i64(launchBatches);
-            Fields.putList(out, List.copyOf(dirtyBytes.entrySet()), guest -> {
-                Fields.putText(out, guest.getKey());
+            FieldCodec.putList(out, List.copyOf(dirtyBytes.entrySet()), guest -> {
+                FieldCodec.putText(out, guest.getKey());
                 out.i64(guest.getValue());
             });
         }));
@@ -100,8 +100,8 @@ final class HeapQuota {
         snapshotBatches = in.i64("batches");
         launchSeq = in.i64("seq");
         launchBatches = in.i64("batches");
-        for (int left = Fields.number(in, "guests"); left > 0; left--) {
-            dirtyBytes.put(Fields.text(in, "guest"), in.i64("dirty"));
+        for (int left = FieldCodec.number(in, "guests"); left > 0; left--) {
+            dirtyBytes.put(FieldCodec.text(in, "guest"), in.i64("dirty"));
         }
     }
 }

@@ -3,7 +3,7 @@ package io.pbft.guest.machine;
 import io.pbft.checkpoint.State;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.image.PackedImage;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.MalformedMessage;
@@ -26,9 +26,9 @@ final class Images {
      * An image whose blocks lie in {@code space}. Each client has its own image names, so that no client can replace the
      * contents of another client's image.
      */
-    record Stored(int client, Digest digest, long space, int chunks, int received, long announcedMillis) {
-        Stored with(int newReceived, long newAnnouncedMillis) {
-            return new Stored(client, digest, space, chunks, newReceived, newAnnouncedMillis);
+    record StoredImage(int client, Digest digest, long space, int chunks, int received, long announcedMillis) {
+        StoredImage with(int newReceived, long newAnnouncedMillis) {
+            return new StoredImage(client, digest, space, chunks, newReceived, newAnnouncedMillis);
         }
 
         void put(WireWriter out) {
@@ -40,38 +40,39 @@ final class Images {
             out.i64(announcedMillis);
         }
 
-        static Stored read(WireReader in) {
-            return new Stored(
-                    Fields.number(in, "client"),
+        static StoredImage read(WireReader in) {
+            return new StoredImage(
+                    FieldCodec.number(in, "client"),
                     in.digest("image"),
                     in.i64("space"),
-                    Fields.number(in, "chunks"),
-                    Fields.number(in, "received"),
+                    FieldCodec.number(in, "chunks"),
+                    FieldCodec.number(in, "received"),
                     in.i64("time"));
         }
     }
 
     private final State state;
     private final int client;
-    private final List<Stored> all = new ArrayList<>();
+    private final List<StoredImage> all = new ArrayList<>();
 
     Images(State state, int client) {
         this.state = state;
         this.client = client;
         state.get(Keys.IMAGES)
                 .map(WireReader::ofViews)
-                .ifPresent(in -> all.addAll(Fields.list(in, "images", GuestLimits.IMAGES_MAX, () -> Stored.read(in))));
+                .ifPresent(in ->
+                        all.addAll(FieldCodec.list(in, "images", GuestLimits.IMAGES_MAX, () -> StoredImage.read(in))));
     }
 
     /** Returns whether the image is already complete. */
     boolean prepare(GuestRequest.Prepare request, long timeMillis) {
         expire(timeMillis);
-        Stored image = find(request.image()).orElseGet(() -> {
+        StoredImage image = find(request.image()).orElseGet(() -> {
             if (all.size() >= GuestLimits.IMAGES_MAX) {
                 throw new IllegalStateException("The cluster already stores " + GuestLimits.IMAGES_MAX
                         + " images. Remove a guest, or wait an hour for unused images to expire");
             }
-            return new Stored(client, request.image(), Spaces.allocate(state), request.chunks(), 0, timeMillis);
+            return new StoredImage(client, request.image(), KeySpaces.allocate(state), request.chunks(), 0, timeMillis);
         });
         if (image.chunks() != request.chunks()) {
             throw new IllegalArgumentException("An image of a different size was announced under this digest");
@@ -81,7 +82,7 @@ final class Images {
     }
 
     void upload(GuestRequest.Upload request) {
-        Stored image = find(request.image()).orElseThrow(Images::missing);
+        StoredImage image = find(request.image()).orElseThrow(Images::missing);
         if (request.index() >= image.chunks() || request.chunk().size() != GuestLimits.CHUNK_BYTES) {
             throw new IllegalArgumentException("The chunk does not fit the announced image");
         }
@@ -98,7 +99,7 @@ final class Images {
     }
 
     /** Checks an image once. A start that failed after reading the index could be repeated at no cost to the client. */
-    private boolean isValid(Stored image) {
+    private boolean isValid(StoredImage image) {
         try {
             var unused = new PackedImage(
                     image.chunks(),
@@ -109,7 +110,7 @@ final class Images {
         }
     }
 
-    Stored complete(Digest digest) {
+    StoredImage complete(Digest digest) {
         return find(digest).filter(image -> image.received() == image.chunks()).orElseThrow(Images::missing);
     }
 
@@ -126,24 +127,24 @@ final class Images {
         deleteUnused(image -> timeMillis - image.announcedMillis() >= RETENTION_MILLIS);
     }
 
-    private void deleteUnused(Predicate<Stored> selected) {
-        List<Long> used = Definition.imageSpaces(state);
-        for (Stored image : List.copyOf(all)) {
+    private void deleteUnused(Predicate<StoredImage> selected) {
+        List<Long> used = GuestDefinition.imageSpaces(state);
+        for (StoredImage image : List.copyOf(all)) {
             if (selected.test(image) && !used.contains(image.space())) {
                 all.remove(image);
-                Spaces.discard(state, image.space());
+                KeySpaces.discard(state, image.space());
                 save();
             }
         }
     }
 
-    private Optional<Stored> find(Digest digest) {
+    private Optional<StoredImage> find(Digest digest) {
         return all.stream()
                 .filter(image -> image.client() == client && image.digest().equals(digest))
                 .findFirst();
     }
 
-    private void update(Stored image) {
+    private void update(StoredImage image) {
         all.removeIf(old -> old.space() == image.space());
         all.add(image);
         save();
@@ -153,7 +154,7 @@ final class Images {
         if (all.isEmpty()) {
             state.delete(Keys.IMAGES);
         } else {
-            state.put(Keys.IMAGES, Fields.encode(out -> Fields.putList(out, all, image -> image.put(out))));
+            state.put(Keys.IMAGES, FieldCodec.encode(out -> FieldCodec.putList(out, all, image -> image.put(out))));
         }
     }
 }

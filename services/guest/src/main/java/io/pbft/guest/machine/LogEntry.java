@@ -3,7 +3,7 @@ package io.pbft.guest.machine;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.linux.Guest;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.SocketOutput;
@@ -143,7 +143,7 @@ record LogEntry(
     }
 
     Bytes encode() {
-        return Fields.encode(out -> {
+        return FieldCodec.encode(out -> {
             out.i64(timeMillis);
             out.digest(seed);
             out.i64(budget);
@@ -151,9 +151,9 @@ record LogEntry(
             out.u8(signal);
             out.u32(client);
             out.u32(serial);
-            Fields.putList(out, inputs, input -> input.put(out));
-            Fields.putList(out, blocked, out::u32);
-            Fields.putList(out, ended, out::u32);
+            FieldCodec.putList(out, inputs, input -> input.put(out));
+            FieldCodec.putList(out, blocked, out::u32);
+            FieldCodec.putList(out, ended, out::u32);
         });
     }
 
@@ -162,12 +162,12 @@ record LogEntry(
                 in.i64("time"),
                 in.digest("seed"),
                 in.i64("budget"),
-                Fields.number(in, "output"),
+                FieldCodec.number(in, "output"),
                 in.u8("signal", 0xFF),
-                Fields.number(in, "client"),
-                Fields.number(in, "serial"),
-                Fields.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
-                Fields.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> Fields.number(in, "blocked")),
-                Fields.list(in, "ended", GuestLimits.SESSIONS_MAX + 1, () -> Fields.number(in, "ended")));
+                FieldCodec.number(in, "client"),
+                FieldCodec.number(in, "serial"),
+                FieldCodec.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
+                FieldCodec.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> FieldCodec.number(in, "blocked")),
+                FieldCodec.list(in, "ended", GuestLimits.SESSIONS_MAX + 1, () -> FieldCodec.number(in, "ended")));
     }
 }

@@ -11,8 +11,9 @@ import io.pbft.replica.Operation;
  */
 final class Permissions {
     private static final int OPERATOR = 0;
-    private static final String REMEDY = ", or a client that an administrator has added with: pbft client add --prefix "
-            + GuestRequest.GRANT.toUtf8();
+    private static final String GRANT_HINT =
+            ", or a client that an administrator has added with: pbft client add --prefix "
+                    + GuestRequest.GRANT.toUtf8();
 
     private Permissions() {}
 
@@ -20,7 +21,7 @@ final class Permissions {
         if (!operation.rights().equals(Rights.ALL) && !hasGrant(operation)) {
             throw new IllegalStateException("Client " + operation.client()
                     + " cannot use guests, because its permissions are restricted. Use an unrestricted client"
-                    + REMEDY);
+                    + GRANT_HINT);
         }
     }
 
@@ -28,11 +29,11 @@ final class Permissions {
     static void requireCreator(Operation operation) {
         if (operation.client() != OPERATOR && !hasGrant(operation)) {
             throw new IllegalStateException("Client " + operation.client()
-                    + " has no permission to manage guests. Use client " + OPERATOR + REMEDY);
+                    + " has no permission to manage guests. Use client " + OPERATOR + GRANT_HINT);
         }
     }
 
-    static void requireOwner(Operation operation, Definition definition, String name) {
+    static void requireOwner(Operation operation, GuestDefinition definition, String name) {
         if (definition.owner() != operation.client()) {
             throw new IllegalStateException("Only client " + definition.owner()
                     + " may do this, because it started the guest " + name + ". Use that client");
@@ -40,7 +41,7 @@ final class Permissions {
     }
 
     /** Also admits the operator, so that a guest can be removed after its owner was revoked. */
-    static void requireOwnerOrOperator(Operation operation, Definition definition, String name) {
+    static void requireOwnerOrOperator(Operation operation, GuestDefinition definition, String name) {
         if (operation.client() != OPERATOR) {
             requireOwner(operation, definition, name);
         }

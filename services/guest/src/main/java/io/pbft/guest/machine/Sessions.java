@@ -1,6 +1,6 @@
 package io.pbft.guest.machine;
 
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.protocol.wire.WireReader;
@@ -99,12 +99,12 @@ final class Sessions {
         sessions.removeIf(session -> ended.contains(session.serial));
         if (sessions.size() > GuestLimits.SESSIONS_MAX) {
             // Failing the step would also undo the clock, so a table of dead sessions would never empty.
-            ended.add(removeLongestSilent());
+            ended.add(evictLongestIdle());
         }
         return ended;
     }
 
-    private int removeLongestSilent() {
+    private int evictLongestIdle() {
         Session oldest = sessions.get(0);
         for (Session session : sessions) {
             oldest = session.seenMillis < oldest.seenMillis ? session : oldest;
@@ -121,7 +121,7 @@ final class Sessions {
         out.u32(lastSerial);
         out.i64(clockMillis);
         out.i64(agreedMillis);
-        Fields.putList(out, sessions, session -> {
+        FieldCodec.putList(out, sessions, session -> {
             out.i64(session.id);
             out.u32(session.client);
             out.u32(session.serial);
@@ -132,11 +132,12 @@ final class Sessions {
     }
 
     void read(WireReader in) {
-        lastSerial = Fields.number(in, "serial");
+        lastSerial = FieldCodec.number(in, "serial");
         clockMillis = in.i64("clock");
         agreedMillis = in.i64("time");
-        sessions.addAll(Fields.list(in, "sessions", GuestLimits.SESSIONS_MAX, () -> {
-            Session session = new Session(in.anyI64("id"), Fields.number(in, "client"), Fields.number(in, "serial"));
+        sessions.addAll(FieldCodec.list(in, "sessions", GuestLimits.SESSIONS_MAX, () -> {
+            Session session =
+                    new Session(in.anyI64("id"), FieldCodec.number(in, "client"), FieldCodec.number(in, "serial"));
             session.nextStep = in.i64("step");
             session.seenMillis = in.i64("seen");
             session.notified = in.bool("notified");

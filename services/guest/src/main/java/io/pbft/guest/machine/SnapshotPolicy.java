@@ -11,7 +11,7 @@ package io.pbft.guest.machine;
 record SnapshotPolicy(long dirtyBytes, long instructions, long logBytes, int logEntries, long bytesPerBatch) {
     static final SnapshotPolicy DEFAULT = new SnapshotPolicy(16L << 20, 100_000_000, 4L << 20, 1_024, 256L << 10);
 
-    boolean isLogFull(Head head) {
+    boolean isLogFull(GuestProgress head) {
         return head.logInstructions >= instructions || head.logBytes >= logBytes || head.logEntries >= logEntries;
     }
 

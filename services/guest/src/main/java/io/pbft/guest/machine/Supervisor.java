@@ -7,7 +7,7 @@ import io.pbft.guest.linux.Guest;
 import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.replica.Operation;
 import java.util.List;
@@ -23,13 +23,13 @@ final class Supervisor {
     static final long STEP_CHARGE = 10_000;
 
     /** A step that can end with a snapshot may exceed its limit on dirty pages by one part in this many. */
-    private static final int OVERSHOOT_PARTS = 4;
+    private static final int OVERSHOOT_DIVISOR = 4;
 
     private static final int TEXT_CHARS_MAX = 300;
     private static final int CALLS_SHOWN_MAX = 256;
 
     private final String name;
-    private final Head head;
+    private final GuestProgress head;
     private final CachedGuest cache;
     private final Operation operation;
     private final State state;
@@ -41,7 +41,7 @@ final class Supervisor {
 
     Supervisor(
             String name,
-            Head head,
+            GuestProgress head,
             CachedGuest cache,
             Operation operation,
             State state,
@@ -66,7 +66,7 @@ final class Supervisor {
     }
 
     /** Stores the definition and starts its program at the owner's request. */
-    void start(Definition definition) {
+    void start(GuestDefinition definition) {
         if (head.starts > 0) {
             cache.load(head);
         }
@@ -79,7 +79,7 @@ final class Supervisor {
     }
 
     /** A start is not a log entry, so it ends with a snapshot. */
-    private void boot(Definition definition) {
+    private void boot(GuestDefinition definition) {
         budget.chargeMain(cache.start(head, definition, version, operation.timeMillis(), operation.seed()));
         recordExit();
         snapshot();
@@ -117,7 +117,7 @@ final class Supervisor {
         boolean restart = cache.load(head).exit() != null && millisUntilDue() == 0;
         if (maySnapshot() && (restart || isSnapshotDue())) {
             if (restart) {
-                boot(Definition.of(state, name));
+                boot(GuestDefinition.of(state, name));
             } else {
                 snapshot();
             }
@@ -139,7 +139,7 @@ final class Supervisor {
         LogEntry.Effect effect = run(entry);
         budget.charge(STEP_CHARGE + entry.cost(effect));
         if (effect.instructions() > 0) {
-            notifyOthers(session == null ? 0 : session.serial);
+            notifyOtherForwarders(session == null ? 0 : session.serial);
         }
         if (isSnapshotDue() && maySnapshot()) {
             snapshot();
@@ -151,7 +151,7 @@ final class Supervisor {
 
     /** Keeps the forwarder's session alive. It uses the stored head, in which the step has not been admitted. */
     private StepResult defer(GuestRequest.Step step) {
-        Head stored = Head.of(state, name);
+        GuestProgress stored = GuestProgress.of(state, name);
         if (stored.sessions.keepAlive(step, operation.client())) {
             state.put(Keys.head(name), stored.encode());
         }
@@ -166,7 +166,8 @@ final class Supervisor {
     /** Keeps the dirty pages close to their limit, especially if they would have to wait on the heap for a snapshot. */
     private long grant() {
         long limit = quota.dirtyLimit(name);
-        long headroom = Math.max(0, limit - cache.guest().dirtyBytes()) + (maySnapshot() ? limit / OVERSHOOT_PARTS : 0);
+        long headroom =
+                Math.max(0, limit - cache.guest().dirtyBytes()) + (maySnapshot() ? limit / OVERSHOOT_DIVISOR : 0);
         return Math.min(budget.grant(), headroom / LogEntry.BYTES_PER_INSTRUCTION + BatchBudget.RESERVE_GRANT);
     }
 
@@ -223,11 +224,11 @@ final class Supervisor {
         budget.chargeMain(bytes / LogEntry.BYTES_PER_INSTRUCTION);
         head.snapshotSeq = operation.seq();
         head.snapshotBatches =
-                policy.batchesAfter(bytes, Definition.names(state).size());
+                policy.batchesAfter(bytes, GuestDefinition.names(state).size());
     }
 
     /** Notifies the other forwarders that have output waiting. */
-    private void notifyOthers(int own) {
+    private void notifyOtherForwarders(int own) {
         if (head.sessions.all().stream().allMatch(session -> session.serial == own || session.notified)) {
             return;
         }
@@ -246,14 +247,14 @@ final class Supervisor {
     }
 
     GuestStatus status() {
-        Definition definition = Definition.of(state, name);
-        Launch launch = definition.launch();
+        GuestDefinition definition = GuestDefinition.of(state, name);
+        LaunchSpec launch = definition.launch();
         Guest guest = guest();
         GuestStatus.Phase alive = head.stopping ? GuestStatus.Phase.STOPPING : GuestStatus.Phase.RUNNING;
         GuestStatus.Phase dead = head.stopping ? GuestStatus.Phase.STOPPED : GuestStatus.Phase.EXITED;
         return new GuestStatus(
                 definition.owner(),
-                new Launch(launch.image(), launch.argv(), List.of(), launch.memoryBytes()),
+                new LaunchSpec(launch.image(), launch.argv(), List.of(), launch.memoryBytes()),
                 guest.exit() == null ? alive : dead,
                 head.lastExit,
                 guest.ports(),

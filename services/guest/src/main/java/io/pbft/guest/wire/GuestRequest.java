@@ -18,7 +18,7 @@ public sealed interface GuestRequest {
     void put(WireWriter out);
 
     default Bytes encode() {
-        return Fields.encode(this::put);
+        return FieldCodec.encode(this::put);
     }
 
     /** Announces an upload. The result is a flag that is set if the caller has already uploaded the whole image. */
@@ -52,7 +52,7 @@ public sealed interface GuestRequest {
      * Creates a guest that the caller owns. The result is a flag. If it is not set, a rate limit has prevented the start,
      * and the request should be sent again.
      */
-    record Start(String name, Launch launch) implements GuestRequest {
+    record Start(String name, LaunchSpec launch) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
             begin(out, 2, name);
@@ -97,8 +97,8 @@ public sealed interface GuestRequest {
             begin(out, 3, name);
             out.i64(session);
             out.i64(number);
-            Fields.putList(out, inputs, input -> input.put(out));
-            Fields.putList(out, blocked, out::u32);
+            FieldCodec.putList(out, inputs, input -> input.put(out));
+            FieldCodec.putList(out, blocked, out::u32);
             out.bool(last);
         }
 
@@ -107,8 +107,8 @@ public sealed interface GuestRequest {
                     readName(in),
                     in.anyI64("session"),
                     in.i64("number"),
-                    Fields.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
-                    Fields.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> Fields.number(in, "blocked")),
+                    FieldCodec.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
+                    FieldCodec.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> FieldCodec.number(in, "blocked")),
                     in.bool("last"));
         }
     }
@@ -125,7 +125,7 @@ public sealed interface GuestRequest {
      * Replaces the process without warning. It loses its memory and keeps its writable files. Only for the owner. The
      * result is the same flag as for {@link Start}.
      */
-    record Restart(String name, Launch changes) implements GuestRequest {
+    record Restart(String name, LaunchSpec changes) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
             begin(out, 5, name);
@@ -184,41 +184,42 @@ public sealed interface GuestRequest {
         @Override
         public void put(WireWriter out) {
             begin(out, 11, name);
-            Fields.putText(out, path);
+            FieldCodec.putText(out, path);
             out.i64(position);
         }
     }
 
     /** Returns the key of the event that notifies a session of output that a step of another session produced. */
     static Bytes wakeKey(long session) {
-        return GRANT.concat(Fields.encode(out -> out.i64(session)));
+        return GRANT.concat(FieldCodec.encode(out -> out.i64(session)));
     }
 
     /** Decodes untrusted bytes. The request shares memory with them. */
     static GuestRequest decode(Bytes bytes) {
-        return Fields.decode(bytes, in -> switch (in.u8("request", 11)) {
+        return FieldCodec.decode(bytes, in -> switch (in.u8("request", 11)) {
             case 0 -> new Prepare(in.digest("image"), in.u32("chunks", GuestLimits.CHUNKS_MAX));
             case 1 ->
-                new Upload(in.digest("image"), Fields.number(in, "index"), in.bytes("chunk", GuestLimits.CHUNK_BYTES));
-            case 2 -> new Start(readName(in), Launch.read(in));
+                new Upload(
+                        in.digest("image"), FieldCodec.number(in, "index"), in.bytes("chunk", GuestLimits.CHUNK_BYTES));
+            case 2 -> new Start(readName(in), LaunchSpec.read(in));
             case 3 -> Step.read(in);
             case 4 -> new Stop(readName(in));
-            case 5 -> new Restart(readName(in), Launch.read(in));
+            case 5 -> new Restart(readName(in), LaunchSpec.read(in));
             case 6 -> new Remove(readName(in));
             case 7 -> new Collect();
             case 8 -> new Names();
             case 9 -> new Status(readName(in));
             case 10 -> new Log(readName(in));
-            default -> new ReadFile(readName(in), Fields.text(in, "path"), in.i64("position"));
+            default -> new ReadFile(readName(in), FieldCodec.text(in, "path"), in.i64("position"));
         });
     }
 
     private static void begin(WireWriter out, int code, String name) {
         out.u8(code);
-        Fields.putText(out, GuestLimits.requireName(name));
+        FieldCodec.putText(out, GuestLimits.requireName(name));
     }
 
     private static String readName(WireReader in) {
-        return GuestLimits.requireName(Fields.text(in, "name"));
+        return GuestLimits.requireName(FieldCodec.text(in, "name"));
     }
 }

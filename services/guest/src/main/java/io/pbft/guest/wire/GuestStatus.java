@@ -16,7 +16,7 @@ import java.util.List;
  */
 public record GuestStatus(
         int owner,
-        Launch launch,
+        LaunchSpec launch,
         Phase phase,
         String lastExit,
         List<Integer> ports,
@@ -45,16 +45,16 @@ public record GuestStatus(
     public record CallCount(int number, long count) {}
 
     public Bytes encode() {
-        return Fields.encode(out -> {
+        return FieldCodec.encode(out -> {
             out.u32(owner);
             launch.put(out);
-            Fields.putText(out, phase.name());
-            Fields.putText(out, lastExit);
-            Fields.putList(out, ports, out::u32);
+            FieldCodec.putText(out, phase.name());
+            FieldCodec.putText(out, lastExit);
+            FieldCodec.putList(out, ports, out::u32);
             out.u32(forwarders);
             out.u32(connections);
             List.of(memoryBytes, starts, steps, instructions, snapshots).forEach(out::i64);
-            Fields.putList(out, unsupportedCalls, call -> {
+            FieldCodec.putList(out, unsupportedCalls, call -> {
                 out.i64(call.number());
                 out.i64(call.count());
             });
@@ -62,23 +62,23 @@ public record GuestStatus(
     }
 
     public static GuestStatus decode(Bytes bytes) {
-        return Fields.decode(bytes, GuestStatus::read);
+        return FieldCodec.decode(bytes, GuestStatus::read);
     }
 
     private static GuestStatus read(WireReader in) {
         return new GuestStatus(
-                Fields.number(in, "owner"),
-                Launch.read(in),
-                Phase.valueOf(Fields.text(in, "phase")),
-                Fields.text(in, "exit"),
-                Fields.list(in, "ports", LIST_MAX, () -> Fields.number(in, "port")),
-                Fields.number(in, "forwarders"),
-                Fields.number(in, "connections"),
+                FieldCodec.number(in, "owner"),
+                LaunchSpec.read(in),
+                Phase.valueOf(FieldCodec.text(in, "phase")),
+                FieldCodec.text(in, "exit"),
+                FieldCodec.list(in, "ports", LIST_MAX, () -> FieldCodec.number(in, "port")),
+                FieldCodec.number(in, "forwarders"),
+                FieldCodec.number(in, "connections"),
                 in.i64("memory"),
                 in.i64("starts"),
                 in.i64("steps"),
                 in.i64("instructions"),
                 in.i64("snapshots"),
-                Fields.list(in, "calls", LIST_MAX, () -> new CallCount((int) in.anyI64("call"), in.i64("count"))));
+                FieldCodec.list(in, "calls", LIST_MAX, () -> new CallCount((int) in.anyI64("call"), in.i64("count"))));
     }
 }

@@ -41,9 +41,9 @@ public record SocketOutput(int connection, int accepted, int capacity, Bytes dat
 
     static SocketOutput read(WireReader in) {
         return new SocketOutput(
-                Fields.number(in, "connection"),
-                Fields.number(in, "accepted"),
-                Fields.number(in, "capacity"),
+                FieldCodec.number(in, "connection"),
+                FieldCodec.number(in, "accepted"),
+                FieldCodec.number(in, "capacity"),
                 in.bytes("data", GuestLimits.STEP_BYTES_MAX),
                 switch (in.u8("end", 3)) {
                     case 0 -> End.NONE;

@@ -25,21 +25,22 @@ public record StepResult(boolean executed, boolean busy, int waitMillis, List<So
     }
 
     public Bytes encode() {
-        return Fields.encode(out -> {
+        return FieldCodec.encode(out -> {
             out.bool(executed);
             out.bool(busy);
             out.u32(waitMillis);
-            Fields.putList(out, outputs, output -> output.put(out));
+            FieldCodec.putList(out, outputs, output -> output.put(out));
         });
     }
 
     public static StepResult decode(Bytes bytes) {
-        return Fields.decode(
+        return FieldCodec.decode(
                 bytes,
                 in -> new StepResult(
                         in.bool("executed"),
                         in.bool("busy"),
-                        Fields.number(in, "wait"),
-                        Fields.list(in, "outputs", 2 * GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketOutput.read(in))));
+                        FieldCodec.number(in, "wait"),
+                        FieldCodec.list(
+                                in, "outputs", 2 * GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketOutput.read(in))));
     }
 }

@@ -70,7 +70,7 @@ class TranslatorTest {
         }
         assertThat(actual.output()).isEqualTo(expected.output());
         assertThat(failing.translations()).isGreaterThan(20);
-        assertThat(failing.translationFailures()).isBetween(100L, 2L * Regions.BURST);
+        assertThat(failing.translationFailures()).isBetween(100L, 2L * TranslationCache.TRANSLATION_BURST_MAX);
     }
 
     @Test
@@ -248,7 +248,7 @@ class TranslatorTest {
         for (int i = 0; i < 2000; i++) {
             assertThat(processor.run(process.hart, process.memory, 10, 0)).isEqualTo(Trap.SYSTEM_CALL);
         }
-        assertThat(processor.translations()).isEqualTo(Regions.BURST);
+        assertThat(processor.translations()).isEqualTo(TranslationCache.TRANSLATION_BURST_MAX);
     }
 
     private void compareRun(BareProcess expected, BareProcess actual, Processor translating, long budget) {

@@ -8,7 +8,7 @@ import io.pbft.guest.GuestService;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestRequest;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
@@ -116,7 +116,7 @@ class ForwarderTest {
     private static void start(String name) throws InterruptedException {
         RootFileSystem files =
                 new RootFileSystem().addFile(TestGuests.PATH, 0755, Bytes.wrap(TestGuests.counterServer()));
-        guests.start(name, new Launch(guests.upload(files), List.of(TestGuests.PATH), List.of(), 0));
+        guests.start(name, new LaunchSpec(guests.upload(files), List.of(TestGuests.PATH), List.of(), 0));
         assertThat(guests.awaitListening(name, TIMEOUT).ports()).containsExactly(TestGuests.PORT);
     }
 

@@ -51,7 +51,7 @@ class NetworkTest {
     void blockingWriteContinuesAcrossRestores() {
         byte[] sent = new byte[1 << 20];
         new Random(1).nextBytes(sent);
-        process.guest.kernel.space.write(BUFFER, sent);
+        process.guest.kernel.addressSpace.write(BUFFER, sent);
         process.block(Call.WRITE, accept(1), BUFFER, sent.length);
         ByteBuffer received = ByteBuffer.allocate(sent.length);
         for (int i = 0; i < 11; i++) {

@@ -133,7 +133,7 @@ final class TestProcess {
         while (task().blocked && task().waiting == Task.Wait.NONE) {
             guest.kernel.calls.execute(task());
         }
-        guest.kernel.settle();
+        guest.kernel.advanceClockByCost();
         return result();
     }
 
@@ -162,9 +162,9 @@ final class TestProcess {
         scratch = (scratch + 1) % 16;
         long address = DATA + 8192 * scratch;
         if (argument instanceof long[] longs) {
-            guest.kernel.space.writeLongs(address, longs);
+            guest.kernel.addressSpace.writeLongs(address, longs);
         } else {
-            guest.kernel.space.write(address, (argument + "\0").getBytes(ISO_8859_1));
+            guest.kernel.addressSpace.write(address, (argument + "\0").getBytes(ISO_8859_1));
         }
         return address;
     }
@@ -202,6 +202,6 @@ final class TestProcess {
     }
 
     String buffer(long length) {
-        return new String(guest.kernel.space.read(BUFFER, (int) length), ISO_8859_1);
+        return new String(guest.kernel.addressSpace.read(BUFFER, (int) length), ISO_8859_1);
     }
 }

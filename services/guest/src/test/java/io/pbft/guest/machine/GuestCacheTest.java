@@ -9,7 +9,7 @@ import io.pbft.guest.cpu.assembler.ElfWriter;
 import io.pbft.guest.linux.KernelVersion;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestRequest;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.replica.Operation;
@@ -79,7 +79,7 @@ class GuestCacheTest {
 
     private GuestRequest request(Random random) {
         return switch (random.nextInt(50)) {
-            case 0 -> new GuestRequest.Restart(NAME, Launch.UNCHANGED);
+            case 0 -> new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED);
             case 1 -> new GuestRequest.Status(NAME);
             case 2 -> new GuestRequest.Log(NAME);
             case 3 -> new GuestRequest.ReadFile(NAME, TestGuests.PATH, random.nextInt(100));
@@ -154,10 +154,14 @@ class GuestCacheTest {
         return steady.transact(false, state -> {
             CachedGuest cache = new CachedGuest(NAME, GuestListener.NONE);
             cache.attach(state, 0);
-            Head head = new Head();
+            GuestProgress head = new GuestProgress();
             cache.start(
-                    head, Definition.of(state, NAME), KernelVersion.LATEST, timeMillis, Digest.of(Bytes.utf8(seed)));
-            return head.chain;
+                    head,
+                    GuestDefinition.of(state, NAME),
+                    KernelVersion.LATEST,
+                    timeMillis,
+                    Digest.of(Bytes.utf8(seed)));
+            return head.historyDigest;
         });
     }
 

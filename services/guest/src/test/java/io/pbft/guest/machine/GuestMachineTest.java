@@ -10,7 +10,7 @@ import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
@@ -69,7 +69,7 @@ class GuestMachineTest {
         assertThat(replica.status("other").ports()).containsExactly(TestGuests.PORT);
 
         replica.rights = Rights.ALL;
-        assertThatThrownBy(() -> replica.call(new GuestRequest.Restart("other", Launch.UNCHANGED)))
+        assertThatThrownBy(() -> replica.call(new GuestRequest.Restart("other", LaunchSpec.UNCHANGED)))
                 .hasMessageContaining("no permission");
         replica.client = 0;
         replica.call(new GuestRequest.Stop("other"));
@@ -81,7 +81,7 @@ class GuestMachineTest {
         replica.client = 1;
         replica.rights = GRANTED;
         replica.start("other", TestGuests.counterServer());
-        Launch launch = replica.status("other").launch();
+        LaunchSpec launch = replica.status("other").launch();
         replica.client = 0;
         replica.call(new GuestRequest.Remove("other"));
         replica.client = 1;
@@ -95,7 +95,7 @@ class GuestMachineTest {
         replica.rights = GRANTED;
         for (GuestRequest request : List.of(
                 new GuestRequest.Stop(NAME),
-                new GuestRequest.Restart(NAME, Launch.UNCHANGED),
+                new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED),
                 new GuestRequest.Remove(NAME),
                 new GuestRequest.Log(NAME),
                 new GuestRequest.ReadFile(NAME, TestGuests.PATH, 0))) {
@@ -119,7 +119,7 @@ class GuestMachineTest {
 
     @Test
     void storedImageCannotBeOverwrittenOrUsedByAnotherClient() {
-        Launch launch = replica.status(NAME).launch();
+        LaunchSpec launch = replica.status(NAME).launch();
         GuestRequest overwrite =
                 new GuestRequest.Upload(launch.image(), 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES]));
         replica.call(overwrite);
@@ -141,8 +141,8 @@ class GuestMachineTest {
         Digest image = Digest.of(Bytes.utf8("invalid"));
         replica.call(new GuestRequest.Prepare(image, 1));
         replica.call(new GuestRequest.Upload(image, 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
-        assertThatThrownBy(() ->
-                        replica.call(new GuestRequest.Start("other", new Launch(image, List.of("/a"), List.of(), 0))))
+        assertThatThrownBy(() -> replica.call(
+                        new GuestRequest.Start("other", new LaunchSpec(image, List.of("/a"), List.of(), 0))))
                 .hasMessageContaining("Upload it again");
     }
 
@@ -202,7 +202,7 @@ class GuestMachineTest {
         assertThat(replica.status(NAME).phase()).isEqualTo(GuestStatus.Phase.STOPPED);
         assertThat(replica.status(NAME).lastExit()).startsWith("status 143");
 
-        replica.call(new GuestRequest.Restart(NAME, Launch.UNCHANGED));
+        replica.call(new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED));
         replica.idle(NAME);
         replica.step(NAME, 1, 4, new SocketInput(0, TestGuests.PORT, Bytes.EMPTY, SocketInput.End.NONE));
         assertThat(replica.increment(NAME, 5)).isEqualTo(1);
@@ -238,14 +238,14 @@ class GuestMachineTest {
 
     @Test
     void onlyOneStartOrRestartIsExecutedPerBatch() {
-        Launch launch = replica.status(NAME).launch();
+        LaunchSpec launch = replica.status(NAME).launch();
         replica.sameBatch = true;
         assertThat(replica.call(new GuestRequest.Start("first", launch)).get(0)).isOne();
         replica.call(new GuestRequest.Remove("first"));
         Digest root = replica.root();
         assertThat(replica.call(new GuestRequest.Start("second", launch)).get(0))
                 .isZero();
-        GuestRequest restart = new GuestRequest.Restart(NAME, Launch.UNCHANGED);
+        GuestRequest restart = new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED);
         assertThat(replica.call(restart).get(0)).isZero();
         assertThat(replica.root()).isEqualTo(root);
         replica.seq += 2;

@@ -6,7 +6,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.guest.linux.TestGuests;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.StepResult;
@@ -46,14 +46,14 @@ class GuestSimulationTest {
                         .forEach(request -> send(request, operation, state));
                 send(new GuestRequest.Step(NAME, 1, 0, List.of(), List.of(), false), operation, state);
             }
-            state.put(COUNT, Fields.encode(out -> out.i64(count)));
+            state.put(COUNT, FieldCodec.encode(out -> out.i64(count)));
             SocketInput input =
                     new SocketInput(0, count == 1 ? TestGuests.PORT : 0, Bytes.utf8("+"), SocketInput.End.NONE);
             Bytes result =
                     send(new GuestRequest.Step(NAME, 1, count, List.of(input), List.of(), false), operation, state);
             assertThat(StepResult.decode(result).outputs())
                     .extracting(output -> output.data())
-                    .containsExactly(Fields.encode(out -> out.i64(Long.reverseBytes(count))));
+                    .containsExactly(FieldCodec.encode(out -> out.i64(Long.reverseBytes(count))));
             return result;
         }
 

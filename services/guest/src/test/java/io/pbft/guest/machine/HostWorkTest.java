@@ -13,7 +13,7 @@ import io.pbft.guest.cpu.assembler.ElfWriter;
 import io.pbft.guest.linux.TestGuests;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.replica.Operation;
 import java.util.List;
@@ -75,7 +75,7 @@ class HostWorkTest {
                 .isGreaterThan(100_000);
         assertThat(costOf(new GuestRequest.Step(NAME, 1, 3, List.of(), ids, false)))
                 .isGreaterThan(2 * Supervisor.STEP_CHARGE);
-        long untilSnapshot = replica.transact(false, state -> Head.of(state, NAME).logInstructions);
+        long untilSnapshot = replica.transact(false, state -> GuestProgress.of(state, NAME).logInstructions);
         assertThat(untilSnapshot).isGreaterThan(100_000);
     }
 
@@ -90,7 +90,7 @@ class HostWorkTest {
         }
         replica.seq += 1_000;
         // The restart unmaps about 20 MiB, and deletes those pages in its snapshot.
-        assertThat(costOf(new GuestRequest.Restart(NAME, Launch.UNCHANGED))).isGreaterThan(1_000_000);
+        assertThat(costOf(new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED))).isGreaterThan(1_000_000);
     }
 
     @Test
@@ -101,7 +101,7 @@ class HostWorkTest {
         eager.sameBatch = true;
         for (int batch = 0; batch < 40; batch++) {
             eager.seq++;
-            eager.call(new GuestRequest.Restart("restarted", Launch.UNCHANGED));
+            eager.call(new GuestRequest.Restart("restarted", LaunchSpec.UNCHANGED));
             eager.idle(NAME);
         }
         assertThat(eager.status(NAME).steps()).isGreaterThan(30);
@@ -131,10 +131,10 @@ class HostWorkTest {
         exact.connect(NAME);
         SocketInput refused = new SocketInput(1, 1, Bytes.wrap(new byte[200_000]), SocketInput.End.NONE);
         exact.step(NAME, 1, 2, refused);
-        long logBytes = exact.transact(false, state -> Head.of(state, NAME).logBytes);
+        long logBytes = exact.transact(false, state -> GuestProgress.of(state, NAME).logBytes);
         exact.seq += 10_000_000;
-        exact.call(new GuestRequest.Restart(NAME, Launch.UNCHANGED));
-        long charge = exact.transact(false, state -> Head.of(state, NAME).snapshotBatches);
+        exact.call(new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED));
+        long charge = exact.transact(false, state -> GuestProgress.of(state, NAME).snapshotBatches);
         assertThat(charge).isEqualTo(logBytes);
     }
 
@@ -148,7 +148,7 @@ class HostWorkTest {
         while (eager.snapshots < 2) {
             eager.idle(NAME);
         }
-        long batches = eager.transact(false, state -> Head.of(state, NAME).snapshotBatches);
+        long batches = eager.transact(false, state -> GuestProgress.of(state, NAME).snapshotBatches);
         assertThat(batches * TestReplica.EAGER.bytesPerBatch()).isGreaterThan(2 * (256 << 10));
     }
 

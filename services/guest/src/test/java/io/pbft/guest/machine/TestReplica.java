@@ -7,10 +7,10 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.linux.TestGuests;
-import io.pbft.guest.wire.Fields;
+import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.guest.wire.SocketInput;
 import io.pbft.guest.wire.SocketOutput;
 import io.pbft.guest.wire.StepResult;
@@ -80,12 +80,13 @@ final class TestReplica implements GuestListener {
 
     Operation operation(Bytes payload) {
         seq += sameBatch ? 0 : 1;
-        return new Operation(payload, client, seq, timeMillis, Digest.of(Fields.encode(out -> out.i64(seq))), rights);
+        return new Operation(
+                payload, client, seq, timeMillis, Digest.of(FieldCodec.encode(out -> out.i64(seq))), rights);
     }
 
     /** Runs {@code work} as a replica runs an operation. Its writes are undone if it throws, or unless {@code keep}. */
     <T> T transact(boolean keep, Function<State, T> work) {
-        OperationView view = new OperationView(store, true, new OperationView.EventRoom());
+        OperationView view = new OperationView(store, true, new OperationView.EventBudget());
         boolean kept = false;
         try {
             T result = work.apply(view);
@@ -116,7 +117,8 @@ final class TestReplica implements GuestListener {
         for (int i = 0; i < chunks.size(); i++) {
             requests.add(new GuestRequest.Upload(image, i, chunks.get(i)));
         }
-        requests.add(new GuestRequest.Start(name, new Launch(image, List.of(TestGuests.PATH), List.of(), memoryBytes)));
+        requests.add(
+                new GuestRequest.Start(name, new LaunchSpec(image, List.of(TestGuests.PATH), List.of(), memoryBytes)));
         requests.add(GuestRequest.Step.idle(name));
         return requests;
     }

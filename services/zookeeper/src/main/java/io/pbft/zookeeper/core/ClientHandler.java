@@ -6,7 +6,7 @@ import io.pbft.crypto.Signer;
 import io.pbft.zookeeper.core.Connection.Request;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Errors;
 import io.pbft.zookeeper.tree.Id;
@@ -51,12 +51,12 @@ final class ClientHandler {
     private final List<Request> syncs = new ArrayList<>();
 
     /** The IDs of the connections that have an outstanding sync. */
-    private final TreeSet<Long> syncing = new TreeSet<>();
+    private final TreeSet<Long> syncingConnections = new TreeSet<>();
 
     private final ReadRequests reads;
     private final Traffic traffic;
-    private final Mirror mirror;
-    private long number;
+    private final TreeMirror mirror;
+    private long lastWriteId;
     private long zxid;
     private long nowMillis;
 
@@ -64,8 +64,8 @@ final class ClientHandler {
      * Adopts the sessions that the mirror assigns to this front end.
      *
      * @param connections all connections, shared with the caller, which must report removals through {@link
-     *     #disconnected}
-     * @param number the number of this front end's last write
+     *     #onDisconnected}
+     * @param lastWriteId the number of this front end's last write
      * @param zxid the zxid that the mirror has reached
      */
     ClientHandler(
@@ -75,8 +75,8 @@ final class ClientHandler {
             WriteQueue writes,
             TreeMap<Long, Connection> connections,
             Traffic traffic,
-            Mirror mirror,
-            long number,
+            TreeMirror mirror,
+            long lastWriteId,
             long zxid,
             long nowMillis) {
         this.settings = settings;
@@ -86,32 +86,32 @@ final class ClientHandler {
         this.connections = connections;
         this.traffic = traffic;
         this.mirror = mirror;
-        this.number = number;
+        this.lastWriteId = lastWriteId;
         this.zxid = zxid;
         this.nowMillis = nowMillis;
         this.reads = new ReadRequests(mirror, watches, this::sendMissedEvent, settings.client());
-        mirror.sessionsOf(settings.speaker()).forEach(this::adopt);
+        mirror.sessionsOf(settings.frontEndId()).forEach(this::adoptSession);
     }
 
     @CanIgnoreReturnValue
-    private LocalSession adopt(long id, SessionRecord record) {
+    private LocalSession adoptSession(long id, SessionRecord record) {
         LocalSession session = sessions.computeIfAbsent(id, LocalSession::new);
-        session.turn = record.turn();
+        session.generation = record.generation();
         session.timeoutMillis = record.timeoutMillis();
         session.lastSeenMillis = nowMillis;
-        session.ending = false;
+        session.closeQueued = false;
         return session;
     }
 
-    long lastNumber() {
-        return number;
+    long lastWriteId() {
+        return lastWriteId;
     }
 
     Watches watches() {
         return watches;
     }
 
-    Mirror mirror() {
+    TreeMirror mirror() {
         return mirror;
     }
 
@@ -124,7 +124,7 @@ final class ClientHandler {
         sessions.values().forEach(session -> session.lastSeenMillis = nowMillis);
     }
 
-    void disconnected(Connection gone) {
+    void onDisconnected(Connection gone) {
         watches.removeAll(gone.number);
         LocalSession session = sessions.get(gone.session);
         if (session != null && session.connection == gone.number) {
@@ -132,7 +132,7 @@ final class ClientHandler {
         }
     }
 
-    void received(Connection connection, byte[] frame) {
+    void onFrame(Connection connection, byte[] frame) {
         LocalSession session = sessions.get(connection.session);
         if (session != null) {
             session.lastSeenMillis = nowMillis;
@@ -146,7 +146,7 @@ final class ClientHandler {
                 request(connection, session, frame);
             }
         } catch (JuteReader.Malformed e) {
-            effects.note("Closed the connection from " + connection.address + " after a malformed ZooKeeper request: "
+            effects.log("Closed the connection from " + connection.address + " after a malformed ZooKeeper request: "
                     + e.getMessage());
             close(connection);
         }
@@ -164,7 +164,7 @@ final class ClientHandler {
                         key.publicKey().encoded(),
                         key.sign(Sessions.proofOf(connect.session(), settings.client())));
         PendingWrite pending = new PendingWrite(connection.number, null, connect.withPassword(password));
-        submit(new SessionWrite(++number, connect.session(), 0, List.of(), write), pending);
+        submit(new SessionWrite(++lastWriteId, connect.session(), 0, List.of(), write), pending);
     }
 
     private void submit(SessionWrite write, PendingWrite pending) {
@@ -189,7 +189,7 @@ final class ClientHandler {
             default -> {
                 connection.requests.add(request);
                 dispatch(connection, session, request);
-                answer(connection);
+                sendReadyReplies(connection);
             }
         }
     }
@@ -199,12 +199,13 @@ final class ClientHandler {
             if (request.opcode == Opcodes.SYNC) {
                 request.syncPath = request.content().string();
                 syncs.add(request);
-                syncing.add(connection.number);
+                syncingConnections.add(connection.number);
             } else if (WriteRequests.isWrite(request.opcode)) {
                 Write write =
                         new AclLimit(connection.ids).enforce(WriteRequests.read(request.opcode, request.content()));
                 submit(
-                        new SessionWrite(++number, session.id, session.turn, List.copyOf(connection.ids), write),
+                        new SessionWrite(
+                                ++lastWriteId, session.id, session.generation, List.copyOf(connection.ids), write),
                         new PendingWrite(connection.number, request, null));
             } else {
                 request.isRead = true;
@@ -234,7 +235,7 @@ final class ClientHandler {
     }
 
     /** Sends replies in order, and stops at the first request whose reply is not yet available. */
-    private void answer(Connection connection) {
+    private void sendReadyReplies(Connection connection) {
         while (!connection.requests.isEmpty() && !connection.closing) {
             Request first = connection.requests.element();
             if (first.error != Errors.OK) {
@@ -260,7 +261,7 @@ final class ClientHandler {
     private ByteBuffer read(Connection connection, Request request) {
         JuteWriter out = Replies.begin(request.xid, zxid, Errors.OK);
         try {
-            reads.answer(connection, request.opcode, request.content(), out);
+            reads.respond(connection, request.opcode, request.content(), out);
             return out.frame();
         } catch (TreeError e) {
             return Replies.header(request.xid, zxid, e.code());
@@ -282,14 +283,14 @@ final class ClientHandler {
     }
 
     /** Replies to the syncs whose zxid the mirror has reached. */
-    void answerSyncs() {
-        for (long each : List.copyOf(syncing)) {
+    void completeSyncs() {
+        for (long each : List.copyOf(syncingConnections)) {
             Connection connection = connections.get(each);
             if (connection != null) {
-                answer(connection);
+                sendReadyReplies(connection);
             }
             if (connection == null || connection.requests.stream().noneMatch(left -> left.opcode == Opcodes.SYNC)) {
-                syncing.remove(each);
+                syncingConnections.remove(each);
             }
         }
     }
@@ -299,16 +300,16 @@ final class ClientHandler {
      * read.
      */
     void apply(TreeEvent event) {
-        boolean own = event.speaker() == settings.speaker();
-        PendingWrite pending = own ? pendingWrites.remove(event.number()) : null;
+        boolean own = event.frontEndId() == settings.frontEndId();
+        PendingWrite pending = own ? pendingWrites.remove(event.writeId()) : null;
         if (pending != null && pending.request() != null) {
-            answerAheadOf(pending.request(), connections.get(pending.connection()));
+            replyBeforeWrite(pending.request(), connections.get(pending.connection()));
         }
         zxid = event.zxid();
         notifier.apply(event, mirror);
         boolean done = event.error() == Errors.OK;
         if (done && own && (event.opcode() == Write.OPEN_SESSION || event.opcode() == Write.MOVE_SESSION)) {
-            adopt(event.session(), mirror.session(event.session()).orElseThrow());
+            adoptSession(event.session(), mirror.session(event.session()).orElseThrow());
         }
         if (pending != null && pending.connect() != null) {
             completeConnect(pending.connection(), pending.connect(), event);
@@ -327,7 +328,7 @@ final class ClientHandler {
      * <p>A sync among them need not wait for the replicas any longer. The write was submitted after the sync arrived, so it was
      * ordered after every write that had completed by then, and the mirror contains all of those writes.
      */
-    private void answerAheadOf(Request write, @Nullable Connection connection) {
+    private void replyBeforeWrite(Request write, @Nullable Connection connection) {
         if (connection == null) {
             return;
         }
@@ -339,7 +340,7 @@ final class ClientHandler {
                 earlier.zxid = zxid;
             }
         }
-        answer(connection);
+        sendReadyReplies(connection);
     }
 
     private void completeWrite(@Nullable Connection connection, Request request, TreeEvent event) {
@@ -352,10 +353,10 @@ final class ClientHandler {
         }
         JuteWriter out = Replies.begin(request.xid, zxid, event.error());
         if (event.error() == Errors.OK) {
-            WriteRequests.answer(event, mirror, out);
+            WriteRequests.encodeReply(event, mirror, out);
         }
         request.reply = out.frame();
-        answer(connection);
+        sendReadyReplies(connection);
     }
 
     /** Drops a session that has ended or has moved to another front end. */
@@ -379,7 +380,7 @@ final class ClientHandler {
             return;
         }
         LocalSession session =
-                adopt(event.session(), mirror.session(event.session()).orElseThrow());
+                adoptSession(event.session(), mirror.session(event.session()).orElseThrow());
         Connection former = connections.get(session.connection);
         if (former != null) {
             close(former);
@@ -389,10 +390,10 @@ final class ClientHandler {
         if (connection == null || connection.closing || foreign) {
             // The client never received the password of a new session, so it cannot resume the session.
             if (connect.session() == 0) {
-                end(session);
+                endSession(session);
             }
             if (connection != null && foreign) {
-                effects.note("Closed the connection from " + connection.address + " because the client has seen"
+                effects.log("Closed the connection from " + connection.address + " because the client has seen"
                         + " a newer zxid than this cluster has. It probably belongs to a different cluster.");
                 close(connection);
             }
@@ -409,22 +410,23 @@ final class ClientHandler {
                 connection,
                 Replies.connectResponse(session.timeoutMillis, session.id, connect.password(), connect.readOnly()));
         while (!connection.inbox.isEmpty()) {
-            received(connection, connection.inbox.remove());
+            onFrame(connection, connection.inbox.remove());
         }
     }
 
     /** Closes the sessions whose clients have sent nothing within their timeout. */
     void expireIdleSessions() {
         for (LocalSession session : sessions.values()) {
-            if (!session.ending && nowMillis - session.lastSeenMillis > session.timeoutMillis) {
-                end(session);
+            if (!session.closeQueued && nowMillis - session.lastSeenMillis > session.timeoutMillis) {
+                endSession(session);
             }
         }
     }
 
-    private void end(LocalSession session) {
-        session.ending = true;
-        SessionWrite close = new SessionWrite(++number, session.id, session.turn, List.of(), new Write.CloseSession());
+    private void endSession(LocalSession session) {
+        session.closeQueued = true;
+        SessionWrite close =
+                new SessionWrite(++lastWriteId, session.id, session.generation, List.of(), new Write.CloseSession());
         writes.add(close, TreeRequest.sizeOf(close));
     }
 
@@ -438,7 +440,7 @@ final class ClientHandler {
             }
             LocalSession session = sessions.get(write.session());
             if (session != null) {
-                session.ending = false;
+                session.closeQueued = false;
             }
         }
     }
@@ -472,7 +474,7 @@ final class ClientHandler {
     private void sendEvent(SortedSet<Long> watchers, int type, String path, List<Acl> acl) {
         for (long each : watchers) {
             Connection connection = connections.get(each);
-            if (connection != null && connection.caller(settings.client()).may(Acl.READ, acl)) {
+            if (connection != null && connection.caller(settings.client()).hasPermission(Acl.READ, acl)) {
                 send(connection, Replies.event(zxid, type, path));
             }
         }

@@ -15,20 +15,20 @@ public interface Effects {
     void abort(long connection);
 
     /**
-     * Submits an operation to the cluster. The outcome arrives through {@link FrontEnd#answered} or {@link
-     * FrontEnd#failed}.
+     * Submits an operation to the cluster. The outcome arrives through {@link FrontEnd#onResponse} or {@link
+     * FrontEnd#onFailure}.
      *
      * @param requestId identifies the operation in those calls
      */
-    void order(long requestId, Bytes operation);
+    void submit(long requestId, Bytes operation);
 
     /**
-     * Sends a query that is not ordered. The outcome arrives in the same way as for {@link #order}.
+     * Sends a query that is not ordered. The outcome arrives in the same way as for {@link #submit}.
      *
      * @param upToDate whether the result must reflect every write that completed before this call
      */
     void read(long requestId, Bytes operation, boolean upToDate);
 
     /** Logs a message for the operator. */
-    void note(String message);
+    void log(String message);
 }

@@ -3,7 +3,7 @@ package io.pbft.zookeeper.core;
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.mirror.LogPages;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.TreeResult;
@@ -24,12 +24,12 @@ import java.util.TreeMap;
  */
 final class EventFeed {
     /** The limit on buffered out-of-order events. Further events are dropped and later read from the log. */
-    private static final int WAITING_MAX = 10_000;
+    private static final int BUFFERED_EVENTS_MAX = 10_000;
 
     /** The estimated memory overhead of one entry. */
     private static final int ENTRY_BYTES = 150;
 
-    /** Queries the replicas. The response arrives through {@link #page}. */
+    /** Queries the replicas. The response arrives through {@link #onPage}. */
     interface Reader {
         void read(TreeRequest request);
     }
@@ -37,7 +37,7 @@ final class EventFeed {
     private final Reader reader;
 
     private final TreeMap<Bytes, Bytes> entries = new TreeMap<>();
-    private final TreeMap<Long, TreeEvent> waiting = new TreeMap<>();
+    private final TreeMap<Long, TreeEvent> bufferedEvents = new TreeMap<>();
     /** The estimated memory use of {@link #entries}. */
     private long bytes;
 
@@ -54,7 +54,7 @@ final class EventFeed {
     private long position;
 
     /** The highest zxid that is known to exist. */
-    private long highestKnown;
+    private long highestKnownZxid;
 
     private LogPages pages = new LogPages(0);
 
@@ -66,12 +66,12 @@ final class EventFeed {
     void start() {
         entries.clear();
         bytes = 0;
-        waiting.clear();
+        bufferedEvents.clear();
         started = true;
         paging = true;
         loaded = false;
         position = Long.MAX_VALUE;
-        highestKnown = 0;
+        highestKnownZxid = 0;
         query(new TreeRequest.Entries(Bytes.EMPTY));
     }
 
@@ -103,16 +103,16 @@ final class EventFeed {
     }
 
     /** Buffers the events from the result of one of this front end's operations. */
-    void written(TreeResult.Written written) {
-        highestKnown = Math.max(highestKnown, written.zxid());
-        if (waiting.size() < WAITING_MAX) {
-            written.events().forEach(event -> waiting.put(event.zxid(), event));
+    void onWriteResult(TreeResult.WriteResult written) {
+        highestKnownZxid = Math.max(highestKnownZxid, written.zxid());
+        if (bufferedEvents.size() < BUFFERED_EVENTS_MAX) {
+            written.events().forEach(event -> bufferedEvents.put(event.zxid(), event));
         }
     }
 
     /** Records that a zxid exists, so that {@link #next} fetches the events up to it. */
     void observe(long zxid) {
-        highestKnown = Math.max(highestKnown, zxid);
+        highestKnownZxid = Math.max(highestKnownZxid, zxid);
     }
 
     /** Checks for writes of other front ends, or retries a failed query. */
@@ -129,18 +129,18 @@ final class EventFeed {
      *
      * @return false if the log no longer contains the next event, in which case the caller must reload the tree
      */
-    boolean page(TreeResult.Page page) {
+    boolean onPage(TreeResult.Page page) {
         reading = false;
-        highestKnown = Math.max(highestKnown, page.zxid());
+        highestKnownZxid = Math.max(highestKnownZxid, page.zxid());
         if (paging) {
             addEntries(page);
             return true;
         }
-        if (page.oldest() > position + 1) {
+        if (page.oldestZxid() > position + 1) {
             return false;
         }
         for (TreeEvent event : pages.take(page)) {
-            waiting.put(event.zxid(), event);
+            bufferedEvents.put(event.zxid(), event);
         }
         if (page.more()) {
             query(pages.next());
@@ -151,7 +151,7 @@ final class EventFeed {
     private void addEntries(TreeResult.Page page) {
         position = Math.min(position, page.zxid());
         for (StateView.Entry entry : page.entries()) {
-            if (Mirror.needs(entry.key())) {
+            if (TreeMirror.isMirrored(entry.key())) {
                 entries.put(entry.key(), entry.value());
                 bytes += ENTRY_BYTES + entry.key().size() + entry.value().size();
             }
@@ -178,8 +178,8 @@ final class EventFeed {
         if (!started || paging) {
             return Optional.empty();
         }
-        while (!waiting.isEmpty() && waiting.firstKey() <= position + 1) {
-            TreeEvent event = waiting.pollFirstEntry().getValue();
+        while (!bufferedEvents.isEmpty() && bufferedEvents.firstKey() <= position + 1) {
+            TreeEvent event = bufferedEvents.pollFirstEntry().getValue();
             if (event.zxid() <= position) {
                 continue;
             }
@@ -189,7 +189,7 @@ final class EventFeed {
             }
             event.changes().forEach(this::apply);
         }
-        if (position >= highestKnown) {
+        if (position >= highestKnownZxid) {
             loaded = true;
         } else if (!reading) {
             readLog();

@@ -1,6 +1,6 @@
 package io.pbft.zookeeper.core;
 
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import java.util.Collection;
 import java.util.Map;
 import java.util.TreeMap;
@@ -27,7 +27,7 @@ record FourLetterWords(
 
     private static final String NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 
-    String answer(String word) {
+    String respond(String word) {
         return switch (word) {
             // Liveness probes use ruok. If it depended on the cluster, an outage would restart every front end.
             case "ruok" -> "imok";
@@ -90,7 +90,7 @@ record FourLetterWords(
     }
 
     private String metrics(ClientHandler serving) {
-        Mirror mirror = serving.mirror();
+        TreeMirror mirror = serving.mirror();
         Map<String, Number> metrics = new TreeMap<>();
         metrics.put("avg_latency", total.averageLatency());
         metrics.put("min_latency", total.minLatency);

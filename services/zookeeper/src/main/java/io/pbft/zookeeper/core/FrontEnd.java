@@ -2,8 +2,8 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.core.Connection.Request;
-import io.pbft.zookeeper.mirror.Mirror;
-import io.pbft.zookeeper.tree.Notice;
+import io.pbft.zookeeper.mirror.TreeMirror;
+import io.pbft.zookeeper.tree.ChangeNotice;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.TreeRequest;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *   clients -> ClientHandler -> WriteQueue -> replicas -> EventFeed -> Mirror, Watches -> clients
  * </pre>
  *
- * <p>Inputs carry the time of a monotonic clock in milliseconds. The caller must call {@link #settle} after each input
+ * <p>Inputs carry the time of a monotonic clock in milliseconds. The caller must call {@link #processPending} after each input
  * or batch of inputs. Not thread-safe.
  */
 public final class FrontEnd {
@@ -34,11 +34,11 @@ public final class FrontEnd {
     /**
      * The identity and memory limit of a front end.
      *
-     * @param speaker a random positive number that identifies this run of the front end
+     * @param frontEndId a random positive number that identifies this run of the front end
      * @param client the front end's client ID in the cluster
      * @param treeBytesMax the memory that the tree may use
      */
-    public record Settings(long speaker, int client, long treeBytesMax) {}
+    public record Settings(long frontEndId, int client, long treeBytesMax) {}
 
     /** Signals that the tree exceeds the front end's memory limit. */
     public static final class TreeTooLarge extends RuntimeException {
@@ -56,7 +56,7 @@ public final class FrontEnd {
         Bytes password();
     }
 
-    private enum Kind {
+    private enum RequestKind {
         WRITES,
         BEAT,
         PAGE,
@@ -66,22 +66,22 @@ public final class FrontEnd {
     /**
      * An operation that is in flight to the replicas. If it is a sync, it lists the client requests that wait for it.
      */
-    private record Pending(Kind kind, List<Request> syncs) {}
+    private record PendingRequest(RequestKind kind, List<Request> syncs) {}
 
     private final Settings settings;
     private final Secrets secrets;
     private final Effects effects;
     private final OutputGate gate;
     private final EventFeed feed = new EventFeed(this::query);
-    private final Lease lease = new Lease();
+    private final ServingLease lease = new ServingLease();
     private final WriteQueue writes;
     private final TreeMap<Long, Connection> connections = new TreeMap<>();
-    private final TreeMap<Long, Pending> inFlight = new TreeMap<>();
+    private final TreeMap<Long, PendingRequest> inFlight = new TreeMap<>();
     private final Traffic traffic = new Traffic();
-    private long sweptMillis = Long.MIN_VALUE / 2;
+    private long timeoutsCheckedMillis = Long.MIN_VALUE / 2;
     private long lastRequestId;
-    private long number;
-    private int speakers = 1;
+    private long lastWriteId;
+    private int frontEndCount = 1;
     private boolean notifications;
     private long polledMillis = Long.MIN_VALUE / 2;
     private long sessionsCheckedMillis = Long.MIN_VALUE / 2;
@@ -95,24 +95,24 @@ public final class FrontEnd {
         this.secrets = secrets;
         this.effects = effects;
         this.gate = new OutputGate(effects);
-        this.writes = new WriteQueue(settings.speaker());
+        this.writes = new WriteQueue(settings.frontEndId());
     }
 
     /** @param address the client's IP address in text form */
-    public void connected(long connection, String address, int port, long nowMillis) {
+    public void onConnected(long connection, String address, int port, long nowMillis) {
         connections.put(connection, new Connection(connection, address, port, nowMillis));
     }
 
-    public void disconnected(long connection, long nowMillis) {
+    public void onDisconnected(long connection, long nowMillis) {
         Connection gone = connections.remove(connection);
         if (gone != null && clients != null) {
             clients.now(nowMillis);
-            clients.disconnected(gone);
+            clients.onDisconnected(gone);
         }
     }
 
     /** @param frame the frame without its length prefix */
-    public void received(long connection, byte[] frame, long nowMillis) {
+    public void onFrame(long connection, byte[] frame, long nowMillis) {
         Connection from = connections.get(connection);
         if (from == null) {
             return;
@@ -125,7 +125,7 @@ public final class FrontEnd {
         traffic.received++;
         updateGate(nowMillis);
         if (gate.isOpen() && clients != null) {
-            clients.received(from, frame);
+            clients.onFrame(from, frame);
         } else {
             from.inbox.add(frame);
         }
@@ -138,8 +138,8 @@ public final class FrontEnd {
     }
 
     /** Processes the result of an operation or query. */
-    public void answered(long requestId, Bytes result, long nowMillis) {
-        Pending pending = inFlight.remove(requestId);
+    public void onResponse(long requestId, Bytes result, long nowMillis) {
+        PendingRequest pending = inFlight.remove(requestId);
         if (pending == null) {
             return;
         }
@@ -147,19 +147,19 @@ public final class FrontEnd {
         switch (pending.kind()) {
             case WRITES -> {
                 writes.done();
-                feed.written(TreeResult.Written.decode(result));
+                feed.onWriteResult(TreeResult.WriteResult.decode(result));
             }
             case BEAT -> {
-                TreeResult.Written written = TreeResult.Written.decode(result);
-                speakers = written.speakers();
-                lease.executed(written.zxid());
-                feed.written(written);
+                TreeResult.WriteResult written = TreeResult.WriteResult.decode(result);
+                frontEndCount = written.frontEndCount();
+                lease.onHeartbeatExecuted(written.zxid());
+                feed.onWriteResult(written);
                 if (!feed.isStarted()) {
                     feed.start();
                 }
             }
             case PAGE -> {
-                if (!feed.page(TreeResult.Page.decode(result))) {
+                if (!feed.onPage(TreeResult.Page.decode(result))) {
                     reload(nowMillis);
                 }
             }
@@ -171,7 +171,7 @@ public final class FrontEnd {
         }
     }
 
-    /** Sets whether {@link #changed} is called for every change. If it is not, the front end polls the replicas. */
+    /** Sets whether {@link #onTreeChanged} is called for every change. If it is not, the front end polls the replicas. */
     public void setNotifications(boolean available) {
         notifications = available;
         if (available) {
@@ -181,21 +181,21 @@ public final class FrontEnd {
     }
 
     /** Processes a change notification from the cluster. */
-    public void changed(Notice notice) {
-        if (notice.speaker() != settings.speaker()) {
+    public void onTreeChanged(ChangeNotice notice) {
+        if (notice.frontEndId() != settings.frontEndId()) {
             feed.observe(notice.zxid());
         }
     }
 
     /** Processes the permanent failure of an operation or query. The operation may or may not have been executed. */
-    public void failed(long requestId, String reason, long nowMillis) {
-        Pending pending = inFlight.remove(requestId);
+    public void onFailure(long requestId, String reason, long nowMillis) {
+        PendingRequest pending = inFlight.remove(requestId);
         if (pending == null) {
             return;
         }
         updateGate(nowMillis);
         if (!reason.equals(lastFailure)) {
-            effects.note("A request to the cluster failed: " + reason);
+            effects.log("A request to the cluster failed: " + reason);
             lastFailure = reason;
         }
         switch (pending.kind()) {
@@ -205,7 +205,7 @@ public final class FrontEnd {
                     clients.outcomeUnknown(lost);
                 }
             }
-            case BEAT -> lease.failed();
+            case BEAT -> lease.onHeartbeatFailed();
             case PAGE -> feed.failed();
             case SYNC -> {
                 if (clients != null) {
@@ -219,11 +219,11 @@ public final class FrontEnd {
     public void tick(long nowMillis) {
         updateGate(nowMillis);
         if (lease.isDue(nowMillis)) {
-            lease.sent(nowMillis);
-            order(Kind.BEAT, new TreeRequest.Beat(settings.speaker(), nowMillis));
+            lease.onHeartbeatSent(nowMillis);
+            submit(RequestKind.BEAT, new TreeRequest.Beat(settings.frontEndId(), nowMillis));
         }
         long pause = feed.isStalled() ? RETRY_MILLIS : POLL_MILLIS;
-        if (((speakers > 1 && !notifications) || feed.isStalled()) && nowMillis - polledMillis >= pause) {
+        if (((frontEndCount > 1 && !notifications) || feed.isStalled()) && nowMillis - polledMillis >= pause) {
             polledMillis = nowMillis;
             feed.poll();
         }
@@ -231,8 +231,8 @@ public final class FrontEnd {
             sessionsCheckedMillis = nowMillis;
             clients.expireIdleSessions();
         }
-        if (nowMillis - sweptMillis >= TIMEOUT_CHECK_MILLIS) {
-            sweptMillis = nowMillis;
+        if (nowMillis - timeoutsCheckedMillis >= TIMEOUT_CHECK_MILLIS) {
+            timeoutsCheckedMillis = nowMillis;
             abortOverdue(nowMillis);
         }
     }
@@ -241,7 +241,7 @@ public final class FrontEnd {
     private void abortOverdue(long nowMillis) {
         for (Connection connection : List.copyOf(connections.values())) {
             if (nowMillis >= connection.deadlineMillis) {
-                disconnected(connection.number, nowMillis);
+                onDisconnected(connection.number, nowMillis);
                 effects.abort(connection.number);
             }
         }
@@ -252,7 +252,7 @@ public final class FrontEnd {
      *
      * @throws TreeTooLarge if the tree exceeds the memory limit, in which case the front end must stop
      */
-    public void settle(long nowMillis) {
+    public void processPending(long nowMillis) {
         if (Math.max(feed.bytes(), clients == null ? 0 : clients.mirror().bytes()) > settings.treeBytesMax()) {
             throw new TreeTooLarge(settings.treeBytesMax());
         }
@@ -268,22 +268,22 @@ public final class FrontEnd {
             clients.apply(event.get());
             event = feed.next();
         }
-        lease.reached(feed.position());
+        lease.onZxidReached(feed.position());
         updateGate(nowMillis);
-        clients.answerSyncs();
+        clients.completeSyncs();
         List<Request> syncs = clients.takeSyncs();
         if (!syncs.isEmpty()) {
-            long requestId = register(new Pending(Kind.SYNC, syncs));
+            long requestId = register(new PendingRequest(RequestKind.SYNC, syncs));
             effects.read(requestId, new TreeRequest.Log(Long.MAX_VALUE, 0).encode(), true);
         }
-        writes.next().ifPresent(next -> order(Kind.WRITES, next));
+        writes.next().ifPresent(next -> submit(RequestKind.WRITES, next));
     }
 
     private void startServing(long nowMillis) {
-        Mirror mirror = new Mirror(feed.takeEntries());
+        TreeMirror mirror = new TreeMirror(feed.takeEntries());
         clients = new ClientHandler(
-                settings, secrets, gate, writes, connections, traffic, mirror, number, feed.position(), nowMillis);
-        effects.note("Loaded the tree with " + mirror.nodes() + " nodes and " + mirror.sessions() + " sessions");
+                settings, secrets, gate, writes, connections, traffic, mirror, lastWriteId, feed.position(), nowMillis);
+        effects.log("Loaded the tree with " + mirror.nodes() + " nodes and " + mirror.sessions() + " sessions");
     }
 
     /**
@@ -291,9 +291,9 @@ public final class FrontEnd {
      * closed. Clients then reconnect, resume their sessions and restore their watches.
      */
     private void reload(long nowMillis) {
-        effects.note("Reloading the tree because this front end fell too far behind the cluster");
+        effects.log("Reloading the tree because this front end fell too far behind the cluster");
         if (clients != null) {
-            number = clients.lastNumber();
+            lastWriteId = clients.lastWriteId();
         }
         clients = null;
         gate.set(false);
@@ -313,8 +313,8 @@ public final class FrontEnd {
             return;
         }
         clients.now(nowMillis);
-        boolean opens = lease.holds(nowMillis) && !gate.isOpen();
-        gate.set(lease.holds(nowMillis));
+        boolean opens = lease.isValid(nowMillis) && !gate.isOpen();
+        gate.set(lease.isValid(nowMillis));
         if (opens) {
             clients.resetSessionTimers();
             for (Connection connection : new ArrayList<>(connections.values())) {
@@ -324,7 +324,7 @@ public final class FrontEnd {
                     connection.inbox.clear();
                 }
                 for (byte[] frame : frames) {
-                    clients.received(connection, frame);
+                    clients.onFrame(connection, frame);
                 }
             }
         }
@@ -336,20 +336,20 @@ public final class FrontEnd {
     }
 
     private void query(TreeRequest request) {
-        effects.read(register(new Pending(Kind.PAGE, List.of())), request.encode(), false);
+        effects.read(register(new PendingRequest(RequestKind.PAGE, List.of())), request.encode(), false);
     }
 
-    private void order(Kind kind, TreeRequest request) {
-        effects.order(register(new Pending(kind, List.of())), request.encode());
+    private void submit(RequestKind kind, TreeRequest request) {
+        effects.submit(register(new PendingRequest(kind, List.of())), request.encode());
     }
 
-    private long register(Pending pending) {
+    private long register(PendingRequest pending) {
         inFlight.put(++lastRequestId, pending);
         return lastRequestId;
     }
 
     /** Returns the response to a four-letter command. */
-    public String word(String word, ProcessInfo process, long nowMillis) {
+    public String fourLetterResponse(String word, ProcessInfo process, long nowMillis) {
         updateGate(nowMillis);
         return new FourLetterWords(
                         gate.isOpen() ? clients : null,
@@ -360,6 +360,6 @@ public final class FrontEnd {
                         feed.position(),
                         writes.size(),
                         nowMillis)
-                .answer(word);
+                .respond(word);
     }
 }

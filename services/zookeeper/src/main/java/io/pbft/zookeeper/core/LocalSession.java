@@ -3,7 +3,7 @@ package io.pbft.zookeeper.core;
 /** A session that this front end currently owns. Not thread-safe. */
 final class LocalSession {
     final long id;
-    int turn;
+    int generation;
     int timeoutMillis;
     long lastSeenMillis;
 
@@ -11,7 +11,7 @@ final class LocalSession {
     long connection = -1;
 
     /** Whether a write that closes the session has been queued. */
-    boolean ending;
+    boolean closeQueued;
 
     LocalSession(long id) {
         this.id = id;

@@ -4,10 +4,10 @@ import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 
-/** Buffers all output to clients while the front end has no {@link Lease}. Not thread-safe. */
+/** Buffers all output to clients while the front end has no {@link ServingLease}. Not thread-safe. */
 final class OutputGate implements Effects {
     private final Effects effects;
-    private final ArrayDeque<Runnable> held = new ArrayDeque<>();
+    private final ArrayDeque<Runnable> bufferedOutput = new ArrayDeque<>();
     private boolean open;
 
     OutputGate(Effects effects) {
@@ -20,8 +20,8 @@ final class OutputGate implements Effects {
 
     void set(boolean opened) {
         open = opened;
-        while (open && !held.isEmpty()) {
-            held.remove().run();
+        while (open && !bufferedOutput.isEmpty()) {
+            bufferedOutput.remove().run();
         }
     }
 
@@ -29,7 +29,7 @@ final class OutputGate implements Effects {
         if (open) {
             effect.run();
         } else {
-            held.add(effect);
+            bufferedOutput.add(effect);
         }
     }
 
@@ -49,8 +49,8 @@ final class OutputGate implements Effects {
     }
 
     @Override
-    public void order(long requestId, Bytes operation) {
-        effects.order(requestId, operation);
+    public void submit(long requestId, Bytes operation) {
+        effects.submit(requestId, operation);
     }
 
     @Override
@@ -59,7 +59,7 @@ final class OutputGate implements Effects {
     }
 
     @Override
-    public void note(String message) {
-        effects.note(message);
+    public void log(String message) {
+        effects.log(message);
     }
 }

@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Caller;
 import io.pbft.zookeeper.tree.Errors;
@@ -21,12 +21,12 @@ final class ReadRequests {
         void send(Connection connection, int type, String path);
     }
 
-    private final Mirror mirror;
+    private final TreeMirror mirror;
     private final Watches watches;
     private final Notifier notifier;
     private final int client;
 
-    ReadRequests(Mirror mirror, Watches watches, Notifier notifier, int client) {
+    ReadRequests(TreeMirror mirror, Watches watches, Notifier notifier, int client) {
         this.mirror = mirror;
         this.watches = watches;
         this.notifier = notifier;
@@ -38,7 +38,7 @@ final class ReadRequests {
      *
      * @throws TreeError if the request fails
      */
-    void answer(Connection connection, int opcode, JuteReader in, JuteWriter out) {
+    void respond(Connection connection, int opcode, JuteReader in, JuteWriter out) {
         switch (opcode) {
             case Opcodes.EXISTS -> exists(connection, in, out);
             case Opcodes.GET_DATA -> getData(connection, in, out);
@@ -145,7 +145,7 @@ final class ReadRequests {
         Node node = mirror.node(in.string());
         require(connection, node, Acl.READ | Acl.ADMIN);
         Caller caller = connection.caller(client);
-        List<Acl> shown = caller.may(Acl.ADMIN, node.acl())
+        List<Acl> shown = caller.hasPermission(Acl.ADMIN, node.acl())
                 ? node.acl()
                 : node.acl().stream().map(ReadRequests::withoutDigest).toList();
         out.acl(shown).stat(node);
@@ -181,7 +181,8 @@ final class ReadRequests {
         String path = in.string();
         in.bool();
         Optional<Node> node = mirror.find(path);
-        int error = node.map(found -> connection.caller(client).may(Acl.READ, found.acl()) ? 0 : Errors.NO_AUTH)
+        int error = node.map(
+                        found -> connection.caller(client).hasPermission(Acl.READ, found.acl()) ? 0 : Errors.NO_AUTH)
                 .orElse(Errors.NO_NODE);
         out.i32(error == 0 ? opcode : -1).bool(false).i32(error);
         if (error != 0) {

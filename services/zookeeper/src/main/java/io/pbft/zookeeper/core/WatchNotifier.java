@@ -1,6 +1,6 @@
 package io.pbft.zookeeper.core;
 
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.Acl;
 import io.pbft.zookeeper.tree.Node;
 import io.pbft.zookeeper.tree.TreeEvent;
@@ -34,7 +34,7 @@ final class WatchNotifier {
     }
 
     /** Applies an event. Notifications about a deleted node are authorized by the ACL that it had before the event. */
-    void apply(TreeEvent event, Mirror mirror) {
+    void apply(TreeEvent event, TreeMirror mirror) {
         TreeMap<String, List<Acl>> former = new TreeMap<>();
         for (WriteOutcome outcome : event.outcomes()) {
             mirror.find(outcome.path()).ifPresent(node -> former.put(outcome.path(), node.acl()));
@@ -43,19 +43,19 @@ final class WatchNotifier {
         for (WriteOutcome outcome : event.outcomes()) {
             String path = outcome.path();
             List<Acl> acl = mirror.find(path).map(Node::acl).orElse(former.getOrDefault(path, List.of()));
-            if (outcome.isDone(Write.CREATE) || outcome.isDone(Write.CREATE_2)) {
+            if (outcome.isSuccess(Write.CREATE) || outcome.isSuccess(Write.CREATE_2)) {
                 notifier.send(watches.changed(path), CREATED, path, acl);
                 childrenChanged(path, mirror);
-            } else if (outcome.isDone(Write.SET_DATA)) {
+            } else if (outcome.isSuccess(Write.SET_DATA)) {
                 notifier.send(watches.changed(path), DATA, path, acl);
-            } else if (outcome.isDone(Write.DELETE)) {
+            } else if (outcome.isSuccess(Write.DELETE)) {
                 notifier.send(watches.deleted(path), DELETED, path, acl);
                 childrenChanged(path, mirror);
             }
         }
     }
 
-    private void childrenChanged(String path, Mirror mirror) {
+    private void childrenChanged(String path, TreeMirror mirror) {
         String parent = path.substring(0, Math.max(1, path.lastIndexOf('/')));
         Optional<Node> node = mirror.find(parent);
         notifier.send(

@@ -15,25 +15,25 @@ import java.util.Optional;
  * lost or reordered. A write that exceeds the size of an operation is uploaded in parts. Not thread-safe.
  */
 final class WriteQueue {
-    private record Waiting(SessionWrite write, int bytes) {}
+    private record QueuedWrite(SessionWrite write, int bytes) {}
 
-    private final long speaker;
-    private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
+    private final long frontEndId;
+    private final ArrayDeque<QueuedWrite> waiting = new ArrayDeque<>();
     private List<SessionWrite> outstanding = List.of();
 
     /** The encoded write that is being uploaded in parts. */
-    private Bytes large = Bytes.EMPTY;
+    private Bytes largeWrite = Bytes.EMPTY;
 
     private int parts;
     private boolean partOutstanding;
 
-    WriteQueue(long speaker) {
-        this.speaker = speaker;
+    WriteQueue(long frontEndId) {
+        this.frontEndId = frontEndId;
     }
 
     /** @param bytes the size that {@link TreeRequest#sizeOf} returned */
     void add(SessionWrite write, int bytes) {
-        waiting.add(new Waiting(write, bytes));
+        waiting.add(new QueuedWrite(write, bytes));
     }
 
     /** Returns the next operation, or empty if the queue is empty or an operation is in flight. */
@@ -49,32 +49,32 @@ final class WriteQueue {
         while (!waiting.isEmpty()
                 && writes.size() < TreeRequest.WRITES_MAX
                 && waiting.element().bytes() <= capacity) {
-            Waiting first = waiting.remove();
+            QueuedWrite first = waiting.remove();
             writes.add(first.write());
             capacity -= first.bytes();
         }
         outstanding = writes;
-        return Optional.of(new TreeRequest.Writes(speaker, writes));
+        return Optional.of(new TreeRequest.Writes(frontEndId, writes));
     }
 
     private TreeRequest nextPart(SessionWrite write) {
         if (parts == 0) {
-            large = TreeRequest.encode(write);
+            largeWrite = TreeRequest.encode(write);
         }
         int from = parts * TreeRequest.WRITE_BYTES_MAX;
-        if (from < large.size()) {
+        if (from < largeWrite.size()) {
             partOutstanding = true;
-            Bytes part = large.slice(from, Math.min(large.size(), from + TreeRequest.WRITE_BYTES_MAX));
-            return new TreeRequest.Part(speaker, parts++, part);
+            Bytes part = largeWrite.slice(from, Math.min(largeWrite.size(), from + TreeRequest.WRITE_BYTES_MAX));
+            return new TreeRequest.Part(frontEndId, parts++, part);
         }
-        TreeRequest whole = new TreeRequest.Whole(speaker, parts);
+        TreeRequest whole = new TreeRequest.Whole(frontEndId, parts);
         outstanding = List.of(waiting.remove().write());
         resetUpload();
         return whole;
     }
 
     private void resetUpload() {
-        large = Bytes.EMPTY;
+        largeWrite = Bytes.EMPTY;
         parts = 0;
     }
 

@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.Errors;
 import io.pbft.zookeeper.tree.TreeError;
 import io.pbft.zookeeper.tree.TreeEvent;
@@ -68,19 +68,19 @@ final class WriteRequests {
     }
 
     /** Writes the body of the reply to a successful write. */
-    static void answer(TreeEvent event, Mirror mirror, JuteWriter out) {
+    static void encodeReply(TreeEvent event, TreeMirror mirror, JuteWriter out) {
         if (event.opcode() == Write.MULTI) {
             for (WriteOutcome outcome : event.outcomes()) {
                 out.i32(outcome.opcode()).bool(false).i32(outcome.error());
                 if (outcome.opcode() == Write.ERROR) {
                     out.i32(outcome.error());
                 } else {
-                    answer(outcome, mirror, out);
+                    encodeReply(outcome, mirror, out);
                 }
             }
             endOfMulti(out);
         } else if (event.opcode() != Write.CLOSE_SESSION) {
-            answer(event.outcomes().get(0), mirror, out);
+            encodeReply(event.outcomes().get(0), mirror, out);
         }
     }
 
@@ -88,7 +88,7 @@ final class WriteRequests {
         out.i32(-1).bool(true).i32(-1);
     }
 
-    private static void answer(WriteOutcome outcome, Mirror mirror, JuteWriter out) {
+    private static void encodeReply(WriteOutcome outcome, TreeMirror mirror, JuteWriter out) {
         if (outcome.opcode() == Write.CREATE || outcome.opcode() == Write.CREATE_2) {
             out.string(outcome.path());
         }

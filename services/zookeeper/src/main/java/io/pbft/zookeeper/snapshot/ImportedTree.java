@@ -116,7 +116,7 @@ public final class ImportedTree {
                 node.ctime,
                 node.mtime,
                 node.version,
-                node.creations,
+                node.childrenCreated,
                 node.aversion,
                 node.owner,
                 node.children,

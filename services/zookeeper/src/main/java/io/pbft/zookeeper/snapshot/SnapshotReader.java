@@ -116,7 +116,7 @@ final class SnapshotReader {
         node.ctime = in.readLong();
         node.mtime = in.readLong();
         node.version = in.readInt();
-        node.creations = in.readInt();
+        node.childrenCreated = in.readInt();
         node.aversion = in.readInt();
         node.owner = in.readLong();
         node.pzxid = in.readLong();

@@ -24,7 +24,7 @@ final class SourceNode {
     long ctime;
     long mtime;
     int version;
-    int creations;
+    int childrenCreated;
     int aversion;
     long owner;
     int children;

@@ -73,7 +73,7 @@ record Transaction(long session, long zxid, long timeMillis, int opcode, JuteRea
         node.mtime = timeMillis;
         tree.put(path, node);
         tree.parentOf(path).ifPresent(parent -> {
-            parent.creations = parentCreations;
+            parent.childrenCreated = parentCreations;
             parent.pzxid = Math.max(parent.pzxid, zxid);
         });
     }

@@ -13,13 +13,13 @@ import java.util.List;
 public record Caller(List<Id> ids, int client) {
     /** @throws TreeError if the ACL grants the caller none of {@code perms} */
     public void require(int perms, List<Acl> acl) {
-        if (!may(perms, acl)) {
+        if (!hasPermission(perms, acl)) {
             throw new TreeError(Errors.NO_AUTH);
         }
     }
 
     /** Returns whether the ACL grants the caller at least one of {@code perms}. */
-    public boolean may(int perms, List<Acl> acl) {
+    public boolean hasPermission(int perms, List<Acl> acl) {
         if (acl.isEmpty()) {
             return true;
         }
@@ -52,7 +52,7 @@ public record Caller(List<Id> ids, int client) {
      *
      * @throws TreeError if the ACL is empty or contains an unknown scheme or a malformed ID
      */
-    List<Acl> complete(List<Acl> requested) {
+    List<Acl> resolveAcl(List<Acl> requested) {
         if (requested.equals(Acl.OPEN)) {
             return Acl.OPEN;
         }

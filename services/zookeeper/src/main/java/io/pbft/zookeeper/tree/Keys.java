@@ -22,11 +22,11 @@ import io.pbft.protocol.wire.WireWriter;
  */
 public final class Keys {
     static final Bytes COUNTERS = Bytes.utf8("A");
-    static final Bytes SPEAKERS = Bytes.utf8("B");
+    static final Bytes FRONT_ENDS = Bytes.utf8("B");
     public static final Bytes DATA = Bytes.utf8("D");
     public static final Bytes NODES = Bytes.utf8("N");
     static final Bytes UPLOADS = Bytes.utf8("P");
-    public static final Bytes MORE_DATA = Bytes.utf8("Q");
+    public static final Bytes DATA_CONTINUATION = Bytes.utf8("Q");
     public static final Bytes SESSIONS = Bytes.utf8("S");
     static final Bytes EXPIRING = Bytes.utf8("X");
     static final Bytes LOG = Bytes.utf8("Z");
@@ -42,8 +42,8 @@ public final class Keys {
      *
      * @param part starts at 1
      */
-    static Bytes moreData(String path, int part) {
-        return MORE_DATA.concat(Bytes.utf8(path)).concat(Bytes.wrap(new byte[] {0, (byte) part}));
+    static Bytes dataContinuation(String path, int part) {
+        return DATA_CONTINUATION.concat(Bytes.utf8(path)).concat(Bytes.wrap(new byte[] {0, (byte) part}));
     }
 
     static Bytes ephemerals(long session) {
@@ -76,7 +76,10 @@ public final class Keys {
 
     /** Returns whether front ends mirror this entry. Only replicas use the other entries. */
     public static boolean isMirrored(Bytes key) {
-        return key.startsWith(NODES) || key.startsWith(DATA) || key.startsWith(MORE_DATA) || key.startsWith(SESSIONS);
+        return key.startsWith(NODES)
+                || key.startsWith(DATA)
+                || key.startsWith(DATA_CONTINUATION)
+                || key.startsWith(SESSIONS);
     }
 
     /** Returns the path that starts at offset {@code from} of a key. */

@@ -13,7 +13,7 @@ import java.util.Optional;
  * @param ctime the agreed time of its creation
  * @param mtime the agreed time of the last data change
  * @param version the number of data changes
- * @param creations the number of children ever created, which is the next sequence number
+ * @param childrenCreated the number of children ever created, which is the next sequence number
  * @param aversion the number of ACL changes
  * @param owner the session ID of an ephemeral node, {@link #CONTAINER}, an encoded TTL, or 0 for a persistent node
  * @param children the current number of children
@@ -28,7 +28,7 @@ public record Node(
         long ctime,
         long mtime,
         int version,
-        int creations,
+        int childrenCreated,
         int aversion,
         long owner,
         int children,
@@ -73,11 +73,11 @@ public record Node(
     }
 
     Node withChild(long zxid) {
-        return withChildren(zxid, creations + 1, children + 1);
+        return withChildren(zxid, childrenCreated + 1, children + 1);
     }
 
     Node withoutChild(long zxid) {
-        return withChildren(zxid, creations, children - 1);
+        return withChildren(zxid, childrenCreated, children - 1);
     }
 
     private Node withChildren(long zxid, int created, int left) {
@@ -96,7 +96,7 @@ public record Node(
                 ctime,
                 timeMillis,
                 newVersion,
-                creations,
+                childrenCreated,
                 aversion,
                 owner,
                 children,
@@ -113,7 +113,7 @@ public record Node(
                 ctime,
                 mtime,
                 version,
-                creations,
+                childrenCreated,
                 newAversion,
                 owner,
                 children,
@@ -124,7 +124,7 @@ public record Node(
 
     /** Returns the number of child creations plus the number of child deletions. */
     public int cversion() {
-        return 2 * creations - children;
+        return 2 * childrenCreated - children;
     }
 
     /** Relies on session IDs being positive, and on container and TTL owners being negative. */
@@ -141,10 +141,10 @@ public record Node(
      * Returns whether the node has no children and is either a container that once had some, or a TTL node that has
      * expired.
      */
-    boolean isDue(long timeMillis) {
+    boolean isExpired(long timeMillis) {
         if (children > 0 || owner >= 0) {
             return false;
         }
-        return owner == CONTAINER ? creations > 0 : timeMillis - mtime > (owner & TTL_MAX);
+        return owner == CONTAINER ? childrenCreated > 0 : timeMillis - mtime > (owner & TTL_MAX);
     }
 }

@@ -35,11 +35,11 @@ public final class Sessions {
     private static final Ed25519 SCHEME = new Ed25519();
     private static final Bytes NO_KEY = Bytes.EMPTY;
 
-    private final Draft draft;
+    private final StateBuffer draft;
     private final SessionClock clock;
     private final Tree tree;
 
-    Sessions(Draft draft, SessionClock clock, Tree tree) {
+    Sessions(StateBuffer draft, SessionClock clock, Tree tree) {
         this.draft = draft;
         this.clock = clock;
         this.tree = tree;
@@ -64,38 +64,38 @@ public final class Sessions {
 
     /** Opens a session and returns its ID. */
     long open(Write.OpenSession open, long speaker, int client, long zxid) {
-        requireSpeaker(speaker, client);
+        requireFrontEnd(speaker, client);
         long id = ID | zxid;
-        keep(id, new SessionRecord(client, speaker, 1, open.timeoutMillis(), open.key()));
+        store(id, new SessionRecord(client, speaker, 1, open.timeoutMillis(), open.key()));
         return id;
     }
 
     /** @throws TreeError if the session does not exist or the caller has not proved that it may own it */
     void move(Write.MoveSession move, long id, long speaker, int client) {
-        requireSpeaker(speaker, client);
+        requireFrontEnd(speaker, client);
         SessionRecord session = get(id);
         boolean allowed = session.key().equals(move.key())
                 && (session.client() == client || isProven(move, session.key(), id, client));
         if (!allowed) {
             throw new TreeError(Errors.SESSION_EXPIRED);
         }
-        draft.delete(Keys.timeout(session.speaker(), session.timeoutMillis(), id));
-        keep(id, new SessionRecord(client, speaker, session.turn() + 1, move.timeoutMillis(), session.key()));
+        draft.delete(Keys.timeout(session.frontEndId(), session.timeoutMillis(), id));
+        store(id, new SessionRecord(client, speaker, session.generation() + 1, move.timeoutMillis(), session.key()));
     }
 
     private static boolean isProven(Write.MoveSession move, Bytes key, long id, int client) {
         return key.size() == PublicKey.SIZE && SCHEME.verify(new PublicKey(key), proofOf(id, client), move.proof());
     }
 
-    private void requireSpeaker(long speaker, int client) {
+    private void requireFrontEnd(long speaker, int client) {
         if (!clock.isRegistered(speaker, client)) {
             throw new TreeError(Errors.SESSION_MOVED);
         }
     }
 
-    private void keep(long id, SessionRecord session) {
+    private void store(long id, SessionRecord session) {
         draft.put(Keys.session(id), TreeCodec.encode(session));
-        draft.put(Keys.timeout(session.speaker(), session.timeoutMillis(), id), NO_KEY);
+        draft.put(Keys.timeout(session.frontEndId(), session.timeoutMillis(), id), NO_KEY);
     }
 
     /**
@@ -103,7 +103,7 @@ public final class Sessions {
      */
     void require(TreeRequest.SessionWrite write, long speaker, int client) {
         SessionRecord session = get(write.session());
-        if (session.client() != client || session.speaker() != speaker || session.turn() != write.turn()) {
+        if (session.client() != client || session.frontEndId() != speaker || session.generation() != write.turn()) {
             throw new TreeError(Errors.SESSION_MOVED);
         }
     }
@@ -114,7 +114,7 @@ public final class Sessions {
     }
 
     /** Closes a session and deletes its ephemeral nodes. */
-    List<WriteOutcome> end(long id, Tree.Now now) {
+    List<WriteOutcome> end(long id, Tree.WriteStamp now) {
         SessionRecord session = get(id);
         List<WriteOutcome> gone = new ArrayList<>();
         Bytes prefix = Keys.ephemerals(id);
@@ -123,7 +123,7 @@ public final class Sessions {
             gone.add(tree.remove(path, tree.node(path), now));
         }
         draft.delete(Keys.session(id));
-        draft.delete(Keys.timeout(session.speaker(), session.timeoutMillis(), id));
+        draft.delete(Keys.timeout(session.frontEndId(), session.timeoutMillis(), id));
         return gone;
     }
 
@@ -133,23 +133,23 @@ public final class Sessions {
      */
     List<Long> expired(int limit) {
         List<Long> expired = new ArrayList<>();
-        for (SessionClock.Idle idle : clock.speakers()) {
-            if (idle.millis() <= LEASE_MILLIS) {
+        for (SessionClock.FrontEndIdleTime idle : clock.frontEnds()) {
+            if (idle.idleMillis() <= LEASE_MILLIS) {
                 continue;
             }
-            Bytes timeouts = Keys.timeouts(idle.speaker());
+            Bytes timeouts = Keys.timeouts(idle.frontEndId());
             List<Bytes> next = draft.keys(timeouts, timeouts, 1);
             boolean hasSessions = !next.isEmpty();
             // The shortest timeout sorts first, so the first session that has not expired ends the search.
             while (!next.isEmpty()
                     && expired.size() < limit
-                    && idle.millis() > Keys.number(next.get(0), 1) + LEASE_MILLIS) {
+                    && idle.idleMillis() > Keys.number(next.get(0), 1) + LEASE_MILLIS) {
                 expired.add(Keys.number(next.get(0), 2));
-                next = draft.keys(timeouts, Draft.successor(next.get(0)), 1);
+                next = draft.keys(timeouts, StateBuffer.successor(next.get(0)), 1);
             }
-            if (idle.millis() > SessionClock.EVICTION_MILLIS && !hasSessions) {
-                clock.evict(idle.speaker());
-                new Upload(draft, Keys.UPLOADS, idle.speaker()).discard();
+            if (idle.idleMillis() > SessionClock.EVICTION_MILLIS && !hasSessions) {
+                clock.evict(idle.frontEndId());
+                new Upload(draft, Keys.UPLOADS, idle.frontEndId()).discard();
             }
         }
         return expired;

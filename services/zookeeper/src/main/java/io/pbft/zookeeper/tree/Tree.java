@@ -14,7 +14,8 @@ final class Tree {
     static final int PART_BYTES = 200 << 10;
 
     private static final String RESERVED = "/zookeeper";
-    private static final List<String> FIXED = List.of(Paths.ROOT, RESERVED, RESERVED + "/config", RESERVED + "/quota");
+    private static final List<String> BUILT_IN_PATHS =
+            List.of(Paths.ROOT, RESERVED, RESERVED + "/config", RESERVED + "/quota");
 
     private static final int SEQUENTIAL = 2;
     private static final int SEQUENCE_DIGITS = 10;
@@ -24,11 +25,11 @@ final class Tree {
     private static final int MODE_TTL_SEQUENTIAL = 6;
 
     /** The zxid and agreed time of the current write. */
-    record Now(long zxid, long timeMillis) {}
+    record WriteStamp(long zxid, long timeMillis) {}
 
-    private final Draft draft;
+    private final StateBuffer draft;
 
-    Tree(Draft draft) {
+    Tree(StateBuffer draft) {
         this.draft = draft;
     }
 
@@ -47,7 +48,7 @@ final class Tree {
      * @param session the owner of a new ephemeral node
      * @throws TreeError if the write fails, in which case the caller must undo its partial changes
      */
-    WriteOutcome run(Write write, Caller caller, long session, Now now) {
+    WriteOutcome run(Write write, Caller caller, long session, WriteStamp now) {
         if (write instanceof Write.Create create) {
             return create(create, caller, session, now);
         }
@@ -66,13 +67,14 @@ final class Tree {
         throw new TreeError(Errors.UNIMPLEMENTED);
     }
 
-    private WriteOutcome create(Write.Create create, Caller caller, long session, Now now) {
+    private WriteOutcome create(Write.Create create, Caller caller, long session, WriteStamp now) {
         long owner = owner(create, session);
         String parentPath = Paths.parent(create.path());
-        List<Acl> acl = caller.complete(create.acl());
+        List<Acl> acl = caller.resolveAcl(create.acl());
         Node parent = node(parentPath);
         caller.require(Acl.CREATE, parent.acl());
-        String path = isSequential(create.flags()) ? create.path() + tenDigits(parent.creations()) : create.path();
+        String path =
+                isSequential(create.flags()) ? create.path() + tenDigits(parent.childrenCreated()) : create.path();
         Paths.check(path);
         if (draft.get(Keys.node(path)).isPresent()) {
             throw new TreeError(Errors.NODE_EXISTS);
@@ -127,9 +129,9 @@ final class Tree {
         return (flags & SEQUENTIAL) != 0;
     }
 
-    private WriteOutcome delete(Write.Delete delete, Caller caller, Now now) {
+    private WriteOutcome delete(Write.Delete delete, Caller caller, WriteStamp now) {
         String path = delete.path();
-        if (FIXED.contains(path)) {
+        if (BUILT_IN_PATHS.contains(path)) {
             throw new TreeError(Errors.BAD_ARGUMENTS);
         }
         caller.require(Acl.DELETE, node(Paths.parent(path)).acl());
@@ -142,7 +144,7 @@ final class Tree {
     }
 
     /** Deletes a node without checking permissions. */
-    WriteOutcome remove(String path, Node node, Now now) {
+    WriteOutcome remove(String path, Node node, WriteStamp now) {
         String parentPath = Paths.parent(path);
         put(parentPath, node(parentPath).withoutChild(now.zxid()));
         draft.delete(Keys.node(path));
@@ -155,7 +157,7 @@ final class Tree {
         return new WriteOutcome(Write.DELETE, Errors.OK, path, Optional.empty());
     }
 
-    private WriteOutcome setData(Write.SetData set, Caller caller, Now now) {
+    private WriteOutcome setData(Write.SetData set, Caller caller, WriteStamp now) {
         Paths.check(set.path());
         Node node = node(set.path());
         caller.require(Acl.WRITE, node.acl());
@@ -168,7 +170,7 @@ final class Tree {
 
     private WriteOutcome setAcl(Write.SetAcl set, Caller caller) {
         Paths.check(set.path());
-        List<Acl> acl = caller.complete(set.acl());
+        List<Acl> acl = caller.resolveAcl(set.acl());
         Node node = node(set.path());
         caller.require(Acl.ADMIN, node.acl());
         Node changed = node.withAcl(nextVersion(node.aversion(), set.version()), acl);
@@ -198,14 +200,15 @@ final class Tree {
      * Returns expired container and TTL nodes. Each call checks up to {@code limit} candidates, starting after those of
      * the previous call.
      */
-    List<String> due(TreeCounters counters, long timeMillis, int limit) {
-        Bytes from = counters.expiring.isEmpty() ? Keys.EXPIRING : counters.expiring;
+    List<String> findExpiredNodes(TreeCounters counters, long timeMillis, int limit) {
+        Bytes from = counters.expiryScanKey.isEmpty() ? Keys.EXPIRING : counters.expiryScanKey;
         List<Bytes> candidates = draft.keys(Keys.EXPIRING, from, limit);
-        counters.expiring = candidates.size() < limit ? Bytes.EMPTY : Draft.successor(candidates.get(limit - 1));
+        counters.expiryScanKey =
+                candidates.size() < limit ? Bytes.EMPTY : StateBuffer.successor(candidates.get(limit - 1));
         List<String> due = new ArrayList<>();
         for (Bytes key : candidates) {
             String path = Keys.path(key, 1);
-            if (node(path).isDue(timeMillis)) {
+            if (node(path).isExpired(timeMillis)) {
                 due.add(path);
             }
         }
@@ -228,9 +231,10 @@ final class Tree {
             int from = part * PART_BYTES;
             if (from < bytes) {
                 draft.put(
-                        Keys.moreData(path, part), data.orElseThrow().slice(from, Math.min(bytes, from + PART_BYTES)));
+                        Keys.dataContinuation(path, part),
+                        data.orElseThrow().slice(from, Math.min(bytes, from + PART_BYTES)));
             } else {
-                draft.delete(Keys.moreData(path, part));
+                draft.delete(Keys.dataContinuation(path, part));
             }
         }
     }

@@ -55,17 +55,17 @@ public final class TreeBuilder {
      * @param metadata the node's Stat and ACL; its data fields are ignored
      */
     public void add(String path, Node metadata, Optional<Bytes> data) {
-        Draft draft = new Draft(EMPTY_STATE);
+        StateBuffer draft = new StateBuffer(EMPTY_STATE);
         Node node = metadata.withData(metadata.mzxid(), metadata.mtime(), metadata.version(), data);
         new Tree(draft).insert(path, node, data);
-        draft.keep().forEach(change -> change.value().ifPresent(value -> entries.accept(change.key(), value)));
+        draft.commit().forEach(change -> change.value().ifPresent(value -> entries.accept(change.key(), value)));
     }
 
     /** Completes the state. The first write of the new cluster gets the zxid {@code lastZxid + 1}. */
     public void finish(long lastZxid) {
         TreeCounters counters = new TreeCounters();
         counters.zxid = lastZxid;
-        counters.oldest = lastZxid + 1;
+        counters.oldestZxid = lastZxid + 1;
         entries.accept(Keys.COUNTERS, counters.encode());
     }
 }

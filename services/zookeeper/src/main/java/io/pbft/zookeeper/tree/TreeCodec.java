@@ -121,8 +121,8 @@ public final class TreeCodec {
         WireWriter out = new WireWriter();
         out.i64(event.zxid());
         out.i64(event.timeMillis());
-        out.i64(event.speaker());
-        out.i64(event.number());
+        out.i64(event.frontEndId());
+        out.i64(event.writeId());
         out.i64(event.session());
         out.i64(event.opcode());
         out.i64(event.error());
@@ -154,7 +154,7 @@ public final class TreeCodec {
                 number(in),
                 outcomes(in),
                 changes(in));
-        in.end();
+        in.requireEnd();
         return event;
     }
 
@@ -198,7 +198,7 @@ public final class TreeCodec {
         varint(out, node.ctime());
         varint(out, node.mtime() - node.ctime());
         varint(out, node.version());
-        varint(out, node.creations());
+        varint(out, node.childrenCreated());
         varint(out, node.aversion());
         varint(out, node.owner());
         varint(out, node.children());
@@ -255,8 +255,8 @@ public final class TreeCodec {
     static Bytes encode(SessionRecord session) {
         WireWriter out = new WireWriter();
         out.u32(session.client());
-        out.i64(session.speaker());
-        out.u32(session.turn());
+        out.i64(session.frontEndId());
+        out.u32(session.generation());
         out.u32(session.timeoutMillis());
         out.bytes(session.key());
         return out.toBytes();

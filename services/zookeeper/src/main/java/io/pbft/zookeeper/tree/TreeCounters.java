@@ -8,18 +8,18 @@ import io.pbft.replica.frontend.SessionClock;
 /** The tree's global counters, which are stored in one state entry. Not thread-safe. */
 final class TreeCounters {
     /** The first write gets the same zxid as in the first epoch of a ZooKeeper ensemble. */
-    private static final long ZXID_BEFORE = 1L << 32;
+    private static final long INITIAL_ZXID = 1L << 32;
 
     /** The zxid of the last write. */
-    long zxid = ZXID_BEFORE;
+    long zxid = INITIAL_ZXID;
 
     SessionClock.Counters clock = new SessionClock.Counters();
 
     /** The key at which the next scan for expired container and TTL nodes starts. */
-    Bytes expiring = Bytes.EMPTY;
+    Bytes expiryScanKey = Bytes.EMPTY;
 
     /** The zxid of the oldest event in the log. */
-    long oldest = ZXID_BEFORE + 1;
+    long oldestZxid = INITIAL_ZXID + 1;
 
     long logBytes;
 
@@ -31,8 +31,8 @@ final class TreeCounters {
         TreeCounters counters = new TreeCounters();
         counters.zxid = in.i64("zxid");
         counters.clock = SessionClock.Counters.read(in);
-        counters.expiring = in.bytes("fading", TreeCodec.KEY_BYTES_MAX);
-        counters.oldest = in.i64("oldest");
+        counters.expiryScanKey = in.bytes("fading", TreeCodec.KEY_BYTES_MAX);
+        counters.oldestZxid = in.i64("oldest");
         counters.logBytes = in.i64("log");
         counters.blockBytes = in.i64("block");
         return counters;
@@ -42,8 +42,8 @@ final class TreeCounters {
         WireWriter out = new WireWriter();
         out.i64(zxid);
         clock.write(out);
-        out.bytes(expiring);
-        out.i64(oldest);
+        out.bytes(expiryScanKey);
+        out.i64(oldestZxid);
         out.i64(logBytes);
         out.i64(blockBytes);
         return out.toBytes();

@@ -43,7 +43,7 @@ public final class TreeLog {
             gathered.bytes(event);
         }
         write(state, counters, block(zxid), gathered.toBytes());
-        while (counters.logBytes > BYTES_MAX && block(counters.oldest) < block(zxid)) {
+        while (counters.logBytes > BYTES_MAX && block(counters.oldestZxid) < block(zxid)) {
             deleteOldest(state, counters);
         }
     }
@@ -63,7 +63,7 @@ public final class TreeLog {
     }
 
     private static void deleteOldest(State state, TreeCounters counters) {
-        long block = block(counters.oldest);
+        long block = block(counters.oldestZxid);
         int part = 0;
         Optional<Bytes> content = state.get(Keys.log(block, part));
         while (content.isPresent()) {
@@ -72,6 +72,6 @@ public final class TreeLog {
             part++;
             content = state.get(Keys.log(block, part));
         }
-        counters.oldest = (block + 1) * BLOCK_ZXIDS;
+        counters.oldestZxid = (block + 1) * BLOCK_ZXIDS;
     }
 }

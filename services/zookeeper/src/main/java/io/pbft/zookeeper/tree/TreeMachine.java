@@ -57,23 +57,23 @@ public final class TreeMachine implements StateMachine {
     private Bytes execute(Operation operation, State state) {
         TreeRequest request = request(operation);
         if (request instanceof TreeRequest.Writes writes) {
-            Run run = new Run(operation, state);
+            OperationExecution run = new OperationExecution(operation, state);
             writes.writes().forEach(write -> run.write(write, writes.speaker()));
             return run.end(state, writes.speaker());
         }
         if (request instanceof TreeRequest.Part part) {
-            Run run = new Run(operation, state);
+            OperationExecution run = new OperationExecution(operation, state);
             run.upload(part.speaker()).add(part.part(), part.content());
             return run.end(state, part.speaker());
         }
         if (request instanceof TreeRequest.Whole whole) {
-            Run run = new Run(operation, state);
-            run.write(uploaded(run.upload(whole.speaker()).end(whole.parts())), whole.speaker());
+            OperationExecution run = new OperationExecution(operation, state);
+            run.write(uploaded(run.upload(whole.speaker()).assemble(whole.parts())), whole.speaker());
             return run.end(state, whole.speaker());
         }
         if (request instanceof TreeRequest.Beat beat) {
-            Run run = new Run(operation, state);
-            run.beat(beat, expiresNodesOnceAMinute);
+            OperationExecution run = new OperationExecution(operation, state);
+            run.heartbeat(beat, expiresNodesOnceAMinute);
             return run.end(state, beat.speaker());
         }
         return read(request, state);
@@ -99,7 +99,7 @@ public final class TreeMachine implements StateMachine {
         }
         WireReader in = new WireReader(whole);
         TreeRequest.SessionWrite write = TreeCodec.sessionWrite(in);
-        in.end();
+        in.requireEnd();
         return write;
     }
 
@@ -126,40 +126,40 @@ public final class TreeMachine implements StateMachine {
                 boolean end = prefix.isEmpty() && entry.key().startsWith(Keys.LOG);
                 capacity -= TreeResult.Page.sizeOf(entry);
                 if (end || capacity < 0) {
-                    return new TreeResult.Page(counters.zxid, counters.oldest, !end, page).encode();
+                    return new TreeResult.Page(counters.zxid, counters.oldestZxid, !end, page).encode();
                 }
                 page.add(entry);
             }
             if (chunk.size() < 16) {
-                return new TreeResult.Page(counters.zxid, counters.oldest, false, page).encode();
+                return new TreeResult.Page(counters.zxid, counters.oldestZxid, false, page).encode();
             }
-            next = Draft.successor(chunk.get(chunk.size() - 1).key());
+            next = StateBuffer.successor(chunk.get(chunk.size() - 1).key());
         }
     }
 
     /** The execution of one ordered operation. */
-    private static final class Run {
+    private static final class OperationExecution {
         private final Operation operation;
         private final long availableBytes;
-        private final Draft draft;
+        private final StateBuffer draft;
         private final TreeCounters counters;
         private final Tree tree;
         private final SessionClock clock;
         private final Sessions sessions;
         private final List<Bytes> events = new ArrayList<>();
 
-        Run(Operation operation, State state) {
+        OperationExecution(Operation operation, State state) {
             this.operation = operation;
             this.availableBytes = state.sizeLimit().availableBytes();
-            this.draft = new Draft(state, availableBytes != Long.MAX_VALUE);
+            this.draft = new StateBuffer(state, availableBytes != Long.MAX_VALUE);
             this.tree = new Tree(draft);
             Optional<Bytes> counted = draft.get(Keys.COUNTERS);
             this.counters = counted.map(TreeCounters::decode).orElseGet(TreeCounters::new);
             if (counted.isEmpty()) {
                 tree.createBuiltInNodes();
-                draft.keep();
+                draft.commit();
             }
-            this.clock = new SessionClock(draft, Keys.SPEAKERS, counters.clock);
+            this.clock = new SessionClock(draft, Keys.FRONT_ENDS, counters.clock);
             this.sessions = new Sessions(draft, clock, tree);
         }
 
@@ -171,8 +171,8 @@ public final class TreeMachine implements StateMachine {
         }
 
         void write(TreeRequest.SessionWrite write, long speaker) {
-            draft.keep();
-            Tree.Now now = next();
+            draft.commit();
+            Tree.WriteStamp now = next();
             long session = write.session();
             int error = Errors.OK;
             List<WriteOutcome> outcomes = List.of();
@@ -186,13 +186,13 @@ public final class TreeMachine implements StateMachine {
                     outcomes = run(write, now);
                 }
             } catch (TreeError e) {
-                draft.undo();
+                draft.rollback();
                 error = e.code();
             }
             emit(now, speaker, write.number(), session, write.write().opcode(), error, outcomes);
         }
 
-        private List<WriteOutcome> run(TreeRequest.SessionWrite write, Tree.Now now) {
+        private List<WriteOutcome> run(TreeRequest.SessionWrite write, Tree.WriteStamp now) {
             Caller caller = new Caller(write.ids(), operation.client());
             if (write.write() instanceof Write.CloseSession) {
                 return sessions.end(write.session(), now);
@@ -205,10 +205,10 @@ public final class TreeMachine implements StateMachine {
         }
 
         /** Executes a write to a node, which fails if it grows the state beyond the size limit. */
-        private WriteOutcome change(Write write, Caller caller, long session, Tree.Now now) {
-            long before = draft.growth();
+        private WriteOutcome change(Write write, Caller caller, long session, Tree.WriteStamp now) {
+            long before = draft.growthBytes();
             WriteOutcome outcome = tree.run(write, caller, session, now);
-            if (draft.growth() > Math.max(before, availableBytes)) {
+            if (draft.growthBytes() > Math.max(before, availableBytes)) {
                 throw new TreeError(Errors.QUOTA_EXCEEDED);
             }
             return outcome;
@@ -218,13 +218,13 @@ public final class TreeMachine implements StateMachine {
          * Executes a multi atomically. If a part fails, the earlier parts report OK and the later parts report
          * RuntimeInconsistency, as in ZooKeeper.
          */
-        private List<WriteOutcome> multi(List<Write> parts, Caller caller, long session, Tree.Now now) {
+        private List<WriteOutcome> multi(List<Write> parts, Caller caller, long session, Tree.WriteStamp now) {
             List<WriteOutcome> outcomes = new ArrayList<>(parts.size());
             for (Write part : parts) {
                 try {
                     outcomes.add(change(part, caller, session, now));
                 } catch (TreeError e) {
-                    draft.undo();
+                    draft.rollback();
                     int failed = outcomes.size();
                     outcomes.replaceAll(done -> WriteOutcome.failed(Errors.OK));
                     outcomes.add(WriteOutcome.failed(e.code()));
@@ -238,35 +238,35 @@ public final class TreeMachine implements StateMachine {
         }
 
         /** Advances the session clock, and then deletes expired sessions, containers and TTL nodes. */
-        void beat(TreeRequest.Beat beat, boolean onceAMinute) {
+        void heartbeat(TreeRequest.Beat beat, boolean onceAMinute) {
             long minuteBefore = counters.clock.millis() / EXPIRY_INTERVAL_MILLIS;
-            clock.beat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
+            clock.heartbeat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
             for (long session : sessions.expired(EXPIRED_SESSIONS_MAX)) {
-                Tree.Now now = next();
+                Tree.WriteStamp now = next();
                 emit(now, 0, 0, session, Write.CLOSE_SESSION, Errors.OK, sessions.end(session, now));
             }
             // A check of all nodes starts with each minute of the clock, and may need several heartbeats.
-            boolean inProgress = !counters.expiring.isEmpty();
+            boolean inProgress = !counters.expiryScanKey.isEmpty();
             if (!onceAMinute || inProgress || counters.clock.millis() / EXPIRY_INTERVAL_MILLIS > minuteBefore) {
                 expireNodes();
             }
-            draft.keep();
+            draft.commit();
         }
 
         private void expireNodes() {
-            for (String path : tree.due(counters, operation.timeMillis(), EXPIRY_CHECKS_MAX)) {
-                Tree.Now now = next();
+            for (String path : tree.findExpiredNodes(counters, operation.timeMillis(), EXPIRY_CHECKS_MAX)) {
+                Tree.WriteStamp now = next();
                 emit(now, 0, 0, 0, Write.DELETE, Errors.OK, List.of(tree.remove(path, tree.node(path), now)));
             }
         }
 
-        private Tree.Now next() {
+        private Tree.WriteStamp next() {
             counters.zxid++;
-            return new Tree.Now(counters.zxid, operation.timeMillis());
+            return new Tree.WriteStamp(counters.zxid, operation.timeMillis());
         }
 
         private void emit(
-                Tree.Now now,
+                Tree.WriteStamp now,
                 long speaker,
                 long number,
                 long session,
@@ -282,20 +282,20 @@ public final class TreeMachine implements StateMachine {
                     opcode,
                     error,
                     outcomes,
-                    draft.keep().stream()
+                    draft.commit().stream()
                             .filter(change -> Keys.isMirrored(change.key()))
                             .toList())));
         }
 
         Bytes end(State state, long speaker) {
-            draft.keep();
+            draft.commit();
             draft.writeTo(state);
             TreeLog.append(state, counters, events);
             state.put(Keys.COUNTERS, counters.encode());
             if (!events.isEmpty()) {
-                state.emit(Notice.KEY, new Notice(speaker, counters.zxid).encode());
+                state.emit(ChangeNotice.KEY, new ChangeNotice(speaker, counters.zxid).encode());
             }
-            return TreeResult.Written.encode(counters.zxid, counters.clock.speakers(), events);
+            return TreeResult.WriteResult.encode(counters.zxid, counters.clock.frontEndCount(), events);
         }
     }
 }

@@ -28,22 +28,22 @@ public sealed interface TreeRequest {
 
     int WRITES_MAX = 1_000;
 
-    /** Executes writes in the given order. The result is a {@link TreeResult.Written}. */
+    /** Executes writes in the given order. The result is a {@link TreeResult.WriteResult}. */
     record Writes(long speaker, List<SessionWrite> writes) implements TreeRequest {}
 
     /**
      * Uploads one part of a large write. A front end uploads one write at a time. The result is a {@link
-     * TreeResult.Written}.
+     * TreeResult.WriteResult}.
      *
      * @param part the index of the part, starting at 0
      */
     record Part(long speaker, int part, Bytes content) implements TreeRequest {}
 
-    /** Executes the write whose parts have been uploaded. The result is a {@link TreeResult.Written}. */
+    /** Executes the write whose parts have been uploaded. The result is a {@link TreeResult.WriteResult}. */
     record Whole(long speaker, int parts) implements TreeRequest {}
 
     /**
-     * A heartbeat, which keeps all sessions of a front end alive. The result is a {@link TreeResult.Written}.
+     * A heartbeat, which keeps all sessions of a front end alive. The result is a {@link TreeResult.WriteResult}.
      *
      * @param clockMillis the front end's monotonic clock, which has an arbitrary origin
      */
@@ -126,7 +126,7 @@ public sealed interface TreeRequest {
                 new Part(in.i64("speaker"), in.u32("part", Upload.PARTS_MAX - 1), in.bytes("content", WRITE_BYTES_MAX));
             default -> new Whole(in.i64("speaker"), in.u32("parts", Upload.PARTS_MAX));
         };
-        in.end();
+        in.requireEnd();
         return request;
     }
 

@@ -17,10 +17,10 @@ public sealed interface TreeResult {
      * The result of an ordered request.
      *
      * @param zxid the zxid of the last write after the request was executed
-     * @param speakers the number of front ends with a recent heartbeat
+     * @param frontEndCount the number of front ends with a recent heartbeat
      * @param events the request's events in order, or none if they exceed {@link #EVENTS_BYTES_MAX}
      */
-    record Written(long zxid, int speakers, List<TreeEvent> events) implements TreeResult {
+    record WriteResult(long zxid, int frontEndCount, List<TreeEvent> events) implements TreeResult {
         static Bytes encode(long zxid, int speakers, List<Bytes> events) {
             WireWriter out = new WireWriter();
             out.i64(zxid);
@@ -34,7 +34,7 @@ public sealed interface TreeResult {
             return out.toBytes();
         }
 
-        public static Written decode(Bytes result) {
+        public static WriteResult decode(Bytes result) {
             WireReader in = new WireReader(result);
             long zxid = in.i64("zxid");
             int speakers = in.u32("speakers", Integer.MAX_VALUE);
@@ -43,8 +43,8 @@ public sealed interface TreeResult {
             for (int i = 0; i < count; i++) {
                 events.add(TreeCodec.event(in.bytes("event", EVENTS_BYTES_MAX)));
             }
-            in.end();
-            return new Written(zxid, speakers, events);
+            in.requireEnd();
+            return new WriteResult(zxid, speakers, events);
         }
     }
 
@@ -52,10 +52,10 @@ public sealed interface TreeResult {
      * A range of state entries, sorted by key.
      *
      * @param zxid the zxid of the last write when the page was read
-     * @param oldest the zxid of the oldest event in the log
+     * @param oldestZxid the zxid of the oldest event in the log
      * @param more whether further entries follow
      */
-    record Page(long zxid, long oldest, boolean more, List<StateView.Entry> entries) implements TreeResult {
+    record Page(long zxid, long oldestZxid, boolean more, List<StateView.Entry> entries) implements TreeResult {
         /** The space for entries, which leaves a margin for the other fields. */
         static final int BYTES_MAX = Limits.RESULT_BYTES_MAX - 64;
 
@@ -66,7 +66,7 @@ public sealed interface TreeResult {
         Bytes encode() {
             WireWriter out = new WireWriter();
             out.i64(zxid);
-            out.i64(oldest);
+            out.i64(oldestZxid);
             out.bool(more);
             out.u32(entries.size());
             for (StateView.Entry entry : entries) {
@@ -87,7 +87,7 @@ public sealed interface TreeResult {
                 entries.add(new StateView.Entry(
                         in.bytes("key", Limits.KEY_BYTES_MAX), in.bytes("value", Limits.VALUE_BYTES_MAX)));
             }
-            in.end();
+            in.requireEnd();
             return new Page(zxid, oldest, more, entries);
         }
     }

@@ -17,7 +17,7 @@ public record WriteOutcome(int opcode, int error, String path, Optional<Node> no
         return new WriteOutcome(Write.ERROR, error, "", Optional.empty());
     }
 
-    public boolean isDone(int expectedOpcode) {
+    public boolean isSuccess(int expectedOpcode) {
         return error == Errors.OK && opcode == expectedOpcode;
     }
 }

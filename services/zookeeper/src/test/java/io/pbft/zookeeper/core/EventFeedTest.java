@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.zookeeper.tree.Acl;
+import io.pbft.zookeeper.tree.ChangeNotice;
 import io.pbft.zookeeper.tree.Id;
-import io.pbft.zookeeper.tree.Notice;
 import io.pbft.zookeeper.tree.TreeDriver;
 import io.pbft.zookeeper.tree.Write;
 import java.nio.ByteBuffer;
@@ -50,29 +50,29 @@ class EventFeedTest {
         }
 
         @Override
-        public void order(long requestId, Bytes operation) {
+        public void submit(long requestId, Bytes operation) {
             tree.timeMillis = now;
             Bytes result = tree.apply(0, operation);
-            answers.add(() -> frontEnd.answered(requestId, result, now));
+            answers.add(() -> frontEnd.onResponse(requestId, result, now));
         }
 
         @Override
         public void read(long requestId, Bytes operation, boolean upToDate) {
             reads++;
-            answers.add(() -> frontEnd.answered(requestId, tree.query(0, operation), now));
+            answers.add(() -> frontEnd.onResponse(requestId, tree.query(0, operation), now));
         }
 
         @Override
-        public void note(String message) {
+        public void log(String message) {
             // No test inspects the log.
         }
     }
 
     private void settle() {
-        frontEnd.settle(now);
+        frontEnd.processPending(now);
         while (!answers.isEmpty()) {
             answers.remove().run();
-            frontEnd.settle(now);
+            frontEnd.processPending(now);
         }
     }
 
@@ -83,7 +83,7 @@ class EventFeedTest {
         }
     }
 
-    private Notice writeAtOtherFrontEnd() {
+    private ChangeNotice writeAtOtherFrontEnd() {
         tree.open(OTHER, 40_000);
         return tree.notice.orElseThrow();
     }
@@ -101,8 +101,8 @@ class EventFeedTest {
         begin(true);
         advance(10);
         assertThat(reads).isZero();
-        Notice notice = writeAtOtherFrontEnd();
-        frontEnd.changed(notice);
+        ChangeNotice notice = writeAtOtherFrontEnd();
+        frontEnd.onTreeChanged(notice);
         settle();
         assertThat(reads).isOne();
         assertThat(frontEnd.position()).isEqualTo(notice.zxid());
@@ -111,7 +111,7 @@ class EventFeedTest {
     @Test
     void nextHeartbeatRecoversMissedNotification() {
         begin(true);
-        Notice notice = writeAtOtherFrontEnd();
+        ChangeNotice notice = writeAtOtherFrontEnd();
         advance(2);
         assertThat(frontEnd.position()).isEqualTo(notice.zxid());
     }
@@ -119,7 +119,7 @@ class EventFeedTest {
     @Test
     void pollsIfNotificationsAreUnavailable() {
         begin(false);
-        Notice notice = writeAtOtherFrontEnd();
+        ChangeNotice notice = writeAtOtherFrontEnd();
         advance(1);
         assertThat(reads).isGreaterThan(10);
         assertThat(frontEnd.position()).isEqualTo(notice.zxid());
@@ -136,7 +136,7 @@ class EventFeedTest {
                     for (int i = 0; i < 20; i++) {
                         Write create = new Write.Create(Write.CREATE, "/n" + i, data, acl, 0, -1);
                         tree.write(0, OTHER, session, 1, List.of(), create);
-                        frontEnd.changed(tree.notice.orElseThrow());
+                        frontEnd.onTreeChanged(tree.notice.orElseThrow());
                         settle();
                     }
                 })

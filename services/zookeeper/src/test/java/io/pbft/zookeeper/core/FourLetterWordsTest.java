@@ -73,7 +73,7 @@ class FourLetterWordsTest {
 
     @Test
     void mntrCountersSurviveDisconnects() {
-        driver.frontEnd.disconnected(sessionWithOneWrite(), driver.now);
+        driver.frontEnd.onDisconnected(sessionWithOneWrite(), driver.now);
         int content = "/ /zookeeper /zookeeper/config /zookeeper/quota /lock abc"
                 .replace(" ", "")
                 .length();

@@ -36,7 +36,7 @@ final class FrontEndDriver implements Effects {
     long connect(String address) {
         long connection = frames.size() + 1L;
         frames.put(connection, new ArrayDeque<>());
-        frontEnd.connected(connection, address, 50_000 + (int) connection, now);
+        frontEnd.onConnected(connection, address, 50_000 + (int) connection, now);
         return connection;
     }
 
@@ -58,7 +58,7 @@ final class FrontEndDriver implements Effects {
     }
 
     void deliver(long connection, JuteWriter request) {
-        frontEnd.received(connection, withoutLength(request.frame()), now);
+        frontEnd.onFrame(connection, withoutLength(request.frame()), now);
     }
 
     Reply call(long connection, JuteWriter request) {
@@ -77,7 +77,8 @@ final class FrontEndDriver implements Effects {
     }
 
     String word(String word) {
-        return frontEnd.word(word, new ProcessInfo(PORT, WALL_CLOCK_OFFSET + now, 5_000, () -> 33, 1_024), now);
+        return frontEnd.fourLetterResponse(
+                word, new ProcessInfo(PORT, WALL_CLOCK_OFFSET + now, 5_000, () -> 33, 1_024), now);
     }
 
     void advance(int millis) {
@@ -91,7 +92,7 @@ final class FrontEndDriver implements Effects {
     /** Executes all pending operations that are not delayed. */
     void settle() {
         while (true) {
-            frontEnd.settle(now);
+            frontEnd.processPending(now);
             if (!delayWrites && !writes.isEmpty()) {
                 writes.remove().run();
             } else if (!delayReads && !reads.isEmpty()) {
@@ -124,20 +125,20 @@ final class FrontEndDriver implements Effects {
     }
 
     @Override
-    public void order(long requestId, Bytes operation) {
+    public void submit(long requestId, Bytes operation) {
         writes.add(() -> {
             tree.timeMillis = now;
-            frontEnd.answered(requestId, tree.apply(0, operation), now);
+            frontEnd.onResponse(requestId, tree.apply(0, operation), now);
         });
     }
 
     @Override
     public void read(long requestId, Bytes operation, boolean upToDate) {
-        reads.add(() -> frontEnd.answered(requestId, tree.query(0, operation), now));
+        reads.add(() -> frontEnd.onResponse(requestId, tree.query(0, operation), now));
     }
 
     @Override
-    public void note(String message) {
+    public void log(String message) {
         // No test inspects the log.
     }
 }

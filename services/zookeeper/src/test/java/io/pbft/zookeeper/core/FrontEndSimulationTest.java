@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import org.junit.jupiter.api.Test;
 
 /** Checks the ordering and session guarantees under random faults. */
@@ -44,7 +44,7 @@ class FrontEndSimulationTest {
     }
 
     private static void locksHold(Simulation simulation, String as) {
-        Mirror tree = simulation.tree.load();
+        TreeMirror tree = simulation.tree.load();
         for (SimulatedClient zkClient : simulation.clients) {
             if (zkClient.assumesItHoldsLock()) {
                 assertThat(tree.find(zkClient.lock()))

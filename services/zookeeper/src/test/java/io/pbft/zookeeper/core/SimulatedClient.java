@@ -3,7 +3,7 @@ package io.pbft.zookeeper.core;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.core.Simulation.Wire;
+import io.pbft.zookeeper.core.Simulation.SimulatedConnection;
 import io.pbft.zookeeper.jute.JuteReader;
 import io.pbft.zookeeper.jute.JuteWriter;
 import java.util.ArrayDeque;
@@ -29,7 +29,7 @@ final class SimulatedClient {
     private final ArrayDeque<Outstanding> open = new ArrayDeque<>();
 
     @Nullable
-    Wire wire;
+    SimulatedConnection wire;
 
     private long session;
     private Bytes password = ConnectRequest.noPassword();
@@ -69,7 +69,7 @@ final class SimulatedClient {
 
     private void step() {
         if (wire != null && simulation.now - lastReplyAt > timeoutMillis * 2L / 3) {
-            Wire silent = wire;
+            SimulatedConnection silent = wire;
             lost(silent);
             silent.cut();
         }
@@ -208,7 +208,7 @@ final class SimulatedClient {
         connected = true;
     }
 
-    void lost(Wire broken) {
+    void lost(SimulatedConnection broken) {
         if (wire == broken) {
             wire = null;
             connected = false;

@@ -1,7 +1,7 @@
 package io.pbft.zookeeper.core;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.tree.Notice;
+import io.pbft.zookeeper.tree.ChangeNotice;
 import io.pbft.zookeeper.tree.TreeDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -82,7 +82,7 @@ final class Simulation {
         private long reachableAt;
 
         /** The open connections by ID. */
-        private final TreeMap<Long, Wire> wires = new TreeMap<>();
+        private final TreeMap<Long, SimulatedConnection> wires = new TreeMap<>();
 
         Host(int client) {
             this.client = client;
@@ -93,13 +93,13 @@ final class Simulation {
         /**
          * Delivers a change notification. Half of the simulations have no notifications, so that polling is tested too.
          */
-        private void deliverNotice(long mine, Notice notice) {
+        private void deliverNotice(long mine, ChangeNotice notice) {
             long wait = Math.max(reachableAt, awakeAt) - now;
             if (wait > 0) {
                 after(wait, () -> deliverNotice(mine, notice));
             } else if (run == mine) {
-                frontEnd.changed(notice);
-                frontEnd.settle(now);
+                frontEnd.onTreeChanged(notice);
+                frontEnd.processPending(now);
             }
         }
 
@@ -117,7 +117,7 @@ final class Simulation {
                     new Effects() {
                         @Override
                         public void send(long connection, ByteBuffer frame) {
-                            Wire wire = wires.get(connection);
+                            SimulatedConnection wire = wires.get(connection);
                             if (wire != null) {
                                 wire.toClient(frame);
                             }
@@ -125,7 +125,7 @@ final class Simulation {
 
                         @Override
                         public void close(long connection) {
-                            Wire wire = wires.get(connection);
+                            SimulatedConnection wire = wires.get(connection);
                             if (wire != null) {
                                 wire.cut();
                             }
@@ -137,17 +137,17 @@ final class Simulation {
                         }
 
                         @Override
-                        public void order(long requestId, Bytes operation) {
-                            submit(mine, requestId, () -> apply(client, operation));
+                        public void submit(long requestId, Bytes operation) {
+                            Host.this.submit(mine, requestId, () -> apply(client, operation));
                         }
 
                         @Override
                         public void read(long requestId, Bytes operation, boolean upToDate) {
-                            submit(mine, requestId, () -> tree.query(client, operation));
+                            Host.this.submit(mine, requestId, () -> tree.query(client, operation));
                         }
 
                         @Override
-                        public void note(String message) {
+                        public void log(String message) {
                             // No test inspects the log.
                         }
                     });
@@ -175,21 +175,21 @@ final class Simulation {
             if (wait > 0) {
                 after(wait, () -> answer(mine, requestId, result));
             } else if (run == mine) {
-                frontEnd.answered(requestId, result, now);
-                frontEnd.settle(now);
+                frontEnd.onResponse(requestId, result, now);
+                frontEnd.processPending(now);
             }
         }
 
         private void tick() {
             if (now >= awakeAt) {
                 frontEnd.tick(now);
-                frontEnd.settle(now);
+                frontEnd.processPending(now);
             }
             after(TICK_MILLIS, this::tick);
         }
 
         void crash() {
-            List.copyOf(wires.values()).forEach(Wire::cut);
+            List.copyOf(wires.values()).forEach(SimulatedConnection::cut);
             wires.clear();
             frontEnd = begin();
         }
@@ -202,16 +202,16 @@ final class Simulation {
             reachableAt = now + millis;
         }
 
-        Wire connect(SimulatedClient zkClient) {
-            Wire wire = new Wire(this, zkClient, ++connections);
+        SimulatedConnection connect(SimulatedClient zkClient) {
+            SimulatedConnection wire = new SimulatedConnection(this, zkClient, ++connections);
             wires.put(wire.number, wire);
-            frontEnd.connected(wire.number, "127.0.0.1", 50_000, now);
+            frontEnd.onConnected(wire.number, "127.0.0.1", 50_000, now);
             return wire;
         }
     }
 
     /** A client connection, which delays frames but preserves their order. */
-    final class Wire {
+    final class SimulatedConnection {
         private final Host host;
         private final SimulatedClient zkClient;
         private final long number;
@@ -220,7 +220,7 @@ final class Simulation {
         private long hostFreeAt;
         private boolean open = true;
 
-        Wire(Host host, SimulatedClient zkClient, long number) {
+        SimulatedConnection(Host host, SimulatedClient zkClient, long number) {
             this.host = host;
             this.zkClient = zkClient;
             this.number = number;
@@ -253,8 +253,8 @@ final class Simulation {
             if (host.awakeAt > now) {
                 after(host.awakeAt - now, () -> arrive(content));
             } else if (open && host.run == run) {
-                host.frontEnd.received(number, content, now);
-                host.frontEnd.settle(now);
+                host.frontEnd.onFrame(number, content, now);
+                host.frontEnd.processPending(now);
             }
         }
 
@@ -266,7 +266,7 @@ final class Simulation {
                 after(0, () -> {
                     if (host.run == run) {
                         host.wires.remove(number);
-                        host.frontEnd.disconnected(number, now);
+                        host.frontEnd.onDisconnected(number, now);
                     }
                 });
             }

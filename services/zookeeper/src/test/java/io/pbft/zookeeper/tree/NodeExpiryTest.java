@@ -19,8 +19,8 @@ class NodeExpiryTest {
 
     private void start(TreeMachine machine) {
         tree = new TreeDriver(machine);
-        tree.beat(TreeDriver.SPEAKER, tree.timeMillis);
-        session = tree.open(TreeDriver.SPEAKER, 4_000);
+        tree.beat(TreeDriver.FRONT_END_ID, tree.timeMillis);
+        session = tree.open(TreeDriver.FRONT_END_ID, 4_000);
     }
 
     private void write(Write write) {
@@ -43,7 +43,7 @@ class NodeExpiryTest {
             second++;
             tree.timeMillis += 1_000;
             for (TreeEvent event :
-                    tree.beat(TreeDriver.SPEAKER, tree.timeMillis).events()) {
+                    tree.beat(TreeDriver.FRONT_END_ID, tree.timeMillis).events()) {
                 deleted.add(event.outcomes().get(0).path() + " at " + second);
             }
         }

@@ -24,7 +24,7 @@ class SessionsTest {
     private void beatBoth(int seconds) {
         for (int i = 0; i < seconds; i++) {
             tree.timeMillis += 1_000;
-            tree.beat(TreeDriver.SPEAKER, tree.timeMillis);
+            tree.beat(TreeDriver.FRONT_END_ID, tree.timeMillis);
             tree.beat(OTHER, tree.timeMillis);
         }
     }
@@ -36,7 +36,7 @@ class SessionsTest {
     @Test
     void sessionAndEphemeralsExpireAfterHeartbeatsStop() {
         beatBoth(3);
-        long session = tree.open(TreeDriver.SPEAKER, 4_000);
+        long session = tree.open(TreeDriver.FRONT_END_ID, 4_000);
         tree.write(session, LOCK);
         beatBoth(20);
         assertThat(isLocked()).isTrue();
@@ -53,7 +53,7 @@ class SessionsTest {
     void heartbeatReadsOnlyTheSessionsThatItExpires() {
         beatBoth(3);
         for (int i = 0; i < 500; i++) {
-            tree.open(TreeDriver.SPEAKER, i < 50 ? 10_000 : 20_000);
+            tree.open(TreeDriver.FRONT_END_ID, i < 50 ? 10_000 : 20_000);
         }
         List<Integer> expirations = new ArrayList<>();
         for (int second = 0; second < 30; second++) {
@@ -71,7 +71,7 @@ class SessionsTest {
     @Test
     void outageDoesNotExpireSessions() {
         beatBoth(3);
-        tree.write(tree.open(TreeDriver.SPEAKER, 4_000), LOCK);
+        tree.write(tree.open(TreeDriver.FRONT_END_ID, 4_000), LOCK);
         tree.timeMillis += 3_600_000;
         tree.beat(OTHER, tree.timeMillis);
         tree.beat(OTHER, tree.timeMillis);
@@ -81,7 +81,7 @@ class SessionsTest {
     @Test
     void singleFastClockCannotExpireSessions() {
         beatBoth(3);
-        tree.write(tree.open(TreeDriver.SPEAKER, 4_000), LOCK);
+        tree.write(tree.open(TreeDriver.FRONT_END_ID, 4_000), LOCK);
         long own = tree.timeMillis;
         for (int i = 0; i < 100; i++) {
             tree.timeMillis += 1_000;
@@ -99,9 +99,9 @@ class SessionsTest {
     void rejectsWritesFromOtherClientsAndFrontEnds() {
         beatBoth(1);
         tree.beat(1, 9, 0);
-        long session = tree.open(TreeDriver.SPEAKER, 4_000);
+        long session = tree.open(TreeDriver.FRONT_END_ID, 4_000);
         assertThat(tree.write(1, 9, session, 1, List.of(), LOCK).error()).isEqualTo(Errors.SESSION_MOVED);
-        assertThat(tree.write(1, TreeDriver.SPEAKER, session, 1, List.of(), LOCK)
+        assertThat(tree.write(1, TreeDriver.FRONT_END_ID, session, 1, List.of(), LOCK)
                         .error())
                 .isEqualTo(Errors.SESSION_MOVED);
         assertThat(tree.write(0, OTHER, session, 1, List.of(), LOCK).error()).isEqualTo(Errors.SESSION_MOVED);
@@ -114,7 +114,7 @@ class SessionsTest {
         tree.beat(1, 9, 0);
         Signer key = Sessions.key(Bytes.utf8("the password......"));
         Bytes shown = key.publicKey().encoded();
-        long session = tree.write(0, TreeDriver.SPEAKER, 0, 0, List.of(), new Write.OpenSession(4_000, shown))
+        long session = tree.write(0, TreeDriver.FRONT_END_ID, 0, 0, List.of(), new Write.OpenSession(4_000, shown))
                 .session();
         Write forAnother = new Write.MoveSession(4_000, shown, key.sign(Sessions.proofOf(session, 2)));
         assertThat(tree.write(1, 9, session, 0, List.of(), forAnother).error()).isEqualTo(Errors.SESSION_EXPIRED);
@@ -132,14 +132,14 @@ class SessionsTest {
         beatBoth(1);
         Signer key = Sessions.key(Bytes.utf8("the password......"));
         Bytes shown = key.publicKey().encoded();
-        long session = tree.write(0, TreeDriver.SPEAKER, 0, 0, List.of(), new Write.OpenSession(4_000, shown))
+        long session = tree.write(0, TreeDriver.FRONT_END_ID, 0, 0, List.of(), new Write.OpenSession(4_000, shown))
                 .session();
         Write again = new Write.MoveSession(4_000, shown, key.sign(Sessions.proofOf(session, 0)));
-        assertThat(tree.write(0, TreeDriver.SPEAKER, session, 0, List.of(), again)
+        assertThat(tree.write(0, TreeDriver.FRONT_END_ID, session, 0, List.of(), again)
                         .error())
                 .isEqualTo(Errors.OK);
         assertThat(tree.write(session, LOCK).error()).isEqualTo(Errors.SESSION_MOVED);
-        assertThat(tree.write(0, TreeDriver.SPEAKER, session, 2, List.of(), LOCK)
+        assertThat(tree.write(0, TreeDriver.FRONT_END_ID, session, 2, List.of(), LOCK)
                         .error())
                 .isEqualTo(Errors.OK);
     }

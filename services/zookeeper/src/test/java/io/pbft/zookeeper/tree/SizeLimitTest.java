@@ -48,11 +48,11 @@ class SizeLimitTest {
 
     @Test
     void onlyWritesThatGrowTheTreeFailAboveTheLimit() {
-        tree.beat(TreeDriver.SPEAKER, 0);
-        tree.write(tree.open(TreeDriver.SPEAKER, 10_000), create("/a"));
+        tree.beat(TreeDriver.FRONT_END_ID, 0);
+        tree.write(tree.open(TreeDriver.FRONT_END_ID, 10_000), create("/a"));
 
         available(-1);
-        long session = tree.open(TreeDriver.SPEAKER, 10_000);
+        long session = tree.open(TreeDriver.FRONT_END_ID, 10_000);
         assertThat(tree.write(session, create("/b")).error()).isEqualTo(Errors.QUOTA_EXCEEDED);
         assertThat(tree.write(session, new Write.SetData("/a", data(1_001), -1)).error())
                 .isEqualTo(Errors.QUOTA_EXCEEDED);
@@ -64,8 +64,8 @@ class SizeLimitTest {
 
     @Test
     void partsOfAMultiShareTheAvailableSpace() {
-        tree.beat(TreeDriver.SPEAKER, 0);
-        long session = tree.open(TreeDriver.SPEAKER, 10_000);
+        tree.beat(TreeDriver.FRONT_END_ID, 0);
+        long session = tree.open(TreeDriver.FRONT_END_ID, 10_000);
         available(1_500);
         assertThat(tree.write(session, new Write.Multi(List.of(create("/a"), create("/b"))))
                         .outcomes())

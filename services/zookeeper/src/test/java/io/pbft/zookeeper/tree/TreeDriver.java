@@ -10,7 +10,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.replica.Operation;
 import io.pbft.zookeeper.mirror.LogPages;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,13 +22,13 @@ public final class TreeDriver {
     static final Bytes KEY =
             new Ed25519().signer(Bytes.wrap(new byte[32])).publicKey().encoded();
 
-    public static final long SPEAKER = 7;
+    public static final long FRONT_END_ID = 7;
 
     public final TreeMachine machine;
     public final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
 
     /** The notice that the last operation emitted. */
-    public Optional<Notice> notice = Optional.empty();
+    public Optional<ChangeNotice> notice = Optional.empty();
 
     public long timeMillis = 1_000_000;
     SizeLimit sizeLimit = SizeLimit.NONE;
@@ -76,24 +76,24 @@ public final class TreeDriver {
 
         @Override
         public void emit(Bytes key, Bytes body) {
-            notice = Optional.of(Notice.decode(body));
+            notice = Optional.of(ChangeNotice.decode(body));
         }
     }
 
     /** Executes a heartbeat as cluster client 0. */
-    public TreeResult.Written beat(long speaker, long clockMillis) {
+    public TreeResult.WriteResult beat(long speaker, long clockMillis) {
         return beat(0, speaker, clockMillis);
     }
 
-    public TreeResult.Written beat(int client, long speaker, long clockMillis) {
-        return TreeResult.Written.decode(apply(client, new TreeRequest.Beat(speaker, clockMillis).encode()));
+    public TreeResult.WriteResult beat(int client, long speaker, long clockMillis) {
+        return TreeResult.WriteResult.decode(apply(client, new TreeRequest.Beat(speaker, clockMillis).encode()));
     }
 
     /** Executes one write and returns its event. */
     public TreeEvent write(int client, long speaker, long session, int turn, List<Id> ids, Write write) {
         SessionWrite request = new SessionWrite(++number, session, turn, ids, write);
         Bytes result = apply(client, new TreeRequest.Writes(speaker, List.of(request)).encode());
-        return TreeResult.Written.decode(result).events().get(0);
+        return TreeResult.WriteResult.decode(result).events().get(0);
     }
 
     /** Uploads one write in parts and reads its event from the log. */
@@ -102,11 +102,11 @@ public final class TreeDriver {
         int parts = 0;
         for (int from = 0; from < whole.size(); from += TreeRequest.WRITE_BYTES_MAX) {
             Bytes part = whole.slice(from, Math.min(whole.size(), from + TreeRequest.WRITE_BYTES_MAX));
-            apply(0, new TreeRequest.Part(SPEAKER, parts, part).encode());
+            apply(0, new TreeRequest.Part(FRONT_END_ID, parts, part).encode());
             parts++;
         }
-        Bytes result = apply(0, new TreeRequest.Whole(SPEAKER, parts).encode());
-        LogPages pages = new LogPages(TreeResult.Written.decode(result).zxid() - 1);
+        Bytes result = apply(0, new TreeRequest.Whole(FRONT_END_ID, parts).encode());
+        LogPages pages = new LogPages(TreeResult.WriteResult.decode(result).zxid() - 1);
         List<TreeEvent> events = List.of();
         while (events.isEmpty()) {
             events = pages.take(TreeResult.Page.decode(query(0, pages.next().encode())));
@@ -115,7 +115,7 @@ public final class TreeDriver {
     }
 
     public TreeEvent write(long session, Write write) {
-        return write(0, SPEAKER, session, 1, List.of(), write);
+        return write(0, FRONT_END_ID, session, 1, List.of(), write);
     }
 
     public long open(long speaker, int timeoutMillis) {
@@ -124,7 +124,7 @@ public final class TreeDriver {
     }
 
     /** Loads the current tree page by page, as a front end does. */
-    public Mirror load() {
+    public TreeMirror load() {
         List<StateView.Entry> entries = new ArrayList<>();
         Bytes from = Bytes.EMPTY;
         TreeResult.Page page;
@@ -133,9 +133,9 @@ public final class TreeDriver {
             entries.addAll(page.entries());
             from = page.entries().isEmpty()
                     ? from
-                    : Draft.successor(
+                    : StateBuffer.successor(
                             page.entries().get(page.entries().size() - 1).key());
         } while (page.more());
-        return new Mirror(entries);
+        return new TreeMirror(entries);
     }
 }

@@ -24,8 +24,8 @@ class TreeLogTest {
             Write set = new Write.SetData("/zookeeper/quota", Optional.of(Bytes.wrap(new byte[bytes])), -1);
             writes.add(new SessionWrite(++number, session, 1, List.of(), set));
         }
-        Bytes result = tree.apply(0, new TreeRequest.Writes(TreeDriver.SPEAKER, writes).encode());
-        long last = TreeResult.Written.decode(result).zxid();
+        Bytes result = tree.apply(0, new TreeRequest.Writes(TreeDriver.FRONT_END_ID, writes).encode());
+        long last = TreeResult.WriteResult.decode(result).zxid();
         for (int i = count - 1; i >= 0; i--) {
             zxids.add(last - i);
         }
@@ -39,7 +39,7 @@ class TreeLogTest {
         do {
             page = TreeResult.Page.decode(tree.query(0, pages.next().encode()));
             pages.take(page).forEach(event -> found.add(event.zxid()));
-            oldest[0] = page.oldest();
+            oldest[0] = page.oldestZxid();
         } while (page.more());
         return found;
     }
@@ -47,8 +47,8 @@ class TreeLogTest {
     @Test
     void returnsEachRetainedEventOnceInOrder() {
         Random random = new Random(1);
-        tree.beat(TreeDriver.SPEAKER, 0);
-        long session = tree.open(TreeDriver.SPEAKER, 4_000);
+        tree.beat(TreeDriver.FRONT_END_ID, 0);
+        long session = tree.open(TreeDriver.FRONT_END_ID, 4_000);
         long[] oldest = new long[1];
         int trimmed = 0;
         for (int i = 0; i < OPERATIONS; i++) {

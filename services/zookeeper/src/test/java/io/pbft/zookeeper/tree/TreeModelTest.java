@@ -3,7 +3,7 @@ package io.pbft.zookeeper.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -124,9 +124,9 @@ class TreeModelTest {
     @Test
     void largeDataIsStoredReplacedAndDeleted() {
         TreeDriver tree = new TreeDriver();
-        tree.beat(TreeDriver.SPEAKER, 0);
-        Mirror mirror = tree.load();
-        long session = tree.open(TreeDriver.SPEAKER, 4_000);
+        tree.beat(TreeDriver.FRONT_END_ID, 0);
+        TreeMirror mirror = tree.load();
+        long session = tree.open(TreeDriver.FRONT_END_ID, 4_000);
         mirror.apply(tree.write(session, new Write.Create(Write.CREATE, "/a", Optional.empty(), Acl.OPEN, 0, -1)));
         for (int bytes : new int[] {1 << 20, 700_000, 3, 900_000, 0}) {
             Bytes data = Bytes.wrap(new byte[bytes]);
@@ -136,7 +136,7 @@ class TreeModelTest {
         }
         mirror.apply(tree.writeLarge(session, new Write.SetData("/a", Optional.of(Bytes.wrap(new byte[500_000])), -1)));
         mirror.apply(tree.write(session, new Write.Delete("/a", -1)));
-        assertThat(tree.state.scan(Keys.MORE_DATA, Bytes.EMPTY, 1)).isEmpty();
+        assertThat(tree.state.scan(Keys.DATA_CONTINUATION, Bytes.EMPTY, 1)).isEmpty();
         assertThat(tree.state.scan(Bytes.utf8("P"), Bytes.EMPTY, 1)).isEmpty();
     }
 
@@ -144,9 +144,9 @@ class TreeModelTest {
         Random random = new Random(seed);
         TreeDriver tree = new TreeDriver();
         Model model = new Model();
-        tree.beat(TreeDriver.SPEAKER, 0);
-        Mirror mirror = tree.load();
-        List<Long> sessions = new ArrayList<>(List.of(tree.open(TreeDriver.SPEAKER, 4_000)));
+        tree.beat(TreeDriver.FRONT_END_ID, 0);
+        TreeMirror mirror = tree.load();
+        List<Long> sessions = new ArrayList<>(List.of(tree.open(TreeDriver.FRONT_END_ID, 4_000)));
         for (int i = 0; i < WRITES; i++) {
             String where = "seed " + seed + ", write " + i;
             int at = random.nextInt(sessions.size());
@@ -155,7 +155,7 @@ class TreeModelTest {
             if (random.nextInt(40) == 0) {
                 event = tree.write(session, new Write.CloseSession());
                 model.end(session);
-                sessions.set(at, tree.open(TreeDriver.SPEAKER, 4_000));
+                sessions.set(at, tree.open(TreeDriver.FRONT_END_ID, 4_000));
             } else if (random.nextInt(6) == 0) {
                 List<Write> parts = new ArrayList<>();
                 for (int part = 0; part < 1 + random.nextInt(4); part++) {
@@ -195,7 +195,7 @@ class TreeModelTest {
         };
     }
 
-    private static void equal(Model model, Mirror mirror, String as) {
+    private static void equal(Model model, TreeMirror mirror, String as) {
         assertThat(mirror.nodes()).as(as).isEqualTo(model.nodes.size());
         model.nodes.forEach((path, expected) -> {
             Node node = mirror.node(path);

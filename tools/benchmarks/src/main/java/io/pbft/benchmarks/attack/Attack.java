@@ -5,53 +5,53 @@ import java.util.Locale;
 
 /**
  * The attack scenarios. Malicious clients and unauthenticated peers run as separate processes ({@link RogueCommand}).
- * Replica attacks run inside one of the four replicas ({@link SwitchedLies}).
+ * Replica attacks run inside one of the four replicas ({@link SwitchableCorruption}).
  */
 enum Attack {
     /** The baseline, which shows the noise between two measurements of the same cluster. */
-    NOTHING("no attack", Who.OUTSIDER),
+    NOTHING("no attack", Attacker.OUTSIDER),
     /** The baseline for client attacks, which shows the cost of merely sharing the machine with the attacker. */
-    SILENT_CLIENT("a client signs requests but does not send them", Who.OUTSIDER, "silent"),
+    SILENT_CLIENT("a client signs requests but does not send them", Attacker.OUTSIDER, "silent"),
     /**
      * Must precede {@link #SLOW_PRIMARY}, because backups that have just replaced a primary do not suspect the next
      * one.
      */
-    PATIENT_PRIMARY("the primary delays each proposal by a third of the request timeout", Who.PRIMARY, "delay"),
-    SLOW_PRIMARY("the primary sends each proposal just before it would be replaced", Who.PRIMARY, "delay"),
-    FORGED_REQUESTS("a client sends requests with invalid signatures", Who.OUTSIDER, "forged"),
-    REQUEST_FLOOD("a client sends valid requests without waiting for answers", Who.OUTSIDER, "flood"),
-    SPLIT_REQUESTS("a client sends conflicting operations with the same number", Who.OUTSIDER, "split"),
-    DEAF_CLIENT("a client requests large values and never reads the replies", Who.OUTSIDER, "deaf"),
-    READS("a client reads as often as it can", Who.OUTSIDER, "reads"),
-    LARGE_READS("a client reads a large value as often as it can", Who.OUTSIDER, "large_reads"),
-    STRANGERS("unauthenticated peers open connections and never finish the handshake", Who.OUTSIDER, "strangers"),
-    REPLICA_FORGERIES("a replica floods its peers with forged votes", Who.BACKUP, "forged-storm"),
+    PATIENT_PRIMARY("the primary delays each proposal by a third of the request timeout", Attacker.PRIMARY, "delay"),
+    SLOW_PRIMARY("the primary sends each proposal just before it would be replaced", Attacker.PRIMARY, "delay"),
+    FORGED_REQUESTS("a client sends requests with invalid signatures", Attacker.OUTSIDER, "forged"),
+    REQUEST_FLOOD("a client sends valid requests without waiting for answers", Attacker.OUTSIDER, "flood"),
+    SPLIT_REQUESTS("a client sends conflicting operations with the same number", Attacker.OUTSIDER, "split"),
+    DEAF_CLIENT("a client requests large values and never reads the replies", Attacker.OUTSIDER, "deaf"),
+    READS("a client reads as often as it can", Attacker.OUTSIDER, "reads"),
+    LARGE_READS("a client reads a large value as often as it can", Attacker.OUTSIDER, "large_reads"),
+    STRANGERS("unauthenticated peers open connections and never finish the handshake", Attacker.OUTSIDER, "strangers"),
+    REPLICA_FORGERIES("a replica floods its peers with forged votes", Attacker.BACKUP, "forged-storm"),
     ALL_AT_ONCE(
             "forged votes, forged requests and unauthenticated connections combined",
-            Who.BACKUP,
+            Attacker.BACKUP,
             "forged-storm",
             "forged",
             "strangers"),
     /** Must run last, because the evidence against the replica persists and hides any later finding about it. */
-    REPLICA_FLOOD("a replica floods its peers with validly signed votes", Who.BACKUP, "storm");
+    REPLICA_FLOOD("a replica floods its peers with validly signed votes", Attacker.BACKUP, "storm");
 
     /** The source of an attack. */
-    enum Who {
+    enum Attacker {
         PRIMARY,
         BACKUP,
         OUTSIDER
     }
 
-    private final String words;
-    private final Who who;
+    private final String label;
+    private final Attacker attacker;
 
     @SuppressWarnings("ImmutableEnumChecker") // List.of returns an immutable list.
-    private final List<String> ways;
+    private final List<String> behaviors;
 
-    Attack(String words, Who who, String... ways) {
-        this.words = words;
-        this.who = who;
-        this.ways = List.of(ways);
+    Attack(String label, Attacker attacker, String... behaviors) {
+        this.label = label;
+        this.attacker = attacker;
+        this.behaviors = List.of(behaviors);
     }
 
     /** Returns the name used on the command line. */
@@ -61,21 +61,21 @@ enum Attack {
     }
 
     /** Returns a human-readable description. */
-    String words() {
-        return words;
+    String label() {
+        return label;
     }
 
-    Who who() {
-        return who;
+    Attacker attacker() {
+        return attacker;
     }
 
     /** Returns the behavior of the Byzantine replica, if the attack involves one. */
     String ofReplica() {
-        return ways.get(0);
+        return behaviors.get(0);
     }
 
     /** Returns the behavior of each external attacker process. */
     List<String> outsiders() {
-        return who == Who.OUTSIDER ? ways : ways.subList(1, ways.size());
+        return attacker == Attacker.OUTSIDER ? behaviors : behaviors.subList(1, behaviors.size());
     }
 }

@@ -59,16 +59,16 @@ public final class AttackCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         // Detect an unwritable output file before spending minutes on measurements.
-        keep("");
-        Map<Attack, List<Trial.Outcome>> outcomes = new EnumMap<>(Attack.class);
+        saveLine("");
+        Map<Attack, List<AttackTrial.Outcome>> outcomes = new EnumMap<>(Attack.class);
         for (int round = 0; round < rounds; round++) {
             Path directory = Files.createTempDirectory("pbft-attack-");
-            try (Trial trial = new Trial(directory, seconds, warmUp)) {
+            try (AttackTrial trial = new AttackTrial(directory, seconds, warmUp)) {
                 for (Attack attack : attacks) {
-                    Trial.Outcome outcome = trial.run(attack);
+                    AttackTrial.Outcome outcome = trial.run(attack);
                     outcomes.computeIfAbsent(attack, first -> new ArrayList<>()).add(outcome);
                     System.err.println(row(List.of(outcome)));
-                    keep(JSON.writeValueAsString(outcome) + "\n");
+                    saveLine(JSON.writeValueAsString(outcome) + "\n");
                 }
             }
             PbftService.delete(directory);
@@ -80,42 +80,42 @@ public final class AttackCommand implements Callable<Integer> {
         return 0;
     }
 
-    private void keep(String line) throws IOException {
+    private void saveLine(String line) throws IOException {
         if (out != null) {
             Files.writeString(out, line, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         }
     }
 
     /** Formats a table row, with throughput as a fraction of the throughput without an attack. */
-    private static String row(List<Trial.Outcome> rounds) {
+    private static String row(List<AttackTrial.Outcome> rounds) {
         TreeSet<String> named = new TreeSet<>();
         rounds.forEach(outcome -> named.addAll(outcome.named()));
-        long failed = rounds.stream().mapToLong(Trial.Outcome::failed).sum();
+        long failed = rounds.stream().mapToLong(AttackTrial.Outcome::failed).sum();
         return String.format(
                 Locale.ROOT,
                 "| %s | %s | %.0f %% | %.0f us, else %.0f | %.1f / %.0f ms, else %.1f / %.0f | %.0f | %s%s |",
-                rounds.get(0).attack().words(),
-                kept(rounds),
-                100 * median(rounds, Trial.Outcome::appetite),
-                median(rounds, Trial.Outcome::costDuring),
-                median(rounds, Trial.Outcome::costCalm),
+                rounds.get(0).attack().label(),
+                retainedThroughput(rounds),
+                100 * median(rounds, AttackTrial.Outcome::appetite),
+                median(rounds, AttackTrial.Outcome::costDuring),
+                median(rounds, AttackTrial.Outcome::costCalm),
                 median(rounds, outcome -> outcome.attacked().p50Millis()),
                 median(rounds, outcome -> outcome.attacked().p99Millis()),
                 median(rounds, outcome -> outcome.spared().p50Millis()),
                 median(rounds, outcome -> outcome.spared().p99Millis()),
-                median(rounds, Trial.Outcome::views),
+                median(rounds, AttackTrial.Outcome::views),
                 named.isEmpty() ? "nothing new" : String.join(" ", named),
                 failed == 0 ? "" : " " + failed + " operations of honest clients failed");
     }
 
-    private static String kept(List<Trial.Outcome> rounds) {
-        ToDoubleFunction<Trial.Outcome> share = outcome -> outcome.during() / outcome.calm();
+    private static String retainedThroughput(List<AttackTrial.Outcome> rounds) {
+        ToDoubleFunction<AttackTrial.Outcome> share = outcome -> outcome.during() / outcome.calm();
         String kept = String.format(Locale.ROOT, "%.2f", median(rounds, share));
         if (rounds.size() > 1) {
             DoubleSummaryStatistics range = rounds.stream().mapToDouble(share).summaryStatistics();
             kept += String.format(Locale.ROOT, " (%.2f-%.2f)", range.getMin(), range.getMax());
         }
-        if (rounds.get(0).attack().who() == Attack.Who.PRIMARY) {
+        if (rounds.get(0).attack().attacker() == Attack.Attacker.PRIMARY) {
             kept += String.format(
                     Locale.ROOT,
                     ", after %.0f s at %.2f",
@@ -125,7 +125,7 @@ public final class AttackCommand implements Callable<Integer> {
         return kept;
     }
 
-    private static double median(List<Trial.Outcome> rounds, ToDoubleFunction<Trial.Outcome> of) {
+    private static double median(List<AttackTrial.Outcome> rounds, ToDoubleFunction<AttackTrial.Outcome> of) {
         double[] sorted = rounds.stream().mapToDouble(of).toArray();
         Arrays.sort(sorted);
         return sorted[sorted.length / 2];

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 
 /**
  * Runs attackers at idle CPU priority, so that they do not slow the cluster merely by sharing its machine. Not every
- * system honors priorities, so their CPU use is also measured ({@link Trial.Outcome#appetite}).
+ * system honors priorities, so their CPU use is also measured ({@link AttackTrial.Outcome#appetite}).
  */
 final class Priority {
     private Priority() {}

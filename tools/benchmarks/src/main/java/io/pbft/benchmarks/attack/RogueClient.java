@@ -26,11 +26,11 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     private static final int VALUE_BYTES = 100;
     private static final int LARGE_VALUE_BYTES = 200_000;
     private static final Bytes KEY = Bytes.utf8("rogue");
-    private static final int AT_ONCE = 64;
+    private static final int IN_FLIGHT_MAX = 64;
     private static final int EPOCH_RANDOM_BITS = 20;
 
     /** The client's misbehavior. */
-    enum Way {
+    enum Behavior {
         /** Sends valid single-operation requests as fast as it can sign them. */
         FLOOD,
         /** Floods the replicas with requests that have invalid signatures. */
@@ -46,12 +46,12 @@ final class RogueClient implements FrameHandler, AutoCloseable {
         /** Reads a large value as often as it can. */
         LARGE_READS;
 
-        static Way of(String name) {
+        static Behavior of(String name) {
             return valueOf(name.toUpperCase(Locale.ROOT));
         }
     }
 
-    private final Way way;
+    private final Behavior behavior;
     private final int client;
     private final List<NodeId> replicas;
     private final Sealer sealer;
@@ -61,8 +61,8 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     private final CountDownLatch connected;
     private volatile boolean attacks = true;
 
-    private RogueClient(ClientConfig config, Way way) {
-        this.way = way;
+    private RogueClient(ClientConfig config, Behavior behavior) {
+        this.behavior = behavior;
         this.client = config.clientId();
         ClusterConfig cluster = config.cluster();
         NodeId self = NodeId.client(client);
@@ -75,7 +75,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     }
 
     /** Connects to all replicas and starts the attack. */
-    static RogueClient connect(ClientConfig config, Way way) throws InterruptedException {
+    static RogueClient connect(ClientConfig config, Behavior way) throws InterruptedException {
         RogueClient rogue = new RogueClient(config, way);
         rogue.transport.start();
         rogue.connected.await();
@@ -84,15 +84,15 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     }
 
     private void attack() {
-        if (way == Way.DEAF || way == Way.LARGE_READS) {
+        if (behavior == Behavior.DEAF || behavior == Behavior.LARGE_READS) {
             toAll(request(1, new KvOperation.Put(KEY, Bytes.wrap(new byte[LARGE_VALUE_BYTES]))));
         }
         for (long number = 1; attacks; number++) {
-            switch (way) {
+            switch (behavior) {
                 case FLOOD -> toAll(request(number, put(0)));
                 case FORGED -> {
                     Signed<Request> valid = request(number, put(0));
-                    toAll(new Signed<>(valid.statement(), Storm.damaged(valid.signature())));
+                    toAll(new Signed<>(valid.statement(), VoteFlood.corruptSignature(valid.signature())));
                 }
                 case SPLIT -> {
                     for (NodeId replica : replicas) {
@@ -109,7 +109,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
                     replicas.forEach(replica -> to(replica, Codec.encode(read)));
                 }
             }
-            if (number % AT_ONCE == 0) {
+            if (number % IN_FLIGHT_MAX == 0) {
                 pause();
             }
         }
@@ -146,7 +146,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
 
     @Override
     public void onFrame(Inbound from, Bytes frame) {
-        if (way == Way.DEAF) {
+        if (behavior == Behavior.DEAF) {
             from.pauseReading();
         }
     }

@@ -25,8 +25,8 @@ public final class RogueCommand implements Callable<Integer> {
         NativeProvider.register();
         ClientConfig config = ClientConfig.fromDirectory(dir, client);
         try (AutoCloseable attack = way.equals("strangers")
-                ? Strangers.come(config.cluster())
-                : RogueClient.connect(config, RogueClient.Way.of(way))) {
+                ? UnauthenticatedPeers.start(config.cluster())
+                : RogueClient.connect(config, RogueClient.Behavior.of(way))) {
             // Lower the priority only after startup, which would otherwise take a minute on a busy machine.
             Priority.lowerThisProcess();
             System.out.println("READY " + attack.getClass().getSimpleName());

@@ -13,7 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Runs a replica for an attack trial. It reads the commands {@code attack WAY} and {@code relent} from standard input,
+ * Runs a replica for an attack trial. It reads the commands {@code attack WAY} and {@code stopAttack} from standard input,
  * prints {@code DONE} after each, and exits at the end of input.
  */
 @Command(name = "trial-replica", hidden = true)
@@ -29,7 +29,7 @@ public final class TrialReplicaCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
-        SwitchedLies lies = new SwitchedLies();
+        SwitchableCorruption lies = new SwitchableCorruption();
         ServerOptions options = ServerOptions.DEFAULT.withCorruption(lies);
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         try (ReplicaServer server = ReplicaServer.fromDirectory(dir, id, new KvStateMachine(), options)) {
@@ -38,7 +38,7 @@ public final class TrialReplicaCommand implements Callable<Integer> {
                 if (line.startsWith(ATTACK)) {
                     lies.attack(line.substring(ATTACK.length()));
                 } else {
-                    lies.relent();
+                    lies.stopAttack();
                 }
                 System.out.println("DONE");
             }

@@ -77,7 +77,7 @@ public final class Child implements AutoCloseable {
         return process.toHandle().children().toList();
     }
 
-    public void say(String line) {
+    public void sendLine(String line) {
         in.println(line);
     }
 

@@ -42,7 +42,7 @@ final class Comparison {
     private final CompareCommand.Plan plan;
     private final Results results;
     private final Consumer<String> progress;
-    private final long begun = System.nanoTime();
+    private final long startNanos = System.nanoTime();
 
     Comparison(CompareCommand.Plan plan, Results results, Consumer<String> progress) {
         this.plan = plan;
@@ -54,7 +54,7 @@ final class Comparison {
     boolean run() throws Exception {
         for (int round = 1; round <= plan.rounds(); round++) {
             for (String service : plan.services()) {
-                if (!isDone(round, service) && !visit(round, service)) {
+                if (!isDone(round, service) && !measureService(round, service)) {
                     return false;
                 }
             }
@@ -83,14 +83,14 @@ final class Comparison {
     }
 
     private boolean fits(double seconds) {
-        return (System.nanoTime() - begun) / 1e9 + seconds <= plan.budgetSeconds();
+        return (System.nanoTime() - startNanos) / 1e9 + seconds <= plan.budgetSeconds();
     }
 
     private double cellSeconds() {
         return plan.cellWarmUpMax() + plan.seconds() + CELL_SECONDS_SLACK;
     }
 
-    private boolean visit(int round, String name) throws Exception {
+    private boolean measureService(int round, String name) throws Exception {
         if (!fits(START_SECONDS + plan.warmUpMax() + cellSeconds())) {
             return false;
         }
@@ -139,9 +139,10 @@ final class Comparison {
 
     private void prime(Child client) throws IOException {
         Cell hot = new Cell(Cell.Operation.PUT, 100, plan.clients(), Math.max(100, plan.clients()), 0);
-        client.say(Math.min(PRIMING_SECONDS_MIN, plan.warmUpMax()) + " " + plan.warmUpMax() + " 0.1 " + hot.encode());
+        client.sendLine(
+                Math.min(PRIMING_SECONDS_MIN, plan.warmUpMax()) + " " + plan.warmUpMax() + " 0.1 " + hot.encode());
         String[] steady = client.await("STEADY").split(" ", -1);
-        client.say("go");
+        client.sendLine("go");
         double perSecond =
                 JSON.readTree(client.await("RESULT")).get("perSecond").asDouble();
         progress.accept(String.format(
@@ -177,7 +178,8 @@ final class Comparison {
     }
 
     private ObjectNode runLoad(Service service, Child client, Cell cell) throws Exception {
-        client.say(CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpMax() + " " + plan.seconds() + " " + cell.encode());
+        client.sendLine(
+                CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpMax() + " " + plan.seconds() + " " + cell.encode());
         String[] steady = client.await("STEADY").split(" ", -1);
         service.beforeMeasuring();
         List<Long> pids = service.pids();
@@ -188,7 +190,7 @@ final class Comparison {
         Path data = Path.of(System.getProperty("java.io.tmpdir"));
         long deviceBefore = Device.writtenBytes(data);
         long from = System.nanoTime();
-        client.say("go");
+        client.sendLine("go");
         client.await("END");
         ProcessUsage servers = ProcessUsage.ofAll(pids).since(serversBefore);
         long deviceBytes = Device.writtenBytes(data) - deviceBefore;

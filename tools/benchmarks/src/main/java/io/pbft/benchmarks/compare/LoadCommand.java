@@ -143,7 +143,7 @@ public final class LoadCommand implements Callable<Integer> {
         }
     }
 
-    private void report(Load.Measured measured, Cell cell) throws IOException {
+    private void report(Load.IntervalResult measured, Cell cell) throws IOException {
         ObjectNode document = document(measured)
                 .put("writes", measured.latencyMicros().get(WRITE).getTotalCount())
                 .put("dataBytes", (long) loaded * (KeySpace.KEY_BYTES + cell.size()));
@@ -151,15 +151,16 @@ public final class LoadCommand implements Callable<Integer> {
         out.println("RESULT " + JSON.writeValueAsString(document));
     }
 
-    private Load.Measured insertMissingKeys(Driver driver, Cell cell, IntFunction<Bytes> keys) throws IOException {
+    private Load.IntervalResult insertMissingKeys(Driver driver, Cell cell, IntFunction<Bytes> keys)
+            throws IOException {
         AtomicInteger next = new AtomicInteger(loaded);
-        Load.Source inserts = worker -> new Load.Started(
+        Load.Source inserts = worker -> new Load.PendingOperation(
                 WRITE, driver.insert(worker, keys.apply(next.getAndIncrement()), KeySpace.randomValue(cell.size())));
         try (Load load = new Load(1, inserts)) {
             load.beginMeasuring();
             load.startClosed(cell.outstanding(), (long) cell.keys() - loaded);
             load.ended().join();
-            Load.Measured measured = load.endMeasuring();
+            Load.IntervalResult measured = load.endMeasuring();
             if (next.get() < cell.keys()) {
                 throw new IOException("Cannot insert all keys, because too many writes failed: " + measured.errors());
             }
@@ -170,8 +171,9 @@ public final class LoadCommand implements Callable<Integer> {
 
     private static Load.Source randomKeys(Driver driver, Cell cell, KeySpace space) {
         return worker -> ThreadLocalRandom.current().nextDouble() < cell.readShare()
-                ? new Load.Started(READ, driver.read(worker, space.randomKey(), Driver.Mode.FAST))
-                : new Load.Started(WRITE, driver.put(worker, space.randomKey(), KeySpace.randomValue(cell.size())));
+                ? new Load.PendingOperation(READ, driver.read(worker, space.randomKey(), Driver.Mode.FAST))
+                : new Load.PendingOperation(
+                        WRITE, driver.put(worker, space.randomKey(), KeySpace.randomValue(cell.size())));
     }
 
     private static Load.Source ownKeys(Driver driver, Cell cell) {
@@ -184,23 +186,25 @@ public final class LoadCommand implements Callable<Integer> {
         return worker -> begin(driver, cell, worker, value);
     }
 
-    private static Load.Started begin(Driver driver, Cell cell, int worker, Bytes value) {
+    private static Load.PendingOperation begin(Driver driver, Cell cell, int worker, Bytes value) {
         return switch (cell.operation()) {
-            case PUT -> new Load.Started(WRITE, driver.put(worker, value));
-            case FAST_READ -> new Load.Started(READ, driver.read(worker, Driver.key(worker), Driver.Mode.FAST));
-            case ORDERED_READ -> new Load.Started(READ, driver.read(worker, Driver.key(worker), Driver.Mode.ORDERED));
-            case CREATE -> new Load.Started(WRITE, driver.create(worker, value));
+            case PUT -> new Load.PendingOperation(WRITE, driver.put(worker, value));
+            case FAST_READ ->
+                new Load.PendingOperation(READ, driver.read(worker, Driver.key(worker), Driver.Mode.FAST));
+            case ORDERED_READ ->
+                new Load.PendingOperation(READ, driver.read(worker, Driver.key(worker), Driver.Mode.ORDERED));
+            case CREATE -> new Load.PendingOperation(WRITE, driver.create(worker, value));
             case INSERT -> throw new IllegalArgumentException("INSERT needs a key space");
         };
     }
 
     /** Returns whether the load became steady. */
     private static boolean warmUp(Load load, int min, int max) throws InterruptedException {
-        Deque<Long> answered = new ArrayDeque<>(List.of(load.answered()));
+        Deque<Long> answered = new ArrayDeque<>(List.of(load.completedCount()));
         int window = Math.max(STEADY_SECONDS, min / 5);
         for (int i = 1; i <= max; i++) {
             TimeUnit.SECONDS.sleep(1);
-            answered.addLast(load.answered());
+            answered.addLast(load.completedCount());
             if (answered.size() > 2 * window + 1) {
                 answered.removeFirst();
                 if (i >= min
@@ -220,7 +224,7 @@ public final class LoadCommand implements Callable<Integer> {
         return before > 0 && after > 0 && Math.abs(after - before) <= STEADY_SHARE * before;
     }
 
-    private static ObjectNode document(Load.Measured measured) {
+    private static ObjectNode document(Load.IntervalResult measured) {
         Histogram micros = measured.all();
         ObjectNode document = JSON.createObjectNode();
         document.put("seconds", measured.seconds());

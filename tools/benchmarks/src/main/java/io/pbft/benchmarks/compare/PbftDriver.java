@@ -20,7 +20,7 @@ final class PbftDriver implements Driver {
      * Limits how many identities connect concurrently, because the handshakes of a thousand clients with four
      * connections each can take a minute.
      */
-    private static final int AT_ONCE = 32;
+    private static final int CONCURRENT_CONNECTS_MAX = 32;
 
     private final ClientThreads threads =
             ClientThreads.of(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
@@ -37,7 +37,7 @@ final class PbftDriver implements Driver {
     @Override
     public void prepare(int workers, int among) {
         while (clients.size() < among) {
-            connect(Math.min(AT_ONCE, among - clients.size()));
+            connect(Math.min(CONCURRENT_CONNECTS_MAX, among - clients.size()));
         }
         identities = among;
         put(0, Bytes.EMPTY).join();

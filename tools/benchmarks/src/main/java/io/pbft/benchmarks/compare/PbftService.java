@@ -48,7 +48,7 @@ public final class PbftService implements Service {
     private static final int FILL_VALUE_BYTES = 4_000;
     private static final int FILL_OUTSTANDING = 100;
     private static final int STATUS_MILLIS_MAX = 2_000;
-    private static final String LIES = "lie-reply,lie-read,lie-events";
+    private static final String BYZANTINE_BEHAVIORS = "lie-reply,lie-read,lie-events";
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
@@ -106,12 +106,12 @@ public final class PbftService implements Service {
     private final Child up;
 
     /** Replicas that were restarted. */
-    private final List<Child> others = new ArrayList<>();
+    private final List<Child> restartedReplicas = new ArrayList<>();
 
     /** The client that subscribes to all events, if any. */
-    private Optional<PbftClient> follower = Optional.empty();
+    private Optional<PbftClient> subscriber = Optional.empty();
 
-    private final AtomicLong followed = new AtomicLong();
+    private final AtomicLong receivedEvents = new AtomicLong();
 
     private PbftService(Variant variant, Path directory, ClusterConfig cluster, Child up) {
         this.variant = variant;
@@ -123,7 +123,7 @@ public final class PbftService implements Service {
     static PbftService start(Variant variant, Path directory, int clients) throws IOException, InterruptedException {
         Services.initCluster(directory, variant.replicas(), clients);
         if (variant.events() == Variant.Events.NONE) {
-            keepNoEvents(directory.resolve("cluster.json").toFile());
+            disableEvents(directory.resolve("cluster.json").toFile());
         }
         Path log = directory.resolve("up.log");
         Child up = Child.server(List.of(Child.launcher(), "up", "--dir", directory.toString()), log);
@@ -135,10 +135,10 @@ public final class PbftService implements Service {
                 service.kill(variant.replicas() - 1 - i);
             }
             if (variant.liar()) {
-                service.letLie(variant.replicas() - 1);
+                service.restartAsByzantine(variant.replicas() - 1);
             }
             if (variant.events() == Variant.Events.FOLLOWED) {
-                service.follow();
+                service.subscribe();
             }
             if (variant.transfer()) {
                 fill(directory, variant.transferMegabytes(), FILL_VALUE_BYTES);
@@ -150,19 +150,19 @@ public final class PbftService implements Service {
         }
     }
 
-    private static void keepNoEvents(File configuration) throws IOException {
+    private static void disableEvents(File configuration) throws IOException {
         ObjectNode document = (ObjectNode) JSON.readTree(configuration);
         document.withObject("/parameters").put("eventBytesMax", 0);
         JSON.writeValue(configuration, document);
     }
 
-    private void follow() {
+    private void subscribe() {
         PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory, 0));
-        follower = Optional.of(client);
+        subscriber = Optional.of(client);
         var unused = client.follow(Bytes.EMPTY, Place.NOW, new Follower<Emitted>() {
             @Override
             public void onEvents(List<Emitted> events) {
-                followed.addAndGet(events.size());
+                receivedEvents.addAndGet(events.size());
             }
 
             @Override
@@ -189,9 +189,10 @@ public final class PbftService implements Service {
         }
     }
 
-    private void letLie(int id) throws IOException, InterruptedException {
+    private void restartAsByzantine(int id) throws IOException, InterruptedException {
         kill(id);
-        others.add(startAgain(id, List.of("--byzantine", LIES, "--i-know-this-is-a-test"), "liar.log"));
+        restartedReplicas.add(
+                restartReplica(id, List.of("--byzantine", BYZANTINE_BEHAVIORS, "--i-know-this-is-a-test"), "liar.log"));
         awaitLine(directory.resolve("liar.log"), "replica " + id + " serves");
     }
 
@@ -214,7 +215,8 @@ public final class PbftService implements Service {
     }
 
     private long pid(int id) throws IOException {
-        return AdminEndpoint.locate(ReplicaFolder.of(directory, id).admin()).pid();
+        return AdminEndpoint.readAddress(ReplicaFolder.of(directory, id).admin())
+                .pid();
     }
 
     /** Returns only the replicas that run for the whole measurement. */
@@ -260,7 +262,7 @@ public final class PbftService implements Service {
         command.addAll(List.of(process.arguments().orElseThrow()));
         kill(id);
         long begun = System.nanoTime();
-        others.add(Child.server(command, directory.resolve("restart.log")));
+        restartedReplicas.add(Child.server(command, directory.resolve("restart.log")));
         awaitStatus(
                 id,
                 "catch up after its restart",
@@ -299,12 +301,12 @@ public final class PbftService implements Service {
         Path folder = directory.resolve("replica-" + id);
         delete(folder.resolve("journal"));
         delete(folder.resolve("state"));
-        others.add(startAgain(id, List.of("--rejoin"), "rejoin.log"));
+        restartedReplicas.add(restartReplica(id, List.of("--rejoin"), "rejoin.log"));
         awaitStatus(id, "start a state transfer", PbftService::fetches);
     }
 
     /** Restarts a killed replica in a new process. */
-    Child startAgain(int id, List<String> options, String log) throws IOException {
+    Child restartReplica(int id, List<String> options, String log) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Child.launcher(),
                 "replica",
@@ -326,7 +328,7 @@ public final class PbftService implements Service {
     @Override
     public Optional<String> afterMeasuring() {
         if (variant.events() == Variant.Events.FOLLOWED) {
-            return Optional.of("followed " + followed.get() + " events so far");
+            return Optional.of("followed " + receivedEvents.get() + " events so far");
         }
         if (!variant.transfer()) {
             return Optional.empty();
@@ -345,7 +347,7 @@ public final class PbftService implements Service {
     public static Optional<ReplicaStatus> status(Path directory, int id) {
         try {
             AdminEndpoint.Address address =
-                    AdminEndpoint.locate(ReplicaFolder.of(directory, id).admin());
+                    AdminEndpoint.readAddress(ReplicaFolder.of(directory, id).admin());
             URLConnection connection = URI.create("http://127.0.0.1:" + address.port() + "/status")
                     .toURL()
                     .openConnection(Proxy.NO_PROXY);
@@ -379,8 +381,8 @@ public final class PbftService implements Service {
 
     @Override
     public void close() {
-        follower.ifPresent(PbftClient::close);
-        others.forEach(Child::kill);
+        subscriber.ifPresent(PbftClient::close);
+        restartedReplicas.forEach(Child::kill);
         // The replicas would exit when "up" closes their standard input, but not immediately.
         List<ProcessHandle> replicas = up.children();
         up.kill();

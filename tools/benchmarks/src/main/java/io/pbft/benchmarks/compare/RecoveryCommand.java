@@ -53,7 +53,7 @@ public final class RecoveryCommand implements Callable<Integer> {
     private int rounds;
 
     /** The milliseconds from a restart until the replica responded, and until it had caught up. */
-    private record Start(double answers, double level) {}
+    private record RestartTimes(double responseMillis, double caughtUpMillis) {}
 
     @Override
     public Integer call() throws Exception {
@@ -66,17 +66,17 @@ public final class RecoveryCommand implements Callable<Integer> {
     private void measure(Path cluster, int many) throws Exception {
         try (PbftService service = PbftService.start(PbftService.Variant.of("pbft"), cluster, 1)) {
             PbftService.fill(cluster, many, VALUE_BYTES);
-            List<Start> starts = new ArrayList<>();
+            List<RestartTimes> starts = new ArrayList<>();
             long journalBytes = 0;
-            awaitLevel(cluster, System.nanoTime());
+            awaitCaughtUp(cluster, System.nanoTime());
             service.kill(REPLICA);
             for (int round = 0; round < rounds; round++) {
                 journalBytes = bytes(ReplicaFolder.of(cluster, REPLICA).journal());
                 long begin = System.nanoTime();
-                Child replica = service.startAgain(REPLICA, List.of(), "again.log");
+                Child replica = service.restartReplica(REPLICA, List.of(), "again.log");
                 try {
-                    double answers = awaitAnswer(cluster, begin);
-                    starts.add(new Start(answers, awaitLevel(cluster, begin)));
+                    double answers = awaitResponse(cluster, begin);
+                    starts.add(new RestartTimes(answers, awaitCaughtUp(cluster, begin)));
                 } finally {
                     service.kill(REPLICA);
                     replica.kill();
@@ -87,8 +87,8 @@ public final class RecoveryCommand implements Callable<Integer> {
                     "%d MB written, %.1f MB of journal: responds after %.0f ms, caught up after %.0f ms%n",
                     many,
                     journalBytes / 1e6,
-                    median(starts.stream().map(Start::answers).toList()),
-                    median(starts.stream().map(Start::level).toList()));
+                    median(starts.stream().map(RestartTimes::responseMillis).toList()),
+                    median(starts.stream().map(RestartTimes::caughtUpMillis).toList()));
         }
     }
 
@@ -106,14 +106,14 @@ public final class RecoveryCommand implements Callable<Integer> {
         }
     }
 
-    private static double awaitAnswer(Path cluster, long begin) throws Exception {
+    private static double awaitResponse(Path cluster, long begin) throws Exception {
         while (lastExecuted(cluster, REPLICA) < 0) {
             await(begin);
         }
         return (System.nanoTime() - begin) / 1e6;
     }
 
-    private static double awaitLevel(Path cluster, long begin) throws Exception {
+    private static double awaitCaughtUp(Path cluster, long begin) throws Exception {
         while (lastExecuted(cluster, REPLICA) < lastExecuted(cluster, 0)) {
             await(begin);
         }

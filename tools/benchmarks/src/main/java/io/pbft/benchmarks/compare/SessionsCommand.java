@@ -45,13 +45,13 @@ public final class SessionsCommand implements Callable<Integer> {
     private int count;
 
     /** The live heap bytes of this process and of the average replica. */
-    private record Heaps(long here, long replica) {
-        static Heaps measure(List<Long> replicas) throws IOException, InterruptedException {
+    private record HeapUsage(long clientBytes, long replicaBytes) {
+        static HeapUsage measure(List<Long> replicas) throws IOException, InterruptedException {
             long all = 0;
             for (long pid : replicas) {
                 all += live(pid);
             }
-            return new Heaps(live(), all / replicas.size());
+            return new HeapUsage(live(), all / replicas.size());
         }
 
         private static long live() {
@@ -86,14 +86,14 @@ public final class SessionsCommand implements Callable<Integer> {
             try (ClientThreads threads = ClientThreads.of(1)) {
                 // The first client allocates shared structures, so it is part of the baseline.
                 clients.add(begin(cluster, count, threads));
-                Heaps before = Heaps.measure(service.pids());
+                HeapUsage before = HeapUsage.measure(service.pids());
                 for (int id = 0; id < count; id++) {
                     clients.add(begin(cluster, id, threads));
                 }
-                Heaps with = Heaps.measure(service.pids());
+                HeapUsage with = HeapUsage.measure(service.pids());
                 clients.forEach(PbftClient::close);
                 clients.clear();
-                Heaps after = Heaps.measure(service.pids());
+                HeapUsage after = HeapUsage.measure(service.pids());
                 print("with its connections", before, with);
                 print("after its client has gone", before, after);
             }
@@ -108,13 +108,13 @@ public final class SessionsCommand implements Callable<Integer> {
         return client;
     }
 
-    private void print(String when, Heaps before, Heaps now) {
+    private void print(String when, HeapUsage before, HeapUsage now) {
         System.out.printf(
                 Locale.ROOT,
                 "%d sessions, per session %s: %.1f KB in the client's process, %.1f KB in a replica%n",
                 count,
                 when,
-                (now.here() - before.here()) / 1e3 / count,
-                (now.replica() - before.replica()) / 1e3 / count);
+                (now.clientBytes() - before.clientBytes()) / 1e3 / count,
+                (now.replicaBytes() - before.replicaBytes()) / 1e3 / count);
     }
 }

@@ -151,10 +151,10 @@ public final class FloorDriver implements Driver {
 
         @Override
         public void onFrame(Inbound from, Bytes frame) {
-            thread.execute(() -> take(from.peer(), frame));
+            thread.execute(() -> handleReply(from.peer(), frame));
         }
 
-        private void take(NodeId from, Bytes frame) {
+        private void handleReply(NodeId from, Bytes frame) {
             Verdict verdict;
             try {
                 verdict = verifier.verify(from, Codec.decode(frame));

@@ -190,7 +190,7 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
                 answers.add(new Effect.UnsignedReply(
                         request.client(),
                         request.epoch(),
-                        request.first() + i,
+                        request.firstNumber() + i,
                         number,
                         batch.timeMillis(),
                         Digest.of(payload),
@@ -200,7 +200,7 @@ public final class FloorServer implements FrameHandler, AutoCloseable {
             }
         }
         replies.execute(() -> guarded(() -> replySealer.seal(
-                new Effect.Reply(0, answers),
+                new Effect.SendReplies(0, answers),
                 (client, reply) -> transport.send(client, Lane.BULK, Bytes.wrap(Codec.encode(reply))))));
         if (number % checkpointInterval == 0) {
             store.checkpoint(number, Map.of(), root -> {

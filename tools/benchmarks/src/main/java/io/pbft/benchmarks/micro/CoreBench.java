@@ -60,7 +60,7 @@ public class CoreBench {
         seq = 0;
         number = 1;
         inputs.clear();
-        take(new Input.Tick(Cluster.TIME_MILLIS));
+        process(new Input.Tick(Cluster.TIME_MILLIS));
     }
 
     /** Returns the last executed sequence number, and fails if the core has stalled. */
@@ -85,20 +85,20 @@ public class CoreBench {
     }
 
     private void receive(Verified<?> message) {
-        take(new Input.Received(message));
+        process(new Input.Received(message));
     }
 
-    private void take(Input first) {
+    private void process(Input first) {
         inputs.add(first);
         for (Input input = inputs.poll(); input != null; input = inputs.poll()) {
             core.step(input, effects);
-            effects.drain().forEach(this::carryOut);
+            effects.drain().forEach(this::applyEffect);
         }
     }
 
-    private void carryOut(Effect effect) {
-        if (effect instanceof Effect.Bind bind) {
-            keep(bind.promise());
+    private void applyEffect(Effect effect) {
+        if (effect instanceof Effect.JournalAndSend bind) {
+            journalPromise(bind.promise());
         } else if (effect instanceof Effect.Execute execute) {
             executed = execute.seq();
             Input.Result result = new Input.Result(Outcome.EXECUTED, Bytes.EMPTY);
@@ -109,14 +109,14 @@ public class CoreBench {
         }
     }
 
-    private void keep(Promise promise) {
-        if (promise instanceof Promise.AgreeTo agree) {
-            own(cluster.prepare(agree.prepare().seq(), agree.prepare().digest(), SELF));
-        } else if (promise instanceof Promise.CommitTo commit) {
-            own(cluster.commit(commit.commit().seq(), commit.commit().digest(), SELF));
-        } else if (promise instanceof Promise.Vouch vouch) {
+    private void journalPromise(Promise promise) {
+        if (promise instanceof Promise.SendPrepare agree) {
+            deliverToSelf(cluster.prepare(agree.prepare().seq(), agree.prepare().digest(), SELF));
+        } else if (promise instanceof Promise.SendCommit commit) {
+            deliverToSelf(cluster.commit(commit.commit().seq(), commit.commit().digest(), SELF));
+        } else if (promise instanceof Promise.SendCheckpoint vouch) {
             for (int replica = 0; replica < Cluster.REPLICAS; replica++) {
-                own(cluster.checkpoint(
+                deliverToSelf(cluster.checkpoint(
                         vouch.checkpoint().seq(), vouch.checkpoint().state(), replica));
             }
         } else {
@@ -124,7 +124,7 @@ public class CoreBench {
         }
     }
 
-    private void own(Verified<?> message) {
+    private void deliverToSelf(Verified<?> message) {
         inputs.add(new Input.Received(message));
     }
 }

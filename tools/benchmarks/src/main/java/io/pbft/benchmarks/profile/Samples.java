@@ -17,7 +17,7 @@ import jdk.jfr.consumer.RecordingFile;
 
 /** Counts the execution samples of flight recordings by thread and method. Not thread-safe. */
 final class Samples {
-    private static final String OURS = "io.pbft.";
+    private static final String PROJECT_PACKAGE = "io.pbft.";
 
     /** The sample counts of one thread name, by executing method and by pbft methods on the stack. */
     private static final class Counts {
@@ -55,7 +55,7 @@ final class Samples {
         Set<String> seen = new HashSet<>();
         for (RecordedFrame frame : frames) {
             String method = method(frame);
-            if (method.startsWith(OURS) && !method.contains("$$Lambda") && seen.add(method)) {
+            if (method.startsWith(PROJECT_PACKAGE) && !method.contains("$$Lambda") && seen.add(method)) {
                 counts.onStack.merge(method, 1, Integer::sum);
             }
         }

@@ -50,13 +50,13 @@ class HarnessTest {
     private static void runSomeLoad(Driver driver) throws Exception {
         driver.prepare(4, 1);
         Bytes value = Bytes.wrap(new byte[10]);
-        try (Load load = new Load(1, worker -> new Load.Started(0, driver.put(worker, value)))) {
+        try (Load load = new Load(1, worker -> new Load.PendingOperation(0, driver.put(worker, value)))) {
             load.beginMeasuring();
             load.startClosed(4);
-            while (load.answered() < OPERATIONS) {
+            while (load.completedCount() < OPERATIONS) {
                 Thread.onSpinWait();
             }
-            Load.Measured measured = load.endMeasuring();
+            Load.IntervalResult measured = load.endMeasuring();
             assertThat(measured.operations()).isGreaterThanOrEqualTo(OPERATIONS);
             assertThat(measured.errors()).isEmpty();
         }

@@ -26,7 +26,7 @@ final class EmbeddedCluster {
         ListenOptions anyPort = ListenOptions.loopback(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         try (TestCluster replicas = TestCluster.of(
                                 () -> Services.of(new KvStateMachine()).with(EtcdMachine.SERVICE, new EtcdMachine()))
-                        .withLiar(3, ProcessCluster.LIES)
+                        .withLiar(3, ProcessCluster.BYZANTINE_BEHAVIORS)
                         .start();
                 EtcdServer server = EtcdServer.start(replicas.clientConfig(0), ClusterEtcd.Options.DEFAULT, anyPort)) {
             server.ready().get(1, TimeUnit.MINUTES);

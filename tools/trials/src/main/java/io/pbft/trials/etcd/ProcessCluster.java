@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs each replica and each front end as a {@code pbft} process. */
 final class ProcessCluster implements AutoCloseable {
-    static final String LIES = "lie-reply,lie-read,lie-events";
+    static final String BYZANTINE_BEHAVIORS = "lie-reply,lie-read,lie-events";
 
     private final Steps steps;
     private final Path directory;
@@ -47,7 +47,7 @@ final class ProcessCluster implements AutoCloseable {
         for (int id = 0; id < size; id++) {
             List<String> options = new ArrayList<>(List.of("--id=" + id, "--end-with-input"));
             if (liar && id == size - 1) {
-                options.addAll(List.of("--byzantine=" + LIES, "--i-know-this-is-a-test"));
+                options.addAll(List.of("--byzantine=" + BYZANTINE_BEHAVIORS, "--i-know-this-is-a-test"));
             }
             replicas.add(pbft("replica", options, steps.file("replica-" + id + ".log")));
         }

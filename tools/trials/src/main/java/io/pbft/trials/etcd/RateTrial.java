@@ -88,7 +88,7 @@ final class RateTrial implements Trial {
         List<ProcessUsage> before = groups.stream().map(ProcessUsage::ofAll).toList();
         load.beginMeasuring();
         TimeUnit.SECONDS.sleep(seconds);
-        Load.Measured measured = load.endMeasuring();
+        Load.IntervalResult measured = load.endMeasuring();
         double[] micros = new double[groups.size()];
         for (int i = 0; i < micros.length; i++) {
             micros[i] =
@@ -110,7 +110,7 @@ final class RateTrial implements Trial {
     }
 
     private static Load start(Supplier<CompletableFuture<?>> operation) {
-        Load load = new Load(1, worker -> new Load.Started(0, operation.get()));
+        Load load = new Load(1, worker -> new Load.PendingOperation(0, operation.get()));
         load.startClosed(OUTSTANDING);
         return load;
     }

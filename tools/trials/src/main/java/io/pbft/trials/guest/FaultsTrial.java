@@ -23,7 +23,7 @@ final class FaultsTrial {
             trial.report("no fault");
             trial.flipBit(GuestCluster.REPLICAS - 1);
             trial.loseDisk(trial.afterPrimary(1));
-            trial.lie(trial.afterPrimary(2));
+            trial.runByzantineReplica(trial.afterPrimary(2));
             trial.killPrimary();
             System.out.println("faults: " + clients.finish() + " increments on " + CounterClients.CONNECTIONS
                     + " connections, with no gap, repeat or broken connection");
@@ -42,7 +42,7 @@ final class FaultsTrial {
 
     private void flipBit(int id) throws IOException, InterruptedException {
         Shell.check(cluster.divergences(id) == 0, "Replica " + id + " diverged before the fault");
-        cluster.replica(id).say(CounterClients.CANARY);
+        cluster.replica(id).sendLine(CounterClients.CANARY);
         Shell.await("replica " + id + " detects the flipped bit", () -> cluster.divergences(id) > 0);
         cluster.awaitAgreement(id);
         long divergences = cluster.divergences(id);
@@ -64,7 +64,7 @@ final class FaultsTrial {
         report("a disk was lost, and the replica rejoined");
     }
 
-    private void lie(int id) throws IOException, InterruptedException {
+    private void runByzantineReplica(int id) throws IOException, InterruptedException {
         cluster.replica(id).kill();
         cluster.startReplica(id, "--byzantine", "lie-reply,lie-events", "--i-know-this-is-a-test");
         cluster.awaitAgreement(id);

@@ -12,7 +12,7 @@ import io.pbft.guest.front.GuestClient;
 import io.pbft.guest.wire.GuestLimits;
 import io.pbft.guest.wire.GuestRequest;
 import io.pbft.guest.wire.GuestStatus;
-import io.pbft.guest.wire.Launch;
+import io.pbft.guest.wire.LaunchSpec;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.service.Service;
 import java.io.IOException;
@@ -104,8 +104,8 @@ final class HostileTrial {
         report("the guests are removed");
     }
 
-    private static Launch launch(Digest image, String program) {
-        return new Launch(image, List.of(program), List.of(), 0);
+    private static LaunchSpec launch(Digest image, String program) {
+        return new LaunchSpec(image, List.of(program), List.of(), 0);
     }
 
     private void floodFor(int seconds) {

@@ -42,13 +42,13 @@ import picocli.CommandLine.Option;
 @SuppressWarnings("try") // ZooKeeper.close() throws InterruptedException.
 public final class KafkaCommand implements Callable<Integer> {
     private static final int REPLICAS = 7;
-    private static final int LIAR = REPLICAS - 1;
+    private static final int BYZANTINE_REPLICA = REPLICAS - 1;
     private static final int BROKERS = 2;
     private static final int SESSION_MILLIS = 10_000;
     private static final int POLL_MILLIS = 100;
 
     /** The number of messages to produce after the last fault. */
-    private static final int AFTERWARDS = 200;
+    private static final int MESSAGES_AFTER_FAULTS = 200;
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -58,21 +58,22 @@ public final class KafkaCommand implements Callable<Integer> {
     @Option(names = "--seconds", paramLabel = "S", description = "Timeout of each step (${DEFAULT-VALUE}).")
     private int seconds = 180;
 
-    private final long begun = System.nanoTime();
+    private final long startNanos = System.nanoTime();
 
     @Override
     public Integer call() throws Exception {
         Path folder = Files.createTempDirectory("pbft-kafka-");
-        say("Kafka's output is in " + folder);
+        printProgress("Kafka's output is in " + folder);
         InetSocketAddress anyPort = new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
         try (TestCluster replicas = TestCluster.of(
                                 () -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine()))
                         .withReplicas(REPLICAS)
-                        .withLiar(LIAR, "lie-reply,lie-read,lie-events")
+                        .withLiar(BYZANTINE_REPLICA, "lie-reply,lie-read,lie-events")
                         .start();
                 ZookeeperFrontEnd frontEnd = ZookeeperFrontEnd.start(replicas.clientConfig(0), anyPort)) {
             String address = "127.0.0.1:" + frontEnd.address().getPort();
-            say(REPLICAS + " replicas run, of which replica " + LIAR + " lies; a front end serves " + address);
+            printProgress(REPLICAS + " replicas run, of which replica " + BYZANTINE_REPLICA
+                    + " lies; a front end serves " + address);
             return onFrontEnd(folder, replicas, address);
         }
     }
@@ -104,7 +105,7 @@ public final class KafkaCommand implements Callable<Integer> {
                     () -> !values(read, "record_data").isEmpty());
             int primary = (int) (replicas.replica(0).status().view() % REPLICAS);
             replicas.stop(primary);
-            say("replica " + primary + ", the primary, is stopped");
+            printProgress("replica " + primary + ", the primary, is stopped");
             makeTopic(kafka, folder, "second", BROKERS);
             AtomicInteger found = new AtomicInteger(-1);
             await("Kafka has a controller", () -> {
@@ -113,20 +114,20 @@ public final class KafkaCommand implements Callable<Integer> {
             });
             int controller = found.get();
             kafka.killBroker(controller);
-            say("broker " + controller + ", Kafka's controller, is killed");
+            printProgress("broker " + controller + ", Kafka's controller, is killed");
             await("the other broker is the controller", () -> controller(zookeeper) == BROKERS - 1 - controller);
             makeTopic(kafka, folder, "third", 1);
             int before = values(sent, "producer_send_success").size();
             await(
-                    AFTERWARDS + " messages more are produced",
-                    () -> values(sent, "producer_send_success").size() >= before + AFTERWARDS);
+                    MESSAGES_AFTER_FAULTS + " messages more are produced",
+                    () -> values(sent, "producer_send_success").size() >= before + MESSAGES_AFTER_FAULTS);
             producer.stop();
             await("the producer has ended", () -> !producer.isAlive());
             TreeSet<String> acknowledged = values(sent, "producer_send_success");
             await(
                     "the consumer has read all that was acknowledged",
                     () -> values(read, "record_data").containsAll(acknowledged));
-            say(acknowledged.size() + " messages were acknowledged, and none of them is lost");
+            printProgress(acknowledged.size() + " messages were acknowledged, and none of them is lost");
             return 0;
         }
     }
@@ -177,10 +178,10 @@ public final class KafkaCommand implements Callable<Integer> {
 
     private void await(String what, Poll.Condition condition) throws IOException, InterruptedException {
         Poll.everyMillis(POLL_MILLIS, Duration.ofSeconds(seconds)).until(what, condition);
-        say(what);
+        printProgress(what);
     }
 
-    private void say(String what) {
-        System.out.printf(Locale.ROOT, "%6.1f s  %s%n", (System.nanoTime() - begun) / 1e9, what);
+    private void printProgress(String what) {
+        System.out.printf(Locale.ROOT, "%6.1f s  %s%n", (System.nanoTime() - startNanos) / 1e9, what);
     }
 }

@@ -15,7 +15,7 @@ final class KafkaPrograms implements AutoCloseable {
     private static final List<String> BROKER_JVM = List.of("-Xmx512m", "-XX:+UseSerialGC");
     private static final List<String> TOOL_JVM = List.of("-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
 
-    private final Path folder;
+    private final Path directory;
     private final String zookeeper;
     private final List<Integer> ports;
     private final TreeMap<Integer, Child> brokers = new TreeMap<>();
@@ -24,22 +24,22 @@ final class KafkaPrograms implements AutoCloseable {
      * @param zookeeper the ZooKeeper connection string
      * @param ports one port per broker
      */
-    KafkaPrograms(Path folder, String zookeeper, List<Integer> ports) {
-        this.folder = folder;
+    KafkaPrograms(Path directory, String zookeeper, List<Integer> ports) {
+        this.directory = directory;
         this.zookeeper = zookeeper;
         this.ports = ports;
     }
 
     /** Starts a broker without waiting for it to become ready. */
     void startBroker(int id) throws IOException {
-        Path logging = folder.resolve("log4j.properties");
+        Path logging = directory.resolve("log4j.properties");
         Files.writeString(logging, """
             log4j.rootLogger=INFO, out
             log4j.appender.out=org.apache.log4j.ConsoleAppender
             log4j.appender.out.layout=org.apache.log4j.PatternLayout
             log4j.appender.out.layout.ConversionPattern=%d{ISO8601} %p %m (%c)%n
             """);
-        Path settings = folder.resolve("broker-" + id + ".properties");
+        Path settings = directory.resolve("broker-" + id + ".properties");
         Files.writeString(
                 settings, """
                     broker.id=%d
@@ -48,14 +48,14 @@ final class KafkaPrograms implements AutoCloseable {
                     zookeeper.connect=%s
                     offsets.topic.replication.factor=%d
                     offsets.topic.num.partitions=3
-                    """.formatted(id, ports.get(id), folder.resolve("broker-" + id), zookeeper, ports.size()));
+                    """.formatted(id, ports.get(id), directory.resolve("broker-" + id), zookeeper, ports.size()));
         List<String> jvm = new ArrayList<>(BROKER_JVM);
         jvm.add("-Dlog4j.configuration=" + logging.toUri());
         brokers.put(id, Child.server(command(jvm, "kafka.Kafka", List.of(settings.toString())), log(id)));
     }
 
     private Path log(int id) {
-        return folder.resolve("broker-" + id + ".log");
+        return directory.resolve("broker-" + id + ".log");
     }
 
     boolean serves(int id) throws IOException {

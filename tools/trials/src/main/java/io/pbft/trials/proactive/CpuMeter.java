@@ -1,6 +1,6 @@
 package io.pbft.trials.proactive;
 
-import io.pbft.benchmarks.programs.Work;
+import io.pbft.benchmarks.programs.JvmCpuTime;
 import io.pbft.cli.load.ProcessUsage;
 import java.util.HashMap;
 import java.util.List;
@@ -30,26 +30,26 @@ final class CpuMeter {
     }
 
     /** Describes the interval since the previous call. It omits the last moments of a replica that was stopped. */
-    String take() {
+    String describeInterval() {
         Seconds restarted = Seconds.NONE;
         Seconds others = Seconds.NONE;
         Seconds agents = Seconds.NONE;
         for (RecoveringHost host : hosts) {
             long replica = host.replicaPid();
             if (used.containsKey(replica)) {
-                others = others.plus(take(replica));
+                others = others.plus(describeInterval(replica));
             } else {
-                restarted = restarted.plus(take(replica));
+                restarted = restarted.plus(describeInterval(replica));
             }
-            agents = agents.plus(take(host.agentPid()));
+            agents = agents.plus(describeInterval(host.agentPid()));
         }
         return "CPU seconds: restarted replica " + restarted + ", other replicas " + others + ", agents " + agents
-                + ", load " + take(ProcessHandle.current().pid());
+                + ", load " + describeInterval(ProcessHandle.current().pid());
     }
 
-    private Seconds take(long pid) {
+    private Seconds describeInterval(long pid) {
         Seconds before = used.getOrDefault(pid, Seconds.NONE);
-        Seconds now = new Seconds(ProcessUsage.of(pid).cpuSeconds(), Work.compilerSeconds(pid));
+        Seconds now = new Seconds(ProcessUsage.of(pid).cpuSeconds(), JvmCpuTime.compilerSeconds(pid));
         used.put(pid, now);
         return new Seconds(now.total - before.total, now.compiling - before.compiling);
     }

@@ -109,14 +109,14 @@ public final class ProactiveCommand implements Callable<Integer> {
         long begin = (policy.nextRenewalMillis(policy.agents().get(0)) + slotMillis - 1) / slotMillis * slotMillis;
         sleepUntil(begin - baselineMillis());
         CpuMeter cpu = new CpuMeter(hosts);
-        cpu.take();
+        cpu.describeInterval();
         double baseline = perSecond(load, begin);
         System.out.printf(
                 Locale.ROOT,
                 "baseline: %.0f writes/s for %d s%n  %s%n",
                 baseline,
                 baselineMillis() / 1_000,
-                cpu.take());
+                cpu.describeInterval());
         var unused = load.takeLongestPauseMillis();
         double sum = 0;
         double longest = 0;
@@ -131,7 +131,7 @@ public final class ProactiveCommand implements Callable<Integer> {
                     slot,
                     rate,
                     pause,
-                    cpu.take());
+                    cpu.describeInterval());
             if (hosts.stream().mapToLong(RecoveringHost::restarts).sum() < slot) {
                 return Optional.of("recovery " + slot + " did not happen in its slot");
             }

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FrontEndFactory extends ServerCnxnFactory {
     private static @Nullable TestCluster cluster;
-    private static Path folderOfCluster = Path.of("");
+    private static Path clusterDirectory = Path.of("");
 
     private InetSocketAddress address = new InetSocketAddress(0);
     private @Nullable ZookeeperFrontEnd frontEnd;
@@ -35,13 +35,13 @@ public final class FrontEndFactory extends ServerCnxnFactory {
     private static synchronized ClientConfig cluster(Path folder) {
         if (cluster == null) {
             cluster = TestCluster.of(
-                            () -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new EmptiedTree()))
+                            () -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new ResettableTree()))
                     .withClients(2)
                     .start();
-        } else if (!folder.equals(folderOfCluster)) {
-            cluster.client(1).call(EmptiedTree.EMPTY_IT);
+        } else if (!folder.equals(clusterDirectory)) {
+            cluster.client(1).call(ResettableTree.RESET_OPERATION);
         }
-        folderOfCluster = folder;
+        clusterDirectory = folder;
         return cluster.clientConfig(0);
     }
 

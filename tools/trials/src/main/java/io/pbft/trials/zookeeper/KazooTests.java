@@ -60,7 +60,7 @@ final class KazooTests {
         }
     }
 
-    Outcome run(List<SuitePlan.LeftOut> leftOut, Path log) throws IOException, InterruptedException {
+    Outcome run(List<SuitePlan.Exclusion> leftOut, Path log) throws IOException, InterruptedException {
         try (InputStream plugin = KazooTests.class.getResourceAsStream("/kazoo_on_pbft.py")) {
             if (plugin == null) {
                 throw new IOException("kazoo_on_pbft.py is not on the class path");
@@ -74,7 +74,7 @@ final class KazooTests {
         }
     }
 
-    private String pytest(Path cluster, List<SuitePlan.LeftOut> leftOut, Path log)
+    private String pytest(Path cluster, List<SuitePlan.Exclusion> leftOut, Path log)
             throws IOException, InterruptedException {
         Path file = log.resolve("kazoo.txt");
         List<String> command =

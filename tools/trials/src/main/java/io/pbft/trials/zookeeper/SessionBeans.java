@@ -20,8 +20,8 @@ import javax.management.ObjectName;
  */
 final class SessionBeans implements AutoCloseable {
     private static final Pattern SESSION = Pattern.compile("sid=(0x[1-9a-f][0-9a-f]*)");
-    private static final int LOOK_MILLIS = 25;
-    private static final int ANSWER_MILLIS_MAX = 2_000;
+    private static final int POLL_MILLIS = 25;
+    private static final int RESPONSE_MILLIS_MAX = 2_000;
 
     /** JMX requires an interface named after the bean class with the suffix {@code MBean}. */
     public interface NameMBean {}
@@ -32,7 +32,7 @@ final class SessionBeans implements AutoCloseable {
     private final MBeanServer beans = ManagementFactory.getPlatformMBeanServer();
     private final InetSocketAddress frontEnd;
     private final Thread thread = new Thread(this::follow, "session-beans");
-    private final Set<String> named = new HashSet<>();
+    private final Set<String> registeredNames = new HashSet<>();
 
     SessionBeans(InetSocketAddress frontEnd) {
         this.frontEnd = frontEnd;
@@ -44,7 +44,7 @@ final class SessionBeans implements AutoCloseable {
         try {
             while (!Thread.currentThread().isInterrupted()) {
                 name(sessions());
-                TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -54,8 +54,8 @@ final class SessionBeans implements AutoCloseable {
     private Set<String> sessions() {
         Set<String> sessions = new HashSet<>();
         try (Socket socket = new Socket()) {
-            socket.connect(frontEnd, ANSWER_MILLIS_MAX);
-            socket.setSoTimeout(ANSWER_MILLIS_MAX);
+            socket.connect(frontEnd, RESPONSE_MILLIS_MAX);
+            socket.setSoTimeout(RESPONSE_MILLIS_MAX);
             socket.getOutputStream().write("cons".getBytes(StandardCharsets.US_ASCII));
             String said = new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
             Matcher session = SESSION.matcher(said);
@@ -64,21 +64,21 @@ final class SessionBeans implements AutoCloseable {
             }
             return sessions;
         } catch (IOException e) {
-            return named;
+            return registeredNames;
         }
     }
 
     private void name(Set<String> sessions) {
         try {
             for (String session : sessions) {
-                if (named.add(session)) {
+                if (registeredNames.add(session)) {
                     beans.registerMBean(new Name(), bean(session));
                 }
             }
-            for (String gone : Set.copyOf(named)) {
+            for (String gone : Set.copyOf(registeredNames)) {
                 if (!sessions.contains(gone)) {
                     beans.unregisterMBean(bean(gone));
-                    named.remove(gone);
+                    registeredNames.remove(gone);
                 }
             }
         } catch (JMException e) {

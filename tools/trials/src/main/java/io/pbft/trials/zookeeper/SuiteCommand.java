@@ -49,9 +49,9 @@ public final class SuiteCommand implements Callable<Integer> {
     private int seconds = 900;
 
     @Option(names = "--server", description = "Use a real ZooKeeper server, for comparison.")
-    private boolean theirs;
+    private boolean useApacheServer;
 
-    private final List<SuitePlan.LeftOut> leftOut = new ArrayList<>();
+    private final List<SuitePlan.Exclusion> excluded = new ArrayList<>();
     private int passed;
     private int failed;
 
@@ -61,8 +61,8 @@ public final class SuiteCommand implements Callable<Integer> {
         System.out.println("The test output is in " + log);
         SuitePlan plan = SuitePlan.read();
         for (String name : classes(plan)) {
-            List<SuitePlan.LeftOut> tests = plan.ofTestsIn(simple(name));
-            leftOut.addAll(tests);
+            List<SuitePlan.Exclusion> tests = plan.ofTestsIn(simple(name));
+            excluded.addAll(tests);
             String said = run(name, tests, log);
             List<String> failures = new ArrayList<>();
             Matcher failure = FAILURE.matcher(said);
@@ -71,14 +71,14 @@ public final class SuiteCommand implements Callable<Integer> {
             }
             count(name, count(said, "successful"), count(said, "failed"), failures);
         }
-        if (!theirs && (chosen.isEmpty() || chosen.contains(KazooTests.NAME))) {
+        if (!useApacheServer && (chosen.isEmpty() || chosen.contains(KazooTests.NAME))) {
             kazoo(plan, log);
         }
-        for (SuitePlan.Why why : SuitePlan.Why.values()) {
-            List<SuitePlan.LeftOut> these =
-                    leftOut.stream().filter(each -> each.why() == why).toList();
+        for (SuitePlan.ExclusionReason why : SuitePlan.ExclusionReason.values()) {
+            List<SuitePlan.Exclusion> these =
+                    excluded.stream().filter(each -> each.reason() == why).toList();
             System.out.println("excluded because they " + why.text + (these.isEmpty() ? ": none" : ":"));
-            these.forEach(each -> System.out.println("  " + each.name() + ": " + each.what()));
+            these.forEach(each -> System.out.println("  " + each.name() + ": " + each.requiredFeatures()));
         }
         System.out.println(passed + " passed, " + failed + " failed, excluded " + summary());
         return failed == 0 ? 0 : 1;
@@ -102,8 +102,8 @@ public final class SuiteCommand implements Callable<Integer> {
                     + " Debian: apt install python3-kazoo python3-pytest python3-mock python3-objgraph");
             return;
         }
-        List<SuitePlan.LeftOut> tests = plan.ofTestsIn(KazooTests.NAME);
-        leftOut.addAll(tests);
+        List<SuitePlan.Exclusion> tests = plan.ofTestsIn(KazooTests.NAME);
+        excluded.addAll(tests);
         KazooTests.Outcome outcome = kazoo.run(tests, log);
         count(KazooTests.NAME, outcome.passed(), outcome.failed(), outcome.failures());
         if (outcome.skipped() > 0) {
@@ -112,8 +112,9 @@ public final class SuiteCommand implements Callable<Integer> {
     }
 
     private String summary() {
-        return Arrays.stream(SuitePlan.Why.values())
-                .map(why -> leftOut.stream().filter(each -> each.why() == why).count() + " that " + why.text)
+        return Arrays.stream(SuitePlan.ExclusionReason.values())
+                .map(why ->
+                        excluded.stream().filter(each -> each.reason() == why).count() + " that " + why.text)
                 .collect(Collectors.joining(", "));
     }
 
@@ -131,15 +132,15 @@ public final class SuiteCommand implements Callable<Integer> {
                     continue;
                 }
                 Class<?> test = Class.forName(name.replace('/', '.').replace(".class", ""), false, loader);
-                boolean meant = base.isAssignableFrom(test) || plan.isAlsoMeant(test.getSimpleName());
+                boolean meant = base.isAssignableFrom(test) || plan.isExplicitlyIncluded(test.getSimpleName());
                 if (!meant || Modifier.isAbstract(test.getModifiers())) {
                     continue;
                 }
-                Optional<SuitePlan.LeftOut> out = plan.ofClass(test.getSimpleName());
+                Optional<SuitePlan.Exclusion> out = plan.ofClass(test.getSimpleName());
                 if (chosen.contains(test.getSimpleName()) || (chosen.isEmpty() && out.isEmpty())) {
                     names.add(test.getName());
                 } else if (chosen.isEmpty()) {
-                    leftOut.add(out.orElseThrow());
+                    excluded.add(out.orElseThrow());
                 }
             }
         }
@@ -155,7 +156,7 @@ public final class SuiteCommand implements Callable<Integer> {
         throw new IllegalStateException("ZooKeeper's tests are not on the class path; run this by tools/trials/run");
     }
 
-    private String run(String name, List<SuitePlan.LeftOut> without, Path log)
+    private String run(String name, List<SuitePlan.Exclusion> without, Path log)
             throws IOException, InterruptedException {
         Path file = log.resolve(name + ".txt");
         Path folder = Files.createDirectories(log.resolve("data"));
@@ -173,7 +174,7 @@ public final class SuiteCommand implements Callable<Integer> {
         command.addAll(List.of(
                 "-cp",
                 System.getProperty("java.class.path"),
-                theirs ? SuiteLauncher.JUNIT : SuiteLauncher.class.getName(),
+                useApacheServer ? SuiteLauncher.JUNIT : SuiteLauncher.class.getName(),
                 "execute",
                 "--disable-banner",
                 "--disable-ansi-colors",

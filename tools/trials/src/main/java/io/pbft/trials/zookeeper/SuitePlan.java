@@ -10,14 +10,14 @@ import java.util.Optional;
 /** The parsed {@code zookeeper-tests.txt}, which selects the ZooKeeper tests to run. */
 final class SuitePlan {
     /** The reason for excluding a test. */
-    enum Why {
+    enum ExclusionReason {
         INSIDE("inspect or configure ZooKeeper's own server"),
         NOT_OFFERED("need unsupported features (see docs/how-to/zookeeper.md)"),
         NO_SERVER("use no server");
 
         final String text;
 
-        Why(String text) {
+        ExclusionReason(String text) {
             this.text = text;
         }
     }
@@ -26,9 +26,9 @@ final class SuitePlan {
      * An exclusion.
      *
      * @param name a class name, or {@code Class.test}
-     * @param what the internals or features that the tests need
+     * @param requiredFeatures the internals or features that the tests need
      */
-    record LeftOut(Why why, String name, String what) {
+    record Exclusion(ExclusionReason reason, String name, String requiredFeatures) {
         private String pattern() {
             return name.replace(".", "#").replace("*", ".*");
         }
@@ -48,18 +48,18 @@ final class SuitePlan {
     }
 
     private final List<String[]> rows;
-    private final List<LeftOut> leftOut;
+    private final List<Exclusion> exclusions;
 
     private SuitePlan(List<String[]> rows) {
         this.rows = rows;
-        this.leftOut = rows.stream()
+        this.exclusions = rows.stream()
                 .filter(row -> !row[0].equals("also"))
-                .map(row -> new LeftOut(why(row[0]), row[1], row[2]))
+                .map(row -> new Exclusion(why(row[0]), row[1], row[2]))
                 .toList();
     }
 
-    private static Why why(String word) {
-        return Why.valueOf(word.toUpperCase(Locale.ROOT).replace('-', '_'));
+    private static ExclusionReason why(String word) {
+        return ExclusionReason.valueOf(word.toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
     static SuitePlan read() throws IOException {
@@ -76,15 +76,15 @@ final class SuitePlan {
     }
 
     /** Returns whether a class is included even though it does not extend ZooKeeper's {@code ClientBase}. */
-    boolean isAlsoMeant(String simpleName) {
+    boolean isExplicitlyIncluded(String simpleName) {
         return rows.stream().anyMatch(row -> row[0].equals("also") && row[1].equals(simpleName));
     }
 
-    Optional<LeftOut> ofClass(String simpleName) {
-        return leftOut.stream().filter(row -> row.isClass(simpleName)).findFirst();
+    Optional<Exclusion> ofClass(String simpleName) {
+        return exclusions.stream().filter(row -> row.isClass(simpleName)).findFirst();
     }
 
-    List<LeftOut> ofTestsIn(String simpleName) {
-        return leftOut.stream().filter(row -> row.isInClass(simpleName)).toList();
+    List<Exclusion> ofTestsIn(String simpleName) {
+        return exclusions.stream().filter(row -> row.isInClass(simpleName)).toList();
     }
 }

@@ -26,7 +26,7 @@ public final class ZookeeperCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        try (BothServers both = new BothServers()) {
+        try (ServerPair both = new ServerPair()) {
             for (long next = seed; next < seed + seeds; next++) {
                 Optional<String> difference = both.difference(next, calls, show ? System.out::println : line -> {});
                 if (difference.isPresent()) {

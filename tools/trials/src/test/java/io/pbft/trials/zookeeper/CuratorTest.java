@@ -33,14 +33,14 @@ class CuratorTest {
     private static final int PATIENCE_SECONDS = 120;
     private static final int SESSION_MILLIS = 40_000;
 
-    private static BothServers servers;
+    private static ServerPair servers;
 
     private CuratorFramework one;
     private CuratorFramework two;
 
     @BeforeAll
     static void startServers() throws Exception {
-        servers = new BothServers();
+        servers = new ServerPair();
     }
 
     @AfterAll
@@ -62,7 +62,7 @@ class CuratorTest {
 
     private static CuratorFramework client() {
         CuratorFramework client = CuratorFrameworkFactory.newClient(
-                servers.ours(), SESSION_MILLIS, SESSION_MILLIS, new RetryOneTime(100));
+                servers.pbftAddress(), SESSION_MILLIS, SESSION_MILLIS, new RetryOneTime(100));
         client.start();
         return client;
     }

@@ -11,7 +11,7 @@ class SameAnswersTest {
 
     @Test
     void randomCallsHaveIdenticalResults() throws Exception {
-        try (BothServers both = new BothServers()) {
+        try (ServerPair both = new ServerPair()) {
             for (int seed = 0; seed < SEEDS; seed++) {
                 assertThat(both.difference(seed, CALLS, line -> {})).isEmpty();
             }

@@ -11,17 +11,17 @@ class SuitePlanTest {
     void classesAndTestsAreLeftOutByTheirNames() throws IOException {
         SuitePlan plan = SuitePlan.read();
         assertThat(plan.ofClass("SaslAuthTest"))
-                .hasValueSatisfying(why -> assertThat(why.why()).isEqualTo(SuitePlan.Why.NOT_OFFERED));
+                .hasValueSatisfying(why -> assertThat(why.reason()).isEqualTo(SuitePlan.ExclusionReason.NOT_OFFERED));
         assertThat(plan.ofClass("HierarchicalQuorumTest"))
-                .hasValueSatisfying(why -> assertThat(why.why()).isEqualTo(SuitePlan.Why.INSIDE));
+                .hasValueSatisfying(why -> assertThat(why.reason()).isEqualTo(SuitePlan.ExclusionReason.INSIDE));
         assertThat(plan.ofClass("AuthTest")).as("most of its tests run").isEmpty();
         assertThat(plan.ofClass("MultiOperationTest")).isEmpty();
-        assertThat(plan.isAlsoMeant("SessionTest")).isTrue();
-        assertThat(plan.isAlsoMeant("StandaloneTest")).isFalse();
+        assertThat(plan.isExplicitlyIncluded("SessionTest")).isTrue();
+        assertThat(plan.isExplicitlyIncluded("StandaloneTest")).isFalse();
 
         assertThat(plan.ofTestsIn("ZKUtilTest"))
                 .singleElement()
-                .satisfies(test -> assertThat(test.why()).isEqualTo(SuitePlan.Why.NO_SERVER));
+                .satisfies(test -> assertThat(test.reason()).isEqualTo(SuitePlan.ExclusionReason.NO_SERVER));
         assertThat(plan.ofTestsIn("AuthTest"))
                 .as("as the launcher of the tests names them")
                 .anyMatch(test -> "org.apache.zookeeper.test.AuthTest#testSuperACL".matches(test.test()))

@@ -22,7 +22,7 @@ import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.replica.service.Services;
 import io.pbft.zookeeper.ZookeeperFrontEnd;
-import io.pbft.zookeeper.mirror.Mirror;
+import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.snapshot.ImportException;
 import io.pbft.zookeeper.snapshot.ImportedTree;
 import io.pbft.zookeeper.snapshot.ZookeeperData;
@@ -278,7 +278,7 @@ class ZookeeperImportTest {
         assertEqualsFinalSnapshot(tree);
         assertThat(warnings).isEmpty();
 
-        Mirror mirror = new Mirror(entries(tree));
+        TreeMirror mirror = new TreeMirror(entries(tree));
         assertThat(mirror.node("/late/ttl").owner()).isEqualTo(0xffL << 56 | TTL_MILLIS);
         assertThat(mirror.node("/early/container").owner()).isEqualTo(Node.CONTAINER);
     }
@@ -375,7 +375,7 @@ class ZookeeperImportTest {
         Path snapshot = snapshotWith(
                 "/kerberos", Collections.singletonList(new ACL(ZooDefs.Perms.ALL, new Id("sasl", "kafka"))));
         ImportedTree tree = ZookeeperData.readSnapshot(snapshot, warnings::add);
-        Mirror mirror = new Mirror(entries(tree));
+        TreeMirror mirror = new TreeMirror(entries(tree));
         assertThat(tree.lastZxid()).isEqualTo(0x7_0000_0009L);
         assertThat(mirror.node("/kerberos").acl())
                 .singleElement()

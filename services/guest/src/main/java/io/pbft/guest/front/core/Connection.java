@@ -10,18 +10,18 @@ final class Connection {
     static final int BUFFER_BYTES = 128 << 10;
 
     private final int number;
-    private Bytes unaccepted = Bytes.EMPTY;
+    private Bytes pendingInput = Bytes.EMPTY;
 
     /** The last capacity that the guest reported. It is a hint, because the guest reports what it has accepted. */
     private int capacity = BUFFER_BYTES;
 
     /** Orders the connections of a step, so that the guest sees input in the order in which it arrived. */
-    long arrival;
+    long arrivalOrder;
 
     private boolean opened;
     private boolean inputEnded;
     private boolean shutdownDelivered;
-    private boolean gone;
+    private boolean disconnected;
 
     /** The size of the data that the outstanding step carries along with a shutdown, or -1. */
     private int shutdownAfter = -1;
@@ -31,7 +31,7 @@ final class Connection {
     }
 
     void append(Bytes data) {
-        unaccepted = unaccepted.concat(data);
+        pendingInput = pendingInput.concat(data);
     }
 
     void endInput() {
@@ -39,20 +39,20 @@ final class Connection {
     }
 
     void disconnect() {
-        gone = true;
+        disconnected = true;
     }
 
-    boolean isGone() {
-        return gone;
+    boolean isDisconnected() {
+        return disconnected;
     }
 
     boolean wantsInput() {
-        return !inputEnded && unaccepted.size() < BUFFER_BYTES;
+        return !inputEnded && pendingInput.size() < BUFFER_BYTES;
     }
 
     /** Returns whether this connection has a reason to start a step. */
     boolean hasInput() {
-        return !opened || gone || (unaccepted.isEmpty() ? inputEnded && !shutdownDelivered : capacity > 0);
+        return !opened || disconnected || (pendingInput.isEmpty() ? inputEnded && !shutdownDelivered : capacity > 0);
     }
 
     /** Returns whether each step must include this connection, in order to learn when the guest has read its input. */
@@ -62,12 +62,12 @@ final class Connection {
 
     /** Returns the input for the next step, with at most {@code max} bytes. */
     SocketInput next(int port, int max) {
-        Bytes data = unaccepted.view(0, Math.min(unaccepted.size(), Math.min(capacity, max)));
+        Bytes data = pendingInput.view(0, Math.min(pendingInput.size(), Math.min(capacity, max)));
         SocketInput.End end = SocketInput.End.NONE;
-        if (gone && (unaccepted.isEmpty() || capacity == 0)) {
+        if (disconnected && (pendingInput.isEmpty() || capacity == 0)) {
             // A close carries no data, because the guest might accept only a part of it.
             end = SocketInput.End.CLOSE;
-        } else if (inputEnded && !shutdownDelivered && data.size() == unaccepted.size()) {
+        } else if (inputEnded && !shutdownDelivered && data.size() == pendingInput.size()) {
             end = SocketInput.End.SHUTDOWN;
             shutdownAfter = data.size();
         }
@@ -77,9 +77,9 @@ final class Connection {
     }
 
     void acknowledge(SocketOutput output) {
-        unaccepted = output.accepted() == unaccepted.size()
+        pendingInput = output.accepted() == pendingInput.size()
                 ? Bytes.EMPTY
-                : unaccepted.view(output.accepted(), unaccepted.size());
+                : pendingInput.view(output.accepted(), pendingInput.size());
         capacity = output.capacity();
         shutdownDelivered |= shutdownAfter == output.accepted();
         shutdownAfter = -1;

@@ -49,25 +49,25 @@ public final class ForwarderCore {
     private final NavigableSet<Integer> blocked = new TreeSet<>();
 
     /** The connections that received output from the last step and have been silent since. */
-    private final NavigableSet<Integer> awaited = new TreeSet<>();
+    private final NavigableSet<Integer> awaitingInput = new TreeSet<>();
 
     private long arrivals;
     private long session;
     private long nextStep;
 
     /** The step whose outcome is not known yet. */
-    private GuestRequest.@Nullable Step unresolved;
+    private GuestRequest.@Nullable Step unresolvedStep;
 
-    private boolean outstanding;
+    private boolean stepInFlight;
 
     /** Whether the guest has work or output waiting. */
-    private boolean busy;
+    private boolean guestBusy;
 
     private long submittedMillis;
     private long gatherUntilMillis;
     private long dueMillis = Long.MIN_VALUE;
     private long backoffUntilMillis = Long.MIN_VALUE;
-    private long quietUntilMillis = Long.MIN_VALUE;
+    private long nextWarningMillis = Long.MIN_VALUE;
 
     /** The connection that the last step served last. The next step starts after it. */
     private int cursor;
@@ -83,7 +83,7 @@ public final class ForwarderCore {
     }
 
     /** Returns whether a new client may use this number. */
-    public boolean isFree(int connection) {
+    public boolean isConnectionIdFree(int connection) {
         return !connections.containsKey(connection);
     }
 
@@ -93,7 +93,7 @@ public final class ForwarderCore {
             return false;
         }
         Connection added = new Connection(connection);
-        added.arrival = ++arrivals;
+        added.arrivalOrder = ++arrivals;
         connections.put(connection, added);
         active.add(connection);
         return true;
@@ -125,9 +125,9 @@ public final class ForwarderCore {
     private @Nullable Connection activate(int connection) {
         Connection known = connections.get(connection);
         if (known != null) {
-            known.arrival = known.hasInput() ? known.arrival : ++arrivals;
+            known.arrivalOrder = known.hasInput() ? known.arrivalOrder : ++arrivals;
             active.add(connection);
-            awaited.remove(connection);
+            awaitingInput.remove(connection);
         }
         return known;
     }
@@ -143,13 +143,13 @@ public final class ForwarderCore {
         if (isBlocked && connections.containsKey(connection)) {
             blocked.add(connection);
         } else if (blocked.remove(connection)) {
-            busy = true;
+            guestBusy = true;
         }
     }
 
     /** Reports the key of an event of the guest service. */
     public void notified(Bytes key) {
-        busy |= key.equals(GuestRequest.wakeKey(session));
+        guestBusy |= key.equals(GuestRequest.wakeKey(session));
     }
 
     /** Makes the next step end the session, so that the guest sees its connections close immediately. */
@@ -163,28 +163,28 @@ public final class ForwarderCore {
 
     /** Submits a step if one is needed. Returns the time by which it must be called again, unless an input arrives. */
     public long poll(long nowMillis) {
-        if (outstanding || stopped) {
+        if (stepInFlight || stopped) {
             return Long.MAX_VALUE;
         }
         if (nowMillis < backoffUntilMillis) {
             return backoffUntilMillis;
         }
-        if (unresolved == null) {
-            if (!busy && !stopping) {
+        if (unresolvedStep == null) {
+            if (!guestBusy && !stopping) {
                 if (nowMillis < dueMillis && !hasInput()) {
                     return dueMillis;
                 }
-                if (nowMillis < gatherUntilMillis && !awaited.isEmpty()) {
+                if (nowMillis < gatherUntilMillis && !awaitingInput.isEmpty()) {
                     return gatherUntilMillis;
                 }
             }
-            busy = false;
+            guestBusy = false;
             List<SocketInput> inputs = nextStep == 0 ? List.of() : takeInputs();
-            unresolved = new GuestRequest.Step(guest, session, nextStep, inputs, List.copyOf(blocked), stopping);
+            unresolvedStep = new GuestRequest.Step(guest, session, nextStep, inputs, List.copyOf(blocked), stopping);
         }
-        outstanding = true;
+        stepInFlight = true;
         submittedMillis = nowMillis;
-        effects.submit(unresolved);
+        effects.submit(unresolvedStep);
         return Long.MAX_VALUE;
     }
 
@@ -207,11 +207,11 @@ public final class ForwarderCore {
                 break;
             }
             SocketInput input = connection.next(port, space);
-            inputs.put(connection.arrival, input);
+            inputs.put(connection.arrivalOrder, input);
             space -= input.data().size();
             cursor = number;
             if (input.end() == SocketInput.End.CLOSE) {
-                forget(number);
+                removeConnection(number);
             }
         }
         return List.copyOf(inputs.values());
@@ -220,21 +220,21 @@ public final class ForwarderCore {
     /** Reports the result of the outstanding step, as confirmed by f + 1 replicas. */
     public void completed(StepResult result, long nowMillis) {
         if (result.equals(StepResult.DEFERRED)) {
-            outstanding = false;
+            stepInFlight = false;
             return;
         }
         if (!result.executed()) {
             reset("Its session has expired, or a result was lost", nowMillis);
             return;
         }
-        stopped = unresolved != null && unresolved.last();
-        outstanding = false;
-        unresolved = null;
+        stopped = unresolvedStep != null && unresolvedStep.last();
+        stepInFlight = false;
+        unresolvedStep = null;
         nextStep++;
-        busy |= result.busy();
+        guestBusy |= result.busy();
         dueMillis = nowMillis + Math.min(HEARTBEAT_MILLIS, Math.max(TIMER_MILLIS_MIN, result.waitMillis()));
         gatherUntilMillis = nowMillis + Math.min(GATHER_MILLIS_MAX, (nowMillis - submittedMillis) / 3);
-        awaited.clear();
+        awaitingInput.clear();
         result.outputs().forEach(output -> deliver(output, nowMillis));
     }
 
@@ -245,21 +245,21 @@ public final class ForwarderCore {
             return;
         }
         connection.acknowledge(output);
-        if (!output.data().isEmpty() && !connection.isGone()) {
+        if (!output.data().isEmpty() && !connection.isDisconnected()) {
             effects.write(number, output.data());
             if (!connection.hasInput()) {
-                awaited.add(number);
+                awaitingInput.add(number);
             }
         }
         switch (output.end()) {
             case NONE -> {}
             case SHUTDOWN -> effects.shutdown(number);
             case CLOSE -> {
-                forget(number);
+                removeConnection(number);
                 effects.close(number);
             }
             case REFUSED -> {
-                forget(number);
+                removeConnection(number);
                 effects.abort(number);
                 warn(
                         "The guest " + guest + " refused a connection to port " + port
@@ -271,7 +271,7 @@ public final class ForwarderCore {
 
     /** Reports that the outstanding step has no known result. It is sent again under the same number. */
     public void retry(long nowMillis) {
-        outstanding = false;
+        stepInFlight = false;
         backoffUntilMillis = nowMillis + RETRY_MILLIS;
     }
 
@@ -289,25 +289,25 @@ public final class ForwarderCore {
         connections.clear();
         active.clear();
         blocked.clear();
-        awaited.clear();
+        awaitingInput.clear();
         stopped = stopping;
-        outstanding = false;
-        unresolved = null;
+        stepInFlight = false;
+        unresolvedStep = null;
         session = effects.newSessionId();
         nextStep = 0;
         dueMillis = nowMillis;
     }
 
-    private void forget(int connection) {
+    private void removeConnection(int connection) {
         connections.remove(connection);
         active.remove(connection);
         blocked.remove(connection);
-        awaited.remove(connection);
+        awaitingInput.remove(connection);
     }
 
     private void warn(String message, long nowMillis) {
-        if (nowMillis >= quietUntilMillis) {
-            quietUntilMillis = nowMillis + WARNING_MILLIS;
+        if (nowMillis >= nextWarningMillis) {
+            nextWarningMillis = nowMillis + WARNING_MILLIS;
             effects.warn(message);
         }
     }

@@ -1,0 +1,147 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.format1.Format1Salvage;
+import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.lmdb.PageSalvage;
+import io.pbft.checkpoint.nodelog.LogSalvage;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An index by digest of the tree nodes and large values in a corrupt state file. It covers the last checkpoint, earlier
+ * checkpoints, unfinished transfers and leftovers on free pages. The contents are untrusted and can only be found
+ * through a digest from the certified tree.
+ *
+ * <p><b>Memory.</b> Each node needs two longs in a hash table that is at most three quarters full, or 22 to 43 bytes.
+ * There is one node per two to eight entries, plus one per large value. At most {@link #countMax} nodes are indexed.
+ *
+ * <p>Not thread-safe. The thread that builds the index passes ownership to its user.
+ */
+final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
+    private static final int LENGTH_BITS = 20;
+    private static final int INITIAL_SLOTS = 1 << 10;
+
+    private final Path path;
+    private final CheckedFile file;
+    private final LogSalvage log;
+    private final int countMax;
+
+    /** The offset of the digest bytes used as hash key. It is random, so clients cannot craft colliding values. */
+    private final int digestOffset = ThreadLocalRandom.current().nextInt(Digest.SIZE - Long.BYTES);
+
+    private long[] digests = new long[INITIAL_SLOTS];
+
+    /** The packed file offset and length, or 0 for an empty slot. A patch has the length 0. */
+    private long[] locations = new long[INITIAL_SLOTS];
+
+    private int count;
+
+    SalvageIndex(Path path, int countMax) throws IOException {
+        this.path = path;
+        this.file = CheckedFile.openCached(path);
+        this.log = new LogSalvage(file, countMax);
+        this.countMax = countMax;
+    }
+
+    Path path() {
+        return path;
+    }
+
+    int count() {
+        return count;
+    }
+
+    boolean isFull() {
+        return count >= countMax;
+    }
+
+    /**
+     * Indexes the whole file.
+     *
+     * @return the number of unreadable pages
+     */
+    long indexFile(BooleanSupplier stopped) throws IOException {
+        BooleanSupplier done = () -> stopped.getAsBoolean() || isFull();
+        log.search(this, done);
+        PageSalvage pages = new PageSalvage(file, Format1Salvage.RECORD_BYTES_MAX);
+        pages.forEach(new Format1Salvage(this), done);
+        return pages.unreadablePageCount();
+    }
+
+    @Override
+    public void onPatch(Digest digest, long offset) {
+        onContent(digest, offset, 0);
+    }
+
+    @Override
+    public void onContent(Digest digest, long offset, int size) {
+        if (isFull()) {
+            return;
+        }
+        if (4L * (count + 1) > 3L * locations.length) {
+            grow();
+        }
+        count += put(digestKey(digest), offset << LENGTH_BITS | size) ? 1 : 0;
+    }
+
+    private boolean put(long digest, long place) {
+        int slot = slot(digest);
+        boolean isNew = locations[slot] == 0;
+        if (isNew) {
+            digests[slot] = digest;
+            locations[slot] = place;
+        }
+        return isNew;
+    }
+
+    private void grow() {
+        long[] digestsBefore = digests;
+        long[] placesBefore = locations;
+        digests = new long[2 * digestsBefore.length];
+        locations = new long[2 * placesBefore.length];
+        for (int i = 0; i < placesBefore.length; i++) {
+            if (placesBefore[i] != 0) {
+                put(digestsBefore[i], placesBefore[i]);
+            }
+        }
+    }
+
+    /** Returns the slot that contains the digest, or the empty slot for it. */
+    private int slot(long digest) {
+        int slot = (int) digest & locations.length - 1;
+        while (locations[slot] != 0 && digests[slot] != digest) {
+            slot = slot + 1 & locations.length - 1;
+        }
+        return slot;
+    }
+
+    private long digestKey(Digest digest) {
+        return digest.toBytes().asReadOnlyBuffer().getLong(digestOffset);
+    }
+
+    /** Returns a candidate for this digest, which the caller must verify, or null if there is none. */
+    @Nullable
+    Bytes find(Digest digest) throws IOException {
+        long place = locations[slot(digestKey(digest))];
+        if (place == 0) {
+            return null;
+        }
+        ByteBuffer content = ByteBuffer.allocate((int) (place & (1 << LENGTH_BITS) - 1));
+        if (!content.hasRemaining()) {
+            return log.patchedContent(place >>> LENGTH_BITS);
+        }
+        file.read(place >>> LENGTH_BITS, content);
+        return Bytes.wrap(content.array());
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+}

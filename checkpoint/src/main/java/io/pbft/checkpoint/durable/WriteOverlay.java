@@ -1,0 +1,281 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.nodelog.Change;
+import io.pbft.checkpoint.store.StateLimits;
+import io.pbft.checkpoint.tree.StateTree;
+import io.pbft.crypto.Bytes;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiPredicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The application's keyspace as operations see it: in-memory writes layered over the durable state. Reads check memory
+ * first, from the newest {@link WriteSet} to the oldest. A set stays in memory until its checkpoint is durable.
+ *
+ * <pre>
+ * put -> [ checkpoint 20, in flight | checkpoint 30, in flight | later writes ] over the durable state at 10
+ * </pre>
+ *
+ * <p>A deleted key stays in the durable index until its checkpoint is durable. A scan that passes a run of deleted keys
+ * records it in {@link EmptyRanges}, and later scans skip it. The cost of passing a deleted key is therefore part of the
+ * cost of deleting it, however many scans follow.
+ *
+ * <p>Not thread-safe.
+ */
+final class WriteOverlay implements State {
+    /** The last durable checkpoint. */
+    interface DurableState {
+        Optional<Bytes> get(Bytes place);
+
+        /**
+         * Passes the entries with a prefix to the sink in key order, from {@code first} until it returns false. A value is
+         * read only if the sink requests it during its call.
+         */
+        void scan(Bytes prefix, Bytes first, BiPredicate<Bytes, Supplier<Bytes>> sink);
+    }
+
+    /** A shorter run of deleted keys is cheaper to pass again than to record. */
+    private static final int DELETED_RUN_MIN = 4;
+
+    /**
+     * The record of one write.
+     *
+     * @param replaced the change that the write replaced in the open set, or null if the write added its key
+     * @param deletion the write itself, if it was a deletion
+     */
+    private record UndoRecord(
+            int hash, @Nullable Change replaced, @Nullable Change deletion) {}
+
+    private final DurableState durable;
+    private final KeyHash keyHash = new KeyHash();
+    private final EmptyRanges emptyRanges = new EmptyRanges();
+
+    /** The writes since the last checkpoint. */
+    private WriteSet openSet = new WriteSet();
+
+    /** The sets that are not durable yet, oldest first. The last one is {@link #openSet}. */
+    private final List<WriteSet> pendingSets = new ArrayList<>(List.of(openSet));
+
+    /** The undo records since the last mark. */
+    private List<UndoRecord> undoLog = new ArrayList<>();
+
+    WriteOverlay(DurableState durable) {
+        this.durable = durable;
+    }
+
+    /** See {@link io.pbft.checkpoint.store.StateStore#mark}. */
+    void mark() {
+        undoLog.clear();
+    }
+
+    /** See {@link io.pbft.checkpoint.store.StateStore#undo}. */
+    void undo() {
+        for (int i = undoLog.size() - 1; i >= 0; i--) {
+            Change replaced = undoLog.get(i).replaced();
+            if (replaced == null) {
+                openSet.removeLast();
+            } else {
+                openSet.put(undoLog.get(i).hash(), replaced.bareKey(), replaced);
+            }
+            Change deletion = undoLog.get(i).deletion();
+            if (deletion != null) {
+                emptyRanges.exclude(deletion.bareKey());
+            }
+        }
+        undoLog.clear();
+        limitRanges();
+    }
+
+    /**
+     * Discards the ranges once they outnumber the pending writes by two to one. Finding them again then costs less than the
+     * writes that created them.
+     */
+    private void limitRanges() {
+        if (emptyRanges.size()
+                > 2L
+                        * pendingSets.stream()
+                                .mapToInt(set -> set.changes().size())
+                                .sum()) {
+            emptyRanges.clear();
+        }
+    }
+
+    int emptyRangeCount() {
+        return emptyRanges.size();
+    }
+
+    /** Ends the checkpoint interval and returns its writes, which no longer change. */
+    WriteSet sealWriteSet() {
+        WriteSet taken = openSet;
+        startWriteSet();
+        return taken;
+    }
+
+    private void startWriteSet() {
+        openSet = new WriteSet();
+        pendingSets.add(openSet);
+        undoLog = new ArrayList<>();
+    }
+
+    /** Drops the writes of a checkpoint that has become durable. */
+    void dropDurable(WriteSet taken) {
+        pendingSets.remove(taken);
+        limitRanges();
+    }
+
+    /** Discards all pending changes because the underlying state was replaced. */
+    void clear() {
+        pendingSets.clear();
+        emptyRanges.clear();
+        startWriteSet();
+    }
+
+    @Override
+    public Optional<Bytes> get(Bytes key) {
+        StateLimits.requireKey(key);
+        Change change = pendingChange(key);
+        return change != null
+                ? Optional.ofNullable(change.value())
+                : durable.get(StateTree.key(StateTree.APPLICATION, key));
+    }
+
+    private @Nullable Change pendingChange(Bytes key) {
+        int hash = (int) keyHash.of(key);
+        Change change = null;
+        for (int i = pendingSets.size() - 1; i >= 0 && change == null; i--) {
+            change = pendingSets.get(i).get(hash, key);
+        }
+        return change;
+    }
+
+    @Override
+    public void put(Bytes key, Bytes value) {
+        StateLimits.requireKey(key);
+        StateLimits.requireValue(value);
+        emptyRanges.exclude(key);
+        recordChange(key, value);
+    }
+
+    @Override
+    public boolean delete(Bytes key) {
+        boolean found = get(key).isPresent();
+        if (found) {
+            recordChange(key, null);
+        }
+        return found;
+    }
+
+    private void recordChange(Bytes key, @Nullable Bytes value) {
+        int hash = (int) keyHash.of(key);
+        Change change = new Change(StateTree.APPLICATION, key, value);
+        undoLog.add(new UndoRecord(hash, openSet.put(hash, key, change), value == null ? change : null));
+    }
+
+    @Override
+    public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
+        MergingScan merge = new MergingScan(prefix, limit);
+        Bytes next = from.compareTo(prefix) > 0 ? from : prefix;
+        while (next != null && limit > 0) {
+            next = merge.readFrom(next);
+        }
+        merge.endRun();
+        return merge.results;
+    }
+
+    /** Merges pending and durable entries in key order. A pending entry overrides a durable one. */
+    private final class MergingScan implements BiPredicate<Bytes, Supplier<Bytes>> {
+        private final Bytes prefix;
+        private final int limit;
+        private final List<Entry> results = new ArrayList<>();
+
+        /** The next key of each set, and its remaining keys. Each key is the next one of at most one set. */
+        private final TreeMap<Bytes, Iterator<Bytes>> pendingKeys = new TreeMap<>();
+
+        /** The end of the empty range that the merge has reached, if any. */
+        private @Nullable Bytes skipTo;
+
+        // The deleted keys that the merge has visited since the last entry.
+        private Bytes runFirst = Bytes.EMPTY;
+        private Bytes runLast = Bytes.EMPTY;
+        private int runLength;
+
+        MergingScan(Bytes prefix, int limit) {
+            this.prefix = prefix;
+            this.limit = limit;
+        }
+
+        /** Reads up to the next empty range and returns its end, or returns null if the scan is complete. */
+        @Nullable
+        Bytes readFrom(Bytes first) {
+            skipTo = null;
+            pendingKeys.clear();
+            pendingSets.forEach(set -> advance(set.keysFrom(first)));
+            durable.scan(
+                    StateTree.key(StateTree.APPLICATION, prefix), StateTree.key(StateTree.APPLICATION, first), this);
+            visitPendingBefore(null);
+            return skipTo;
+        }
+
+        private void advance(Iterator<Bytes> keys) {
+            while (keys.hasNext()) {
+                Bytes key = keys.next();
+                if (!key.startsWith(prefix) || pendingKeys.putIfAbsent(key, keys) == null) {
+                    return;
+                }
+            }
+        }
+
+        private boolean shouldContinue() {
+            return skipTo == null && results.size() < limit;
+        }
+
+        @Override
+        public boolean test(Bytes place, Supplier<Bytes> value) {
+            Bytes key = StateTree.stripKeyspace(place);
+            visitPendingBefore(key);
+            if (shouldContinue() && !pendingKeys.containsKey(key)) {
+                add(key, value.get());
+            }
+            return shouldContinue();
+        }
+
+        /** Visits the pending changes before {@code end}, or all remaining ones if it is null. */
+        private void visitPendingBefore(@Nullable Bytes end) {
+            while (!pendingKeys.isEmpty()
+                    && shouldContinue()
+                    && (end == null || pendingKeys.firstKey().compareTo(end) < 0)) {
+                Map.Entry<Bytes, Iterator<Bytes>> next = pendingKeys.pollFirstEntry();
+                Bytes key = next.getKey();
+                Bytes value = Objects.requireNonNull(pendingChange(key)).value();
+                if (value != null) {
+                    add(key, value);
+                } else {
+                    runFirst = runLength++ == 0 ? key : runFirst;
+                    runLast = key;
+                    skipTo = emptyRanges.end(key);
+                }
+                advance(next.getValue());
+            }
+        }
+
+        private void add(Bytes key, Bytes value) {
+            endRun();
+            results.add(new Entry(key, value));
+        }
+
+        void endRun() {
+            if (runLength >= DELETED_RUN_MIN) {
+                emptyRanges.add(runFirst, runLast);
+            }
+            runLength = 0;
+        }
+    }
+}

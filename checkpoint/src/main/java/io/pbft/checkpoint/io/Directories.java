@@ -1,0 +1,123 @@
+package io.pbft.checkpoint.io;
+
+import io.pbft.checkpoint.StorageFailure;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Directory operations that the standard library lacks. */
+public final class Directories {
+    private static final String QUARANTINE_SUFFIX = ".aside";
+
+    private Directories() {}
+
+    /**
+     * Quarantines a directory by appending {@code .aside} to its name, or {@code .aside-2} and so on if earlier copies
+     * exist, and deletes {@code mark}. The result is durable on return. If the operation is interrupted, the next call
+     * completes it. A directory without data, such as a newly created replacement, is deleted instead.
+     *
+     * @param content selects the files that count as data if they are not empty
+     * @throws StorageFailure if the operation fails
+     */
+    public static void quarantine(Path folder, String what, Predicate<Path> content, @Nullable Path mark) {
+        Path own = folder.toAbsolutePath();
+        try {
+            if (containsData(own, content)) {
+                Files.move(own, nextQuarantinePath(own), StandardCopyOption.ATOMIC_MOVE);
+            } else {
+                delete(own);
+            }
+            if (mark != null) {
+                Files.deleteIfExists(mark);
+            }
+            fsync(own.resolveSibling("."));
+        } catch (IOException e) {
+            throw new StorageFailure(
+                    what + " " + own + " cannot be quarantined (" + IoErrors.reason(e)
+                            + "); check permissions and health of the disk",
+                    e);
+        }
+    }
+
+    /** Calls fsync on a directory, so that file creations, renames and deletions in it are durable. */
+    public static void fsync(Path folder) throws IOException {
+        try (UninterruptibleFile opened = UninterruptibleFile.open(folder, StandardOpenOption.READ)) {
+            opened.force(true);
+        }
+    }
+
+    /** Returns a name whose number is higher than those of all existing copies. */
+    private static Path nextQuarantinePath(Path folder) throws IOException {
+        TreeMap<Integer, Path> all = quarantinedCopies(folder);
+        int number = all.isEmpty() ? 1 : all.lastKey() + 1;
+        return folder.resolveSibling(folder.getFileName() + QUARANTINE_SUFFIX + (number == 1 ? "" : "-" + number));
+    }
+
+    /** Returns the quarantined copies of a directory by number, oldest first. */
+    public static TreeMap<Integer, Path> quarantinedCopies(Path folder) throws IOException {
+        Pattern name = Pattern.compile(Pattern.quote(folder.getFileName() + QUARANTINE_SUFFIX) + "(?:-([0-9]{1,9}))?");
+        TreeMap<Integer, Path> found = new TreeMap<>();
+        try (DirectoryStream<Path> beside = Files.newDirectoryStream(folder.resolveSibling("."))) {
+            for (Path file : beside) {
+                Matcher matcher = name.matcher(file.getFileName().toString());
+                if (matcher.matches()) {
+                    found.put(matcher.group(1) == null ? 1 : Integer.parseInt(matcher.group(1)), file);
+                }
+            }
+        }
+        return found;
+    }
+
+    /** Counts a path of an unexpected file type as data, because a failing disk can produce such paths. */
+    private static boolean containsData(Path folder, Predicate<Path> content) throws IOException {
+        if (!Files.isDirectory(folder)) {
+            return Files.exists(folder);
+        }
+        List<Path> files;
+        try (Stream<Path> all = Files.list(folder)) {
+            files = all.filter(content).toList();
+        }
+        for (Path file : files) {
+            if (!Files.isRegularFile(file) || Files.size(file) > 0) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Deletes a directory recursively if it exists. Does not follow symbolic links. */
+    public static void delete(Path folder) throws IOException {
+        if (!Files.exists(folder)) {
+            return;
+        }
+        Files.walkFileTree(folder, new SimpleFileVisitor<>() {
+            @Override
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+                Files.delete(file);
+                return FileVisitResult.CONTINUE;
+            }
+
+            @Override
+            public FileVisitResult postVisitDirectory(Path directory, @Nullable IOException failed) throws IOException {
+                if (failed != null) {
+                    throw failed;
+                }
+                Files.delete(directory);
+                return FileVisitResult.CONTINUE;
+            }
+        });
+    }
+}

@@ -1,0 +1,70 @@
+package io.pbft.checkpoint.store;
+
+import java.util.Collection;
+import java.util.Iterator;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * The checkpoint retention policy of all stores. A retained checkpoint can be served to peers and rolled back to. The
+ * last stable checkpoint and all later ones are always retained, because a replica may need any of them to make
+ * progress. So are the two newest checkpoints and, for a limited time, older ones that a peer is fetching. Not
+ * thread-safe.
+ *
+ * <pre>
+ * 64   128   192   256   320     128 is stable, and a peer is fetching 64
+ * ^ {@link #oldest}: the next checkpoint deletes earlier ones from disk
+ * </pre>
+ */
+public final class RetainedCheckpoints {
+    /** Above this count, the oldest checkpoints before the last stable one are discarded. */
+    static final int RETAINED_MAX = 8;
+
+    /** The number of checkpoints that are retained regardless of which one is stable. */
+    static final int RETAINED_MIN = 2;
+
+    private final TreeSet<Long> seqs;
+    private long stable;
+
+    /** Creates the policy from the checkpoints found at startup, of which there must be at least one. */
+    public RetainedCheckpoints(Collection<Long> onDisk) {
+        this.seqs = new TreeSet<>(onDisk);
+        this.stable = seqs.first();
+    }
+
+    /** Records a checkpoint that has become durable. */
+    public void add(long seq) {
+        seqs.add(seq);
+        while (seqs.size() > RETAINED_MAX && seqs.first() < stable) {
+            seqs.pollFirst();
+        }
+    }
+
+    public boolean contains(long seq) {
+        return seqs.contains(seq);
+    }
+
+    /** Records that the checkpoint at {@code seq} is stable; see {@link StateStore#release}. */
+    public void release(long seq, Set<Long> served) {
+        stable = Math.max(stable, seq);
+        Iterator<Long> oldest = seqs.iterator();
+        for (int i = seqs.size(); i > RETAINED_MIN; i--) {
+            long next = oldest.next();
+            if (next < stable && !served.contains(next)) {
+                oldest.remove();
+            }
+        }
+    }
+
+    /** Returns the oldest checkpoint that must remain on disk. */
+    public long oldest() {
+        return seqs.first();
+    }
+
+    /** Records that a fetched state has replaced all earlier checkpoints. */
+    public void resetTo(long seq) {
+        seqs.clear();
+        seqs.add(seq);
+        stable = seq;
+    }
+}

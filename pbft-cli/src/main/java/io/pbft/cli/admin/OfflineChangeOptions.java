@@ -1,0 +1,98 @@
+package io.pbft.cli.admin;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.cli.cluster.ClusterDirectory;
+import io.pbft.cli.support.CliException;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.config.ExecutionParametersChange;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/** Options of the commands that change execution parameters while all replicas are stopped. */
+final class OfflineChangeOptions {
+    @Option(
+            names = "--after",
+            paramLabel = "NUMBER",
+            description = "Apply the change after this sequence number. Required if the stopped replicas are on"
+                    + " several machines.")
+    private long afterSeq;
+
+    @Option(
+            names = "--dry-run",
+            description = "Check the change without applying it. For a stopped cluster, print the lowest possible"
+                    + " value of --after.")
+    private boolean dryRun;
+
+    @Option(names = "--json", description = "Print one JSON document.")
+    private boolean json;
+
+    long afterSeq() {
+        return afterSeq;
+    }
+
+    boolean dryRun() {
+        return dryRun;
+    }
+
+    boolean json() {
+        return json;
+    }
+
+    /** Returns the directories of the replicas on this machine. */
+    static List<ReplicaFolder> localReplicas(ClusterDirectory folder, ClusterConfig cluster) {
+        List<ReplicaFolder> here = new ArrayList<>();
+        for (ReplicaInfo replica : cluster.replicas()) {
+            if (Files.isDirectory(folder.replica(replica.id()))) {
+                here.add(ReplicaFolder.of(folder.path(), replica.id()));
+            }
+        }
+        return here;
+    }
+
+    /**
+     * Applies {@code next} to all local replicas, starting after a sequence number that none of them can have reached.
+     * Writes nothing with {@code --dry-run}.
+     *
+     * @param before the configuration that the replicas last ran with
+     * @return the sequence number after which the change applies
+     * @throws CliException if a replica is running, if {@code --after} is too low, or if it is missing although some
+     *     replicas are on other machines
+     */
+    long change(ClusterDirectory folder, ClusterConfig before, ClusterConfig next) {
+        if (afterSeq < 0) {
+            throw CliException.usage("--after: expected a sequence number, found " + afterSeq);
+        }
+        List<ReplicaFolder> here = localReplicas(folder, before);
+        ExecutionParametersChange change = inspectReplicas(before, here);
+        if (dryRun && afterSeq == 0) {
+            return change.lowestSafeSeq();
+        }
+        if (here.size() < before.replicas().size() && afterSeq == 0) {
+            throw CliException.usage("only " + here.size() + " of "
+                    + before.replicas().size() + " replicas are in "
+                    + folder.path() + ". Run with --dry-run on each machine, then pass the highest number to --after"
+                    + " on all of them. The minimum for this machine is " + change.lowestSafeSeq());
+        }
+        try {
+            if (dryRun) {
+                change.check(next, afterSeq);
+                return afterSeq;
+            }
+            return change.apply(next, afterSeq);
+        } catch (IllegalArgumentException e) {
+            throw CliException.usage("--after: " + e.getMessage() + "; nothing was changed", e);
+        }
+    }
+
+    private static ExecutionParametersChange inspectReplicas(ClusterConfig cluster, List<ReplicaFolder> here) {
+        try {
+            return new ExecutionParametersChange(cluster, here);
+        } catch (StorageFailure e) {
+            throw CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
+        }
+    }
+}

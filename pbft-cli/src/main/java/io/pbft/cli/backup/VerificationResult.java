@@ -1,0 +1,11 @@
+package io.pbft.cli.backup;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
+
+/** The result of a verification, as text and as JSON. */
+record VerificationResult(boolean valid, List<String> sentences, ObjectNode document) {
+    VerificationResult {
+        sentences = List.copyOf(sentences);
+    }
+}

@@ -1,0 +1,313 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.BuiltInService;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ClientInfo;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.wire.Addresses;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A cluster directory. It contains the public {@code cluster.json} and a subdirectory with the private key of each
+ * local replica and client. Access to a subdirectory is sufficient to act as that replica or client.
+ */
+public record ClusterDirectory(Path path) {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterDirectory.class);
+    private static final int PORT_MAX = 65_535;
+
+    /** The replica addresses, client count and disabled services of a new cluster. */
+    public record Plan(List<InetSocketAddress> replicas, int clients, Set<BuiltInService> disabled) {
+        public Plan {
+            replicas = List.copyOf(replicas);
+        }
+
+        public Plan(List<InetSocketAddress> replicas, int clients) {
+            this(replicas, clients, Set.of());
+        }
+
+        public Plan without(Set<BuiltInService> services) {
+            return new Plan(replicas, clients, services);
+        }
+
+        /** Places all replicas on one host. */
+        public Plan(String host, List<Integer> ports, int clients) {
+            this(
+                    ports.stream()
+                            .map(port -> InetSocketAddress.createUnresolved(host, port))
+                            .toList(),
+                    clients);
+        }
+
+        /** @throws CliException if a count is out of range or an address is repeated */
+        static Plan of(List<InetSocketAddress> replicas, int clients) {
+            CliException.checkRange("--replica", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+            CliException.checkRange("--clients", clients, 1, Limits.CLIENTS_MAX);
+            for (InetSocketAddress replica : replicas) {
+                if (replicas.indexOf(replica) != replicas.lastIndexOf(replica)) {
+                    throw CliException.usage("--replica: " + Addresses.format(replica)
+                            + " is listed twice. Each replica needs its own address");
+                }
+            }
+            return new Plan(replicas, clients);
+        }
+
+        /** @throws CliException if a count or port is out of range */
+        public static Plan of(int replicas, int clients, String host, int basePort) {
+            if (replicas < Limits.REPLICAS_MIN) {
+                throw CliException.usage("--replicas: expected at least " + Limits.REPLICAS_MIN + ", found " + replicas
+                        + ". Tolerating f faulty replicas requires 3f + 1 replicas");
+            }
+            CliException.checkRange("--replicas", replicas, Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+            CliException.checkRange("--clients", clients, 1, Limits.CLIENTS_MAX);
+            CliException.checkRange("--base-port", basePort, 1, PORT_MAX - replicas + 1);
+            List<Integer> ports = new ArrayList<>();
+            for (int i = 0; i < replicas; i++) {
+                ports.add(basePort + i);
+            }
+            return new Plan(host, ports, clients);
+        }
+    }
+
+    /** Formats the valid replica IDs for an error message. */
+    public static String formatReplicaIds(ClusterConfig cluster) {
+        return cluster.era().number() == 0
+                ? "0 to " + (cluster.replicas().size() - 1)
+                : "one of " + cluster.era().members().ids();
+    }
+
+    public Path configFile() {
+        return path.resolve("cluster.json");
+    }
+
+    public boolean hasConfig() {
+        return Files.exists(configFile());
+    }
+
+    public Path replica(int id) {
+        return path.resolve("replica-" + id);
+    }
+
+    /** The pack of a replica whose key was generated on its own machine. It contains no secret. */
+    public Path publicPack(int id) {
+        return path.resolve("packs").resolve("replica-" + id + ".pack");
+    }
+
+    public Path client(int id) {
+        return path.resolve("client-" + id);
+    }
+
+    public Path admin(int id) {
+        return path.resolve("admin-" + id);
+    }
+
+    /**
+     * Returns the newest configuration stored here, either in {@code cluster.json} or in a replica's directory.
+     *
+     * @throws CliException if the directory contains no cluster
+     */
+    public ClusterConfig read() {
+        requireDirectory();
+        if (!Files.exists(path)) {
+            throw CliException.usage(
+                    "there is no directory " + path + ". Create a cluster with: pbft init --dir " + path);
+        }
+        if (!hasConfig()) {
+            throw CliException.usage(
+                    "there is no cluster.json in " + path + ". Create a cluster with: pbft init --dir " + path);
+        }
+        ClusterConfig newest = ClusterConfig.read(configFile(), new Ed25519());
+        try (DirectoryStream<Path> replicas = Files.newDirectoryStream(path, "replica-*")) {
+            for (Path replica : replicas) {
+                newest = newestOf(replica, newest);
+            }
+        } catch (IOException e) {
+            throw CliException.usage("cannot list " + path + ": " + e, e);
+        }
+        return newest;
+    }
+
+    private static ClusterConfig newestOf(Path replica, ClusterConfig known) {
+        try {
+            return new ReplicaFolder(replica).newest(known);
+        } catch (ConfigException e) {
+            // The replica's file is only a hint here. pbft doctor reports problems with its directory.
+            LOG.debug("Cannot read the configuration in {}", replica, e);
+            return known;
+        }
+    }
+
+    /**
+     * Creates a cluster with a random ID. Keys get mode 0600 and their directories 0700. {@code cluster.json} is
+     * written last, and nothing is overwritten.
+     *
+     * @throws CliException if a cluster already exists or the directory is not writable
+     */
+    public ClusterConfig create(Plan plan) {
+        return create(plan, config -> {});
+    }
+
+    /**
+     * Creates a cluster with additional initial content.
+     *
+     * @param prepare runs before {@code cluster.json} is written, and therefore before any replica can start
+     */
+    public ClusterConfig create(Plan plan, Consumer<ClusterConfig> prepare) {
+        return create(plan, List.of(), prepare);
+    }
+
+    /**
+     * Creates a cluster, optionally with replica keys that were generated on other machines.
+     *
+     * @param replicaKeys one public key per replica; if empty, the replicas' keys and directories are created here
+     */
+    ClusterConfig create(Plan plan, List<PublicKey> replicaKeys, Consumer<ClusterConfig> prepare) {
+        requireDirectory();
+        try {
+            Files.createDirectories(path);
+            requireUnused();
+            SecureRandom random = new SecureRandom();
+            List<ReplicaInfo> replicas = new ArrayList<>();
+            for (int i = 0; i < plan.replicas().size(); i++) {
+                InetSocketAddress address = plan.replicas().get(i);
+                PublicKey key = replicaKeys.isEmpty() ? newKey(replica(i), random) : replicaKeys.get(i);
+                replicas.add(new ReplicaInfo(i, address.getHostString(), address.getPort(), key));
+            }
+            List<ClientInfo> clients = new ArrayList<>();
+            for (int i = 0; i < plan.clients(); i++) {
+                clients.add(new ClientInfo(i, newKey(client(i), random)));
+            }
+            Administrators administrators = new Administrators(1, List.of(newKey(admin(0), random)));
+            ClusterConfig config = new ClusterConfig(
+                    ClusterIds.create(random, plan.disabled()),
+                    replicas,
+                    clients,
+                    ProtocolParameters.NEW_CLUSTER,
+                    administrators);
+            for (ReplicaInfo replica : replicas) {
+                if (replicaKeys.isEmpty()) {
+                    ReplicaFolder.of(path, replica.id()).markNew();
+                    ReplicaFolder.of(path, replica.id()).keepFirstCluster(config);
+                } else {
+                    PublicPack.write(publicPack(replica.id()), config, replica);
+                }
+            }
+            prepare.accept(config);
+            Path temporary = path.resolve("cluster.json.new");
+            config.write(temporary);
+            Files.move(temporary, configFile());
+            return config;
+        } catch (FileAlreadyExistsException e) {
+            throw CliException.usage(
+                    e.getFile() + " appeared while the cluster was being created. Check for another 'pbft init' in "
+                            + path + ". Nothing was overwritten",
+                    e);
+        } catch (IOException e) {
+            throw CliException.usage(
+                    "cannot create a cluster in " + path + ": " + e
+                            + ". Check the directory's permissions and free space",
+                    e);
+        }
+    }
+
+    /** Atomically replaces {@code cluster.json}. If the era advances, a copy of the previous file is retained. */
+    public void replaceConfig(ClusterConfig next) {
+        Path temporary = path.resolve("cluster.json." + UUID.randomUUID() + ".new");
+        try {
+            if (hasConfig()) {
+                long before =
+                        ClusterConfig.read(configFile(), new Ed25519()).era().number();
+                if (before < next.era().number()) {
+                    Files.copy(configFile(), KnownEras.file(path, before), StandardCopyOption.REPLACE_EXISTING);
+                }
+            }
+            next.write(temporary);
+            Files.move(temporary, configFile(), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        } catch (IOException e) {
+            throw CliException.usage("cannot write " + configFile() + ": " + e + ". Make it writable and retry", e);
+        }
+    }
+
+    /**
+     * Records the replicas and parameters of {@code active} if it belongs to a later era than {@code cluster.json}. A
+     * failure is only logged, so that read-only commands work in a read-only directory.
+     */
+    public void advanceEra(ClusterConfig active) {
+        ClusterConfig file = ClusterConfig.read(configFile(), new Ed25519());
+        if (active.era().number() <= file.era().number()) {
+            return;
+        }
+        try {
+            replaceConfig(new ClusterConfig(
+                    file.clusterId(),
+                    active.replicas(),
+                    file.clients(),
+                    active.parameters(),
+                    file.administrators(),
+                    active.era()));
+        } catch (CliException e) {
+            LOG.warn("The cluster was reconfigured and cluster.json is out of date: {}", e.getMessage());
+        }
+    }
+
+    /** Returns a random public key that stands in for a new one during a dry run. */
+    public static PublicKey placeholderKey() {
+        return new Ed25519().signer(Ed25519.newPrivateKey(new SecureRandom())).publicKey();
+    }
+
+    /** Creates a directory with a new private key, accessible only to its owner. */
+    public static PublicKey newKey(Path folder, SecureRandom random) throws IOException {
+        Files.createDirectory(
+                folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        Bytes privateKey = Ed25519.newPrivateKey(random);
+        KeyFiles.writePrivate(folder.resolve("key.pem"), privateKey);
+        return new Ed25519().signer(privateKey).publicKey();
+    }
+
+    private void requireDirectory() {
+        if (Files.exists(path) && !Files.isDirectory(path)) {
+            throw CliException.usage(path + " is a file, not a directory. Specify a cluster directory");
+        }
+    }
+
+    private void requireUnused() throws IOException {
+        if (hasConfig()) {
+            throw CliException.usage(
+                    "a cluster already exists in " + path + " and was not overwritten. Start it with: pbft up --dir "
+                            + path + ", or choose another directory");
+        }
+        try (DirectoryStream<Path> left = Files.newDirectoryStream(path, "{replica,client,admin}-*")) {
+            for (Path folder : left) {
+                throw CliException.usage(
+                        folder + " may contain a key of a cluster whose cluster.json is missing. Either"
+                                + " restore cluster.json, or move the replica-*, client-* and admin-*"
+                                + " directories away");
+            }
+        }
+    }
+}

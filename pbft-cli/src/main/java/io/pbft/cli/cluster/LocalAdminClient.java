@@ -1,0 +1,52 @@
+package io.pbft.cli.cluster;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
+import java.net.URI;
+import java.time.Duration;
+
+/** HTTP client for the admin endpoint of a local replica. Stateless and thread-safe. */
+public final class LocalAdminClient {
+    private static final int RESPONSE_BYTES_MAX = 16 << 20;
+    private static final ObjectMapper JSON = new ObjectMapper()
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
+
+    private LocalAdminClient() {}
+
+    /**
+     * @param path a route such as {@code /status}
+     * @param answer the type to parse the JSON response into
+     * @throws IOException if the request fails or times out, or the response cannot be parsed
+     */
+    public static <T> T get(int port, String path, Duration patience, Class<T> answer) throws IOException {
+        HttpURLConnection connection = open(port, path, patience);
+        try (InputStream in = connection.getInputStream()) {
+            return JSON.readValue(in.readNBytes(RESPONSE_BYTES_MAX), answer);
+        } finally {
+            connection.disconnect();
+        }
+    }
+
+    /** Returns whether a route such as {@code /health/ready} responds with status 200. */
+    public static boolean isHealthy(int port, String path, Duration patience) throws IOException {
+        HttpURLConnection connection = open(port, path, patience);
+        try {
+            return connection.getResponseCode() == HttpURLConnection.HTTP_OK;
+        } finally {
+            connection.disconnect();
+        }
+    }
+
+    private static HttpURLConnection open(int port, String path, Duration patience) throws IOException {
+        HttpURLConnection connection = (HttpURLConnection)
+                URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
+        connection.setConnectTimeout((int) patience.toMillis());
+        connection.setReadTimeout((int) patience.toMillis());
+        return connection;
+    }
+}

@@ -1,0 +1,134 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.cli.probe.ClientKey;
+import io.pbft.cli.probe.ClusterProbe;
+import io.pbft.cli.support.CliException;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.doctor.ClusterHealth;
+import io.pbft.replica.server.status.ProbeResult;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Collects the status of all replicas. It queries them over the network if a client key is available, and otherwise
+ * uses a local replica's view of the cluster or an administrator key. Stateless and thread-safe.
+ */
+public final class StatusCollector {
+    private static final Logger LOG = LoggerFactory.getLogger(StatusCollector.class);
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+    private StatusCollector() {}
+
+    /** @throws CliException if there is neither a usable key nor a running local replica */
+    public static ClusterHealth collect(ClusterDirectory folder, ClusterConfig cluster) {
+        return tryCollect(folder, cluster).orElseThrow(() -> noQuerySourceError(folder));
+    }
+
+    /** Returns empty if there is neither a usable key nor a running local replica. */
+    public static Optional<ClusterHealth> tryCollect(ClusterDirectory folder, ClusterConfig cluster) {
+        Optional<ClientKey> client = client(folder, cluster);
+        if (client.isPresent()) {
+            return Optional.of(ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(client.get(), cluster, TIMEOUT)));
+        }
+        return cluster.replicas().stream()
+                .flatMap(replica -> byReplica(ReplicaFolder.of(folder.path(), replica.id())).stream())
+                .findFirst()
+                // Last, because replicas that are not prepared for administrators reject this key.
+                .or(() -> administrator(folder, cluster)
+                        .map(key -> ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(key, cluster, TIMEOUT))));
+    }
+
+    public static CliException noQuerySourceError(ClusterDirectory folder) {
+        return CliException.usage("cannot query the replicas, because " + folder.path()
+                + " has no client-J/key.pem for this cluster and no local replica is running. Copy a"
+                + " client directory here, or start the replica");
+    }
+
+    /** Queries the replicas over the network. Returns an empty list if no client or administrator key is available. */
+    static List<ProbeResult> overNetwork(ClusterDirectory folder, ClusterConfig cluster, Duration patience) {
+        return client(folder, cluster)
+                .or(() -> administrator(folder, cluster))
+                .map(client -> ClusterProbe.queryAll(client, cluster, patience))
+                .orElse(List.of());
+    }
+
+    /**
+     * Returns the newest configuration that the replicas can prove, or {@code known} if no key is available to query
+     * them. In an administrator's directory, the result is also recorded in {@code cluster.json}, so that later commands
+     * know the current members even while the cluster is down.
+     */
+    public static ClusterConfig discoverConfig(ClusterDirectory folder, ClusterConfig known) {
+        Optional<ClientKey> administrator = administrator(folder, known);
+        ClusterConfig newest = client(folder, known)
+                .or(() -> administrator)
+                .map(client -> ClusterProbe.discoverConfig(client, known, TIMEOUT))
+                .orElse(known);
+        if (administrator.isPresent()) {
+            folder.advanceEra(newest);
+        }
+        return newest;
+    }
+
+    /** Returns the first current administrator key that is in this directory and usable. */
+    private static Optional<ClientKey> administrator(ClusterDirectory folder, ClusterConfig cluster) {
+        List<PublicKey> keys = cluster.administrators().keys();
+        for (int i = 0; i < keys.size(); i++) {
+            try {
+                Bytes key = KeyFiles.readPrivate(folder.admin(i).resolve("key.pem"));
+                if (new Ed25519().signer(key).publicKey().equals(keys.get(i))) {
+                    return Optional.of(new ClientKey(Administrators.FIRST_ID + i, key));
+                }
+            } catch (KeyFiles.KeyFileException e) {
+                LOG.debug("Not using the key of administrator {}: {}", i, e.getMessage());
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Returns the first local client key that matches the configuration. */
+    private static Optional<ClientKey> client(ClusterDirectory folder, ClusterConfig cluster) {
+        Ed25519 scheme = new Ed25519();
+        boolean other = false;
+        for (ClusterConfig.ClientInfo client : cluster.clients()) {
+            var file = folder.client(client.id()).resolve("key.pem");
+            if (Files.exists(file)) {
+                Bytes key = KeyFiles.readPrivate(file);
+                if (scheme.signer(key).publicKey().equals(cluster.key(NodeId.client(client.id())))) {
+                    return Optional.of(new ClientKey(client.id(), key));
+                }
+                other = true;
+            }
+        }
+        if (other && administrator(folder, cluster).isEmpty()) {
+            throw CliException.usage("the keys in " + folder.path() + "/client-* do not match " + folder.configFile()
+                    + ", which appears to belong to a different cluster. Copy the replicas' cluster.json here");
+        }
+        return Optional.empty();
+    }
+
+    private static Optional<ClusterHealth> byReplica(ReplicaFolder folder) {
+        if (!Files.exists(folder.admin())) {
+            return Optional.empty();
+        }
+        try {
+            int port = AdminEndpoint.readAddress(folder.admin()).port();
+            return Optional.of(LocalAdminClient.get(port, "/cluster", TIMEOUT, ClusterHealth.class));
+        } catch (IOException e) {
+            // The replica has stopped, or its release does not serve this route.
+            return Optional.empty();
+        }
+    }
+}

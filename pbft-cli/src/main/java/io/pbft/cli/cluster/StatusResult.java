@@ -1,0 +1,104 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.admin.AdminEndpoint;
+import io.pbft.replica.server.status.ProbeResult;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The result of querying one replica's status.
+ *
+ * @param status the response, or null if there was none; {@code problem} then gives the reason
+ */
+public record StatusResult(int id, @Nullable ReplicaStatus status, String problem) {
+    private static final Duration NETWORK_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration LOCAL_TIMEOUT = Duration.ofSeconds(2);
+
+    /** Returns whether the replica responded and has not halted. */
+    public boolean isRunning() {
+        return status != null && status.halted() == null;
+    }
+
+    /** Returns whether the replica works, is still a member and can reach a quorum. */
+    public boolean isServing() {
+        return isRunning()
+                && !List.of("NO_QUORUM", "REMOVED").contains(requireStatus().state());
+    }
+
+    /** Returns the status. The replica must have responded. */
+    public ReplicaStatus requireStatus() {
+        if (status == null) {
+            throw new IllegalStateException("replica " + id + " did not respond: " + problem);
+        }
+        return status;
+    }
+
+    /** Queries local replicas over loopback, and the remaining replicas over the network if a key is available. */
+    public static List<StatusResult> queryAll(ClusterDirectory folder, ClusterConfig cluster) {
+        List<StatusResult> here = queryLocal(folder, cluster);
+        if (here.stream().allMatch(row -> row.status() != null)) {
+            return here;
+        }
+        List<ProbeResult> seen = StatusCollector.overNetwork(folder, cluster, NETWORK_TIMEOUT);
+        return seen.isEmpty()
+                ? here
+                : here.stream().map(row -> row.orNetworkResult(seen)).toList();
+    }
+
+    /** Falls back to the network result if the local query failed. */
+    private StatusResult orNetworkResult(List<ProbeResult> all) {
+        if (status != null) {
+            return this;
+        }
+        ProbeResult seen =
+                all.stream().filter(one -> one.id() == id).findFirst().orElseThrow();
+        return seen.news() == null
+                ? new StatusResult(id, null, problem + "; over the network: " + seen.problem())
+                : new StatusResult(id, seen.news().status(), "");
+    }
+
+    /** Queries all local replicas concurrently. */
+    public static List<StatusResult> queryLocal(ClusterDirectory folder, ClusterConfig cluster) {
+        ExecutorService threads =
+                Executors.newFixedThreadPool(cluster.replicas().size(), task -> {
+                    Thread thread = new Thread(task, "status");
+                    thread.setDaemon(true);
+                    return thread;
+                });
+        try {
+            List<CompletableFuture<StatusResult>> answers = new ArrayList<>();
+            for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
+                answers.add(CompletableFuture.supplyAsync(() -> query(folder, replica.id()), threads));
+            }
+            return answers.stream().map(CompletableFuture::join).toList();
+        } finally {
+            threads.shutdown();
+        }
+    }
+
+    public static StatusResult query(ClusterDirectory folder, int id) {
+        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
+        if (!Files.exists(own.admin())) {
+            return new StatusResult(id, null, "it does not run on this machine");
+        }
+        try {
+            AdminEndpoint.Address address = AdminEndpoint.readAddress(own.admin());
+            ReplicaStatus status = LocalAdminClient.get(address.port(), "/status", LOCAL_TIMEOUT, ReplicaStatus.class);
+            return status.id() == id && status.pid() == address.pid()
+                    ? new StatusResult(id, status, "")
+                    : new StatusResult(id, null, "it does not run any more");
+        } catch (IOException e) {
+            return new StatusResult(id, null, "it does not answer: " + e.getMessage());
+        }
+    }
+}

@@ -1,0 +1,204 @@
+package io.pbft.cli.probe;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.server.status.ProbeResult;
+import io.pbft.replica.server.status.StatusCodec;
+import io.pbft.transport.FrameHandler;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Incident;
+import io.pbft.transport.Lane;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import io.pbft.transport.TransportStats;
+import io.pbft.transport.TransportThreads;
+import java.io.IOException;
+import java.net.BindException;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.net.UnknownHostException;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** Queries one replica over a dedicated connection, so that connection errors can be attributed to it. Thread-safe. */
+final class ReplicaQuery implements FrameHandler, AutoCloseable {
+    private static final int CONNECT_MILLIS = 1_000;
+
+    /** A healthy replica responds within this time. Afterwards, the connection is checked for a permanent failure. */
+    private static final long HEALTHY_RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** Failures that further waiting will not resolve. */
+    private static final Set<String> PERMANENT_FAILURES =
+            Set.of(ProbeResult.CONNECTION_REFUSED, ProbeResult.NO_SUCH_HOST);
+
+    private final ClusterConfig.ReplicaInfo replica;
+    private final Transport transport;
+    private final CompletableFuture<ProbeResult> pendingResponse = new CompletableFuture<>();
+
+    /** The unread response. Additional, unsolicited responses are dropped. */
+    private final BlockingQueue<EraProofChain.ProofResponse> chain = new ArrayBlockingQueue<>(1);
+
+    private final ClusterConfig known;
+    private volatile boolean connected;
+    private volatile long sentNanos;
+
+    ReplicaQuery(ClusterConfig cluster, ClientKey client, int id, TransportThreads threads) {
+        this.replica = cluster.replica(id).orElseThrow();
+        this.known = cluster;
+        NodeId self = NodeId.client(client.id());
+        NodeId peer = NodeId.replica(id);
+        Map<NodeId, PublicKey> keys =
+                Map.of(self, new Ed25519().signer(client.privateKey()).publicKey(), peer, replica.publicKey());
+        Map<NodeId, InetSocketAddress> address =
+                Map.of(peer, InetSocketAddress.createUnresolved(replica.host(), replica.port()));
+        this.transport = new Transport(TransportConfig.client(self, client.privateKey(), address, keys), this, threads);
+    }
+
+    void sendQuery() {
+        transport.start();
+    }
+
+    /** Returns the replica's status, or the reason why it did not arrive by {@code deadlineNanos}. */
+    ProbeResult await(long deadlineNanos) {
+        try {
+            long left = deadlineNanos - System.nanoTime();
+            return pendingResponse.get(Math.max(1, Math.min(left, HEALTHY_RESPONSE_NANOS)), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            String problem = connected ? "" : problem();
+            if (System.nanoTime() < deadlineNanos && !PERMANENT_FAILURES.contains(problem)) {
+                return await(deadlineNanos);
+            }
+            return connected
+                    ? ProbeResult.silent(replica.id(), replica.address())
+                    : ProbeResult.unreachable(replica.id(), replica.address(), problem);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return ProbeResult.unreachable(replica.id(), replica.address(), "interrupted");
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("nothing fails this future", e);
+        }
+    }
+
+    /**
+     * Follows this replica's era transition proofs until {@code deadlineNanos}, and returns the newest proven
+     * configuration.
+     */
+    ClusterConfig follow(long deadlineNanos) {
+        ProbeResult seen = await(deadlineNanos);
+        ClusterConfig newest = known;
+        ClusterConfig from = known;
+        boolean more = seen.isOfLaterEra(known.era().number());
+        while (more) {
+            EraProofChain.ChainProgress reached =
+                    EraProofChain.verifyChain(from, nextResponse(deadlineNanos), new Ed25519());
+            if (reached.proven().era().number() > newest.era().number()) {
+                newest = reached.proven();
+            }
+            more = reached.isAheadOf(from) && seen.isOfLaterEra(newest.era().number());
+            from = reached.cursor();
+            if (more) {
+                transport.send(NodeId.replica(replica.id()), Lane.BULK, EraProofChain.encodeRequest(from));
+            }
+        }
+        return newest;
+    }
+
+    private EraProofChain.ProofResponse nextResponse(long deadlineNanos) {
+        try {
+            long left = deadlineNanos - System.nanoTime();
+            EraProofChain.ProofResponse next = left <= 0 ? null : chain.poll(left, TimeUnit.NANOSECONDS);
+            return next == null ? EraProofChain.ProofResponse.NONE : next;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return EraProofChain.ProofResponse.NONE;
+        }
+    }
+
+    @Override
+    public void onPeer(NodeId peer, boolean up) {
+        if (up) {
+            connected = true;
+            sentNanos = System.nanoTime();
+            transport.send(peer, Lane.BULK, StatusCodec.encodeRequest(sentNanos));
+        }
+    }
+
+    @Override
+    public void onFrame(Inbound from, Bytes frame) {
+        long now = System.nanoTime();
+        if (EraProofChain.isResponse(frame)) {
+            try {
+                chain.offer(EraProofChain.decodeResponse(frame));
+            } catch (MalformedMessage e) {
+                chain.offer(EraProofChain.ProofResponse.NONE);
+            }
+            return;
+        }
+        StatusCodec.decodeResponse(frame)
+                .filter(read -> read.nonce() == sentNanos)
+                .ifPresent(read -> {
+                    long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - sentNanos);
+                    long ahead = read.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
+                    ProbeResult seen = ProbeResult.of(replica.id(), replica.address(), read.report(), ahead, roundTrip);
+                    if (seen.isOfLaterEra(known.era().number())) {
+                        transport.send(from.peer(), Lane.BULK, EraProofChain.encodeRequest(known));
+                    }
+                    pendingResponse.complete(seen);
+                });
+    }
+
+    /** Returns whether the replica presented a different key than the known one. */
+    boolean hasOtherKey() {
+        return transport.stats().count(Incident.REFUSED_KEY) > 0;
+    }
+
+    private String problem() {
+        TransportStats stats = transport.stats();
+        if (hasOtherKey()) {
+            return ProbeResult.KEY_MISMATCH;
+        }
+        if (stats.count(Incident.CLOSED_BEFORE_ACCEPTED) > 0) {
+            return ProbeResult.CLIENT_KEY_REJECTED;
+        }
+        if (stats.count(Incident.HANDSHAKE_FAILED) > 0) {
+            return ProbeResult.HANDSHAKE_ABORTED;
+        }
+        return dial();
+    }
+
+    /** Opens a plain connection to find the cause of the failure, because the transport only counts failures. */
+    private String dial() {
+        try (Socket socket = new Socket()) {
+            socket.connect(new InetSocketAddress(replica.host(), replica.port()), CONNECT_MILLIS);
+            return ProbeResult.UNRESPONSIVE;
+        } catch (UnknownHostException e) {
+            return ProbeResult.NO_SUCH_HOST;
+        } catch (SocketTimeoutException e) {
+            return ProbeResult.CONNECT_TIMED_OUT;
+        } catch (BindException e) {
+            return ProbeResult.NO_LOCAL_PORT;
+        } catch (ConnectException e) {
+            return ProbeResult.CONNECTION_REFUSED;
+        } catch (IOException e) {
+            return "the connection fails: " + e.getMessage();
+        }
+    }
+
+    @Override
+    public void close() {
+        transport.close();
+    }
+}

@@ -1,0 +1,294 @@
+package io.pbft.client;
+
+import io.pbft.client.core.AgreedRead;
+import io.pbft.client.core.AgreedReply;
+import io.pbft.client.core.Failure;
+import io.pbft.client.core.Input;
+import io.pbft.client.runtime.OutstandingLimit;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Outcome;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks the application's calls and completes each with a reply or an exception. If the outcome of a call is unknown,
+ * its exception carries a second future that can be completed later.
+ *
+ * <p>Not thread-safe; owned by {@link ClientLoop}. Futures are completed on the callback executor, except for blocking
+ * calls.
+ */
+final class CallTracker {
+    static final String KEY_REJECTED_MESSAGE =
+            "the replicas reject this client's key, because the client was revoked, its key"
+                    + " was rotated, or it was never registered. Ask an administrator for a current key";
+
+    private final ClientConfig config;
+    private final OutstandingLimit outstanding;
+
+    /** Whether a quorum of replicas currently rejects this client's key. */
+    private final BooleanSupplier keyRejected;
+
+    /** Open calls by ticket. */
+    private final Map<Long, Call> openCalls = new HashMap<>();
+
+    private final TreeSet<Call> deadlines = new TreeSet<>(
+            Comparator.<Call>comparingLong(call -> call.deadlineNanos).thenComparingLong(call -> call.ticket));
+
+    /** Abandoned operations whose outcome may still become known, by ticket. */
+    private final Map<Long, AbandonedOperation> abandonedOperations = new HashMap<>();
+
+    private record AbandonedOperation(Bytes operation, CompletableFuture<Reply> future) {}
+
+    /** The number of completions handed to the callback executor since {@link #takeDispatchedCount} last ran. */
+    private int dispatchedCount;
+
+    private boolean closing;
+    private int unknownOutcomeCount;
+
+    CallTracker(ClientConfig config, OutstandingLimit outstanding, BooleanSupplier keyRejected) {
+        this.keyRejected = keyRejected;
+        this.config = config;
+        this.outstanding = outstanding;
+    }
+
+    /** Returns whether there are neither open calls nor abandoned operations. */
+    boolean isIdle() {
+        return openCalls.isEmpty() && abandonedOperations.isEmpty();
+    }
+
+    boolean hasNoOpenCalls() {
+        return openCalls.isEmpty();
+    }
+
+    boolean isOpen(long ticket) {
+        return openCalls.containsKey(ticket);
+    }
+
+    List<Long> openTickets() {
+        return List.copyOf(openCalls.keySet());
+    }
+
+    int takeDispatchedCount() {
+        int given = dispatchedCount;
+        dispatchedCount = 0;
+        return given;
+    }
+
+    /** Attributes all further abandoned calls to the closing of the client instead of a deadline. */
+    void markClosing() {
+        closing = true;
+    }
+
+    /** Registers an admitted call and returns the input for the core, or empty if the call is already cancelled. */
+    Optional<Input> begin(Call call, long ticket) {
+        call.ticket = ticket;
+        if (call.isDone()) {
+            outstanding.release(call.operation.size());
+            return Optional.empty();
+        }
+        openCalls.put(ticket, call);
+        deadlines.add(call);
+        return Optional.of(
+                switch (call.kind) {
+                    case OPERATION -> new Input.Submit(ticket, call.operation);
+                    case FAST_READ -> new Input.Read(ticket, call.operation, true);
+                    case STALE_READ -> new Input.Read(ticket, call.operation, false);
+                });
+    }
+
+    /** Removes and returns the next expired call, which the core must abandon, or null if there is none. */
+    @Nullable
+    Call pollExpired(long nowNanos) {
+        return deadlines.isEmpty() || deadlines.first().deadlineNanos - nowNanos > 0 ? null : deadlines.pollFirst();
+    }
+
+    void complete(long ticket, AgreedReply answer) {
+        Call call = remove(ticket);
+        if (call != null) {
+            complete(call, call.operation, answer);
+            return;
+        }
+        AbandonedOperation operation = abandonedOperations.remove(ticket);
+        if (operation != null) {
+            complete(operation.future(), operation.operation(), answer);
+        }
+    }
+
+    private void complete(CompletableFuture<Reply> future, Bytes operation, AgreedReply answer) {
+        Receipt receipt = Receipt.of(config.cluster().clusterId(), operation, answer);
+        Optional<Receipt> proof = Optional.of(receipt);
+        var leaf = answer.leaf();
+        switch (leaf.outcome()) {
+            case EXECUTED ->
+                dispatch(
+                        future,
+                        () -> future.complete(new Reply(answer.result(), leaf.seq(), leaf.timeMillis(), proof)));
+            case FAILED ->
+                fail(future, new OperationFailedException(answer.result().toUtf8(), proof));
+            case SESSION_EXPIRED ->
+                fail(
+                        future,
+                        rejectedException(
+                                RejectedException.Reason.SESSION_EXPIRED,
+                                "the session was evicted, because this client's key has started too many newer sessions"
+                                        + " or another process with the same key has a clock that is ahead",
+                                proof));
+            case SESSION_IN_FUTURE ->
+                fail(
+                        future,
+                        rejectedException(
+                                RejectedException.Reason.SESSION_IN_FUTURE,
+                                "this machine's clock is ahead of the cluster's agreed time, "
+                                        + Instant.ofEpochMilli(leaf.timeMillis()),
+                                proof));
+            case OUT_OF_WINDOW ->
+                fail(
+                        future,
+                        rejectedException(
+                                RejectedException.Reason.OUT_OF_WINDOW,
+                                "operation " + leaf.number() + " is outside the session's window",
+                                proof));
+            case RESULTS_FULL ->
+                fail(
+                        future,
+                        rejectedException(
+                                RejectedException.Reason.RESULTS_FULL,
+                                "its result does not fit next to this client's unacknowledged results."
+                                        + " Resubmit it after other operations have completed",
+                                proof));
+        }
+    }
+
+    private static RejectedException rejectedException(
+            RejectedException.Reason reason, String why, Optional<Receipt> proof) {
+        return new RejectedException(reason, "the replicas rejected the operation (" + reason + "): " + why, proof);
+    }
+
+    void completeRead(long ticket, AgreedRead answer) {
+        Call call = remove(ticket);
+        if (call == null) {
+            return;
+        }
+        if (answer.outcome() == Outcome.EXECUTED) {
+            Reply reply = new Reply(answer.result(), answer.seq(), answer.timeMillis(), Optional.empty());
+            dispatch(call, () -> call.complete(reply));
+        } else {
+            fail(call, new OperationFailedException(answer.result().toUtf8(), Optional.empty()));
+        }
+    }
+
+    void fail(long ticket, Failure failure) {
+        if (failure == Failure.GIVEN_UP
+                || (failure == Failure.SESSION_LOST && abandonedOperations.containsKey(ticket))) {
+            AbandonedOperation operation = abandonedOperations.remove(ticket);
+            if (operation != null) {
+                fail(
+                        operation.future(),
+                        outcomeUnknownException("the client stopped retransmitting it", operation.future()));
+            }
+            return;
+        }
+        Call call = remove(ticket);
+        if (call == null) {
+            return;
+        }
+        switch (failure) {
+            case NOT_SENT ->
+                fail(
+                        call,
+                        closing
+                                ? new ClosedException("the client was closed before the operation could be sent")
+                                : notSentException());
+            case OVERLOADED -> fail(call, new OverloadedException("too many operations are waiting to be sent"));
+            case READ_UNANSWERED ->
+                fail(
+                        call,
+                        closing
+                                ? new ClosedException("the client was closed before the read was answered")
+                                : new ReadTimeoutException("the read was not answered before its deadline"
+                                        + (keyRejected.getAsBoolean() ? ": " + KEY_REJECTED_MESSAGE : "")));
+            case UNKNOWN -> {
+                AbandonedOperation operation = new AbandonedOperation(call.operation, new CompletableFuture<>());
+                abandonedOperations.put(ticket, operation);
+                // Calls that the application cancelled are not counted in the result of close().
+                unknownOutcomeCount += closing && !call.isDone() ? 1 : 0;
+                fail(
+                        call,
+                        outcomeUnknownException(
+                                closing ? "the client was closed" : "the deadline passed", operation.future()));
+            }
+            case SESSION_LOST -> fail(call, outcomeUnknownException("the replicas evicted the session", call));
+            case GIVEN_UP ->
+                throw new IllegalStateException(
+                        "the core gave up an operation that the caller had not abandoned: " + ticket);
+        }
+    }
+
+    private NotSentException notSentException() {
+        String cause = keyRejected.getAsBoolean()
+                ? KEY_REJECTED_MESSAGE
+                : "no replica can be reached, or earlier operations have not completed";
+        return new NotSentException("the deadline passed before the operation could be sent: " + cause);
+    }
+
+    private static OutcomeUnknownException outcomeUnknownException(String why, CompletableFuture<Reply> later) {
+        return new OutcomeUnknownException(
+                "the operation was sent, and then " + why + ". Its outcome is unknown; it executes at most once",
+                later);
+    }
+
+    private @Nullable Call remove(long ticket) {
+        Call call = openCalls.remove(ticket);
+        if (call != null) {
+            deadlines.remove(call);
+            outstanding.release(call.operation.size());
+        }
+        return call;
+    }
+
+    void fail(CompletableFuture<Reply> future, PbftException why) {
+        dispatch(future, () -> future.completeExceptionally(why));
+    }
+
+    private void dispatch(CompletableFuture<Reply> future, Runnable completion) {
+        if (future instanceof Call call && call.synchronous) {
+            completion.run();
+            return;
+        }
+        try {
+            config.callbacks().execute(completion);
+            dispatchedCount++;
+        } catch (RejectedExecutionException e) {
+            // The application shut down its executor before closing the client. The future must still complete.
+            completion.run();
+        }
+    }
+
+    /**
+     * Fails all remaining calls.
+     *
+     * @param cause the error that stopped the client, or null if it was closed
+     * @return the number of operations that ended with an unknown outcome since closing began
+     */
+    int failAll(@Nullable Throwable cause) {
+        for (Call call : List.copyOf(openCalls.values())) {
+            if (remove(call.ticket) == call) {
+                unknownOutcomeCount += call.isDone() ? 0 : 1;
+                fail(call, outcomeUnknownException("the client stopped: " + cause, call));
+            }
+        }
+        for (AbandonedOperation operation : abandonedOperations.values()) {
+            fail(operation.future(), outcomeUnknownException("the client was closed", operation.future()));
+        }
+        return unknownOutcomeCount;
+    }
+}

@@ -1,0 +1,40 @@
+package io.pbft.client.admin.internal;
+
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.membership.Registration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * One version of the replicated registry of clients and administrators.
+ *
+ * @param number increases with every administrative change
+ * @param requiredSignatures how many administrators must sign a change
+ */
+public record RegistrySnapshot(long number, int requiredSignatures, List<Registration> registrations) {
+    public Optional<Registration> find(int id) {
+        return registrations.stream().filter(entry -> entry.id() == id).findFirst();
+    }
+
+    /** Returns the registry after the change with the given number has replaced one entry. */
+    public RegistrySnapshot with(long nextNumber, Registration next) {
+        return new RegistrySnapshot(
+                nextNumber,
+                requiredSignatures,
+                registrations.stream()
+                        .map(entry -> entry.id() == next.id() ? next : entry)
+                        .toList());
+    }
+
+    public List<PublicKey> administratorKeys() {
+        return registrations.stream()
+                .filter(Registration::isAdministrator)
+                .map(Registration::key)
+                .toList();
+    }
+
+    /** Returns the clients in order of their IDs, including revoked ones. */
+    public List<Registration> clients() {
+        return registrations.stream().filter(entry -> !entry.isAdministrator()).toList();
+    }
+}

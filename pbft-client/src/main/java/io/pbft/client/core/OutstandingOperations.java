@@ -1,0 +1,272 @@
+package io.pbft.client.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.message.client.Request;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks the sent operations whose outcome is unknown, by their number in the session, and the requests that carry
+ * them. Not thread-safe.
+ */
+final class OutstandingOperations {
+    private final Supplier<Config> config;
+    private final ResultFetches fetches;
+    private final TreeMap<Long, PendingOperation> operations = new TreeMap<>();
+    private final TreeMap<Long, Long> numberOfTicket = new TreeMap<>();
+
+    /** Requests by first number. Each is retransmitted until all of its operations have an agreed outcome. */
+    private final TreeMap<Long, RequestInFlight> requests = new TreeMap<>();
+
+    /** The number of the next operation. */
+    private long nextNumber = 1;
+
+    /** Whether requests that were sent under the limits of an earlier era may still be outstanding. */
+    private boolean mayExceedLimits;
+
+    OutstandingOperations(Supplier<Config> config, ResultFetches fetches) {
+        this.config = config;
+        this.fetches = fetches;
+    }
+
+    /** Restarts the numbering. */
+    void beginSession() {
+        nextNumber = 1;
+    }
+
+    long nextNumber() {
+        return nextNumber;
+    }
+
+    /** Returns the lowest number whose outcome is still needed. */
+    long lowestNumber() {
+        return operations.isEmpty() ? nextNumber : operations.firstKey();
+    }
+
+    /** Returns how many more numbers fit into the window. */
+    long windowCapacity() {
+        return config.get().window() - (nextNumber - lowestNumber());
+    }
+
+    int size() {
+        return operations.size();
+    }
+
+    boolean isEmpty() {
+        return operations.isEmpty();
+    }
+
+    @Nullable
+    PendingOperation operation(long number) {
+        return operations.get(number);
+    }
+
+    @Nullable
+    PendingOperation ofTicket(long ticket) {
+        Long number = numberOfTicket.get(ticket);
+        return number == null ? null : operations.get(number);
+    }
+
+    /** Returns the reason for ignoring a reply to a number that is not outstanding. */
+    Ignored ignoreReason(long number) {
+        return number >= 1 && number < nextNumber ? Ignored.ALREADY_DONE : Ignored.NEVER_SENT;
+    }
+
+    Collection<RequestInFlight> requests() {
+        return requests.values();
+    }
+
+    /** Returns the request in flight that contains this number, or null. */
+    @Nullable
+    RequestInFlight request(long number) {
+        Map.Entry<Long, RequestInFlight> entry = requests.floorEntry(number);
+        return entry == null || number > entry.getValue().request.lastNumber() ? null : entry.getValue();
+    }
+
+    /** Returns the number of operations in flight that have not been abandoned. */
+    int awaitedCount() {
+        int awaited = 0;
+        for (RequestInFlight inFlight : requests.values()) {
+            awaited += inFlight.awaitedCount;
+        }
+        return awaited;
+    }
+
+    void add(RequestInFlight inFlight) {
+        requests.put(inFlight.request.firstNumber(), inFlight);
+    }
+
+    /** Adds an operation, which consumes the {@link #nextNumber} number. */
+    void add(PendingOperation operation) {
+        operations.put(operation.number, operation);
+        numberOfTicket.put(operation.ticket, operation.number);
+        nextNumber++;
+    }
+
+    /** Returns whether one more request may be sent. Drops abandoned operations if that frees capacity. */
+    boolean ensureCapacity(Effects out) {
+        while (windowCapacity() <= 0) {
+            PendingOperation first = operations.firstEntry().getValue();
+            if (!first.isAbandoned()) {
+                return false;
+            }
+            drop(first, out);
+        }
+        if (requests.size() < config.get().requestsMax()) {
+            return true;
+        }
+        for (RequestInFlight inFlight : requests.values()) {
+            if (inFlight.awaitedCount == 0) {
+                Request request = inFlight.request;
+                dropAbandoned(operations.subMap(request.firstNumber(), request.lastNumber() + 1), out);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Drops all abandoned operations. */
+    void dropAbandoned(Effects out) {
+        dropAbandoned(operations, out);
+    }
+
+    private void dropAbandoned(Map<Long, PendingOperation> among, Effects out) {
+        for (PendingOperation operation : List.copyOf(among.values())) {
+            if (operation.isAbandoned()) {
+                drop(operation, out);
+            }
+        }
+    }
+
+    private void drop(PendingOperation operation, Effects out) {
+        if (!operation.read) {
+            out.add(new Effect.Fail(operation.ticket, Failure.GIVEN_UP));
+        }
+        remove(operation, out);
+    }
+
+    /** Fails all operations because the session, and with it their outcomes, was lost. */
+    void failAll(Effects out) {
+        for (PendingOperation operation : List.copyOf(operations.values())) {
+            if (operation.isAbandoned()) {
+                drop(operation, out);
+            } else {
+                Failure failure = operation.read ? Failure.READ_UNANSWERED : Failure.SESSION_LOST;
+                out.add(new Effect.Fail(operation.ticket, failure));
+                remove(operation, out);
+            }
+        }
+    }
+
+    private void remove(PendingOperation operation, Effects out) {
+        RequestInFlight inFlight = operation.inFlight;
+        if (!operation.isAgreed()) {
+            inFlight.unagreedCount--;
+            if (!operation.isAbandoned()) {
+                inFlight.awaitedCount--;
+            }
+        }
+        untrack(operation);
+        if (inFlight.unagreedCount == 0) {
+            closeRequest(inFlight, out);
+        }
+    }
+
+    /** Stops tracking an operation. */
+    void untrack(PendingOperation operation) {
+        operation.releaseBuffers();
+        operations.remove(operation.number);
+        fetches.remove(operation);
+        numberOfTicket.remove(operation.ticket);
+        mayExceedLimits &= !operations.isEmpty();
+    }
+
+    /** Stops retransmitting a request, and returns whether it was in flight. */
+    boolean closeRequest(RequestInFlight inFlight, Effects out) {
+        boolean wasOpen = requests.remove(inFlight.request.firstNumber()) != null;
+        if (wasOpen) {
+            out.add(new Effect.ReleaseRequest(inFlight.request.firstNumber()));
+        }
+        return wasOpen;
+    }
+
+    /** Switches to a new membership. {@code places} is the highest replica ID plus one. */
+    void switchMembership(int places, long tick) {
+        operations.values().forEach(operation -> operation.switchMembership(places));
+        for (RequestInFlight inFlight : requests.values()) {
+            inFlight.switchMembership();
+            if (inFlight.request.lastNumber() - inFlight.request.lowestUnacked()
+                    >= config.get().window()) {
+                inFlight.oversized = true;
+                inFlight.retransmitAtTick = tick + config.get().retransmitTicks();
+            }
+        }
+        mayExceedLimits = true;
+    }
+
+    /**
+     * If the oldest unanswered operation is part of an oversized request, moves as many operations as the window allows
+     * into a new request. Every operation keeps its number, so it still executes at most once.
+     *
+     * @return the new request, which the caller sends; null if there is none
+     */
+    @Nullable
+    RequestInFlight splitOversized(long tick, Effects out) {
+        long first = lowestNumber();
+        RequestInFlight whole = mayExceedLimits ? request(first) : null;
+        if (whole == null
+                || !whole.oversized
+                || operations.firstEntry().getValue().isAgreed()) {
+            return null;
+        }
+        if (whole.mayBeQueued && first == whole.request.firstNumber() && tick < whole.retransmitAtTick) {
+            // A replica throttles a client that has two different requests with the same first number queued.
+            return null;
+        }
+        closeRequest(whole, out);
+        long last = Math.min(whole.request.lastNumber(), first + config.get().window() - 1);
+        if (last < whole.request.lastNumber()) {
+            RequestInFlight rest = createPart(whole, last + 1, whole.request.lastNumber(), tick);
+            rest.oversized = true;
+            rest.mayBeQueued = false;
+        }
+        return createPart(whole, first, last, tick);
+    }
+
+    private RequestInFlight createPart(RequestInFlight whole, long first, long last, long tick) {
+        Request old = whole.request;
+        List<Bytes> payloads =
+                old.operations().subList((int) (first - old.firstNumber()), (int) (last + 1 - old.firstNumber()));
+        RequestInFlight part = new RequestInFlight(
+                new Request(old.client(), old.epoch(), lowestNumber(), first, old.replier(), payloads),
+                tick,
+                config.get().retransmitTicks());
+        part.era = whole.era;
+        part.broadcast = true;
+        part.unagreedCount = 0;
+        part.awaitedCount = 0;
+        for (PendingOperation operation : operations.subMap(first, last + 1).values()) {
+            operation.inFlight = part;
+            part.unagreedCount += operation.isAgreed() ? 0 : 1;
+            part.awaitedCount += operation.isAgreed() || operation.isAbandoned() ? 0 : 1;
+        }
+        if (part.unagreedCount > 0) {
+            add(part);
+        }
+        return part;
+    }
+
+    void checkInvariants() {
+        Invariants.check(
+                mayExceedLimits || windowCapacity() >= 0,
+                "more operations are outstanding than the session window allows");
+        Invariants.check(
+                mayExceedLimits || requests.size() <= config.get().requestsMax(), "too many requests in flight");
+        Invariants.check(operations.size() == numberOfTicket.size(), "a ticket without an operation");
+        Invariants.check(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");
+    }
+}

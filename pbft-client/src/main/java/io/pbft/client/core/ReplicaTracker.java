@@ -1,0 +1,106 @@
+package io.pbft.client.core;
+
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Tracks the members, their reachability and the rotation of the replica that sends full results. All members initially
+ * count as reachable. Not thread-safe.
+ */
+public final class ReplicaTracker {
+    boolean[] connected;
+
+    /** Bit i is set if replica i rejected this client's key and has not accepted a connection since. */
+    private int keyRejectionBits;
+
+    private Members members;
+    private long era;
+    private final int smallResultBytes;
+    private int replier;
+
+    /** The moving average of the result size in bytes, scaled by eight. */
+    private long scaledMeanResultBytes;
+
+    ReplicaTracker(Config config, int firstReplier) {
+        this.members = config.members();
+        this.era = config.era();
+        this.connected = new boolean[members.idLimit()];
+        this.smallResultBytes = config.smallResultBytes();
+        this.replier = firstReplier;
+        members.ids().forEach(replica -> connected[replica] = true);
+    }
+
+    /** Switches to a new membership and marks all members as unreachable. */
+    void switchMembership(Members next, long nextEra) {
+        members = next;
+        era = nextEra;
+        keyRejectionBits = 0;
+        connected = new boolean[next.idLimit()];
+    }
+
+    void setRejectsKey(int replica, boolean rejects) {
+        if (members.has(replica)) {
+            keyRejectionBits = rejects ? keyRejectionBits | (1 << replica) : keyRejectionBits & ~(1 << replica);
+        }
+    }
+
+    public boolean quorumRejectsKey() {
+        return Integer.bitCount(keyRejectionBits) >= quorum().quorum();
+    }
+
+    public Members members() {
+        return members;
+    }
+
+    public Quorum quorum() {
+        return members.quorum();
+    }
+
+    /** Returns the era of the current membership. */
+    public long era() {
+        return era;
+    }
+
+    /** Returns the highest replica ID plus one. */
+    public int idLimit() {
+        return connected.length;
+    }
+
+    public boolean isConnected(int replica) {
+        return connected[replica];
+    }
+
+    boolean isAnyConnected() {
+        return !connectedIds().isEmpty();
+    }
+
+    public List<Integer> connectedIds() {
+        List<Integer> replicas = new ArrayList<>(connected.length);
+        for (int i = 0; i < connected.length; i++) {
+            if (connected[i]) {
+                replicas.add(i);
+            }
+        }
+        return replicas;
+    }
+
+    void recordResultSize(int resultBytes) {
+        scaledMeanResultBytes += resultBytes - scaledMeanResultBytes / 8;
+    }
+
+    /** Returns the next replica to send full results, or -1 for all. Small results come from all, to avoid a fetch. */
+    int nextReplier() {
+        if (scaledMeanResultBytes < 8L * smallResultBytes) {
+            return -1;
+        }
+        for (int i = 0; i < connected.length; i++) {
+            replier = (replier + 1) % connected.length;
+            if (connected[replier]) {
+                break;
+            }
+        }
+        return replier;
+    }
+}

@@ -1,0 +1,73 @@
+package io.pbft.client.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ReplyLeaf;
+import io.pbft.protocol.ReplyRoot;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Reply;
+import io.pbft.protocol.message.client.Request;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Probes whether the replicas accept a session before any operation is sent in it. Replicas reject an epoch that is too
+ * far ahead of the agreed time, or older than an evicted session. They do not record such rejections, so a real
+ * operation that was rejected could not be resubmitted safely.
+ *
+ * <p>The probe is a request whose number is beyond every window. It is always rejected and has no effect, even if it is
+ * replayed. A valid session yields a rejection of the number, and an invalid one a rejection of the session. Not
+ * thread-safe.
+ */
+final class SessionProbe {
+    /** An operation number that no session ever reaches. */
+    static final long PROBE_NUMBER = 1L << 40;
+
+    final RequestInFlight inFlight;
+    private final PendingOperation probeOperation;
+    private final ReplicaTracker replicas;
+
+    SessionProbe(
+            Config config,
+            ReplicaTracker replicas,
+            long epoch,
+            ResultBufferBudget held,
+            long tick,
+            long retransmitTicks) {
+        this.replicas = replicas;
+        Request request = new Request(config.client(), epoch, 1, PROBE_NUMBER, -1, List.of(Bytes.EMPTY));
+        this.inFlight = new RequestInFlight(request, tick, retransmitTicks);
+        this.probeOperation = new PendingOperation(
+                PROBE_NUMBER, 0, false, inFlight, Digest.of(Bytes.EMPTY), replicas.idLimit(), held);
+    }
+
+    boolean matches(ReplyLeaf leaf) {
+        return leaf.epoch() == inFlight.request.epoch() && leaf.number() == PROBE_NUMBER;
+    }
+
+    /** Records a reply, and returns the leaf once f + 1 replicas agree on it. */
+    Optional<ReplyLeaf> offer(Signed<ReplyRoot> root, Reply.Item item) {
+        probeOperation.offer(root, item);
+        if (!probeOperation.tryAgree(replicas.quorum())) {
+            return Optional.empty();
+        }
+        probeOperation.releaseBuffers();
+        return Optional.of(item.leaf());
+    }
+
+    /** Records an unordered rejection of the session, and returns whether f + 1 replicas have sent one. */
+    boolean recordRejection(int replica) {
+        inFlight.expiredReplicaBits |= 1 << replica;
+        return Integer.bitCount(inFlight.expiredReplicaBits)
+                >= replicas.quorum().weak();
+    }
+
+    void switchMembership() {
+        probeOperation.switchMembership(replicas.idLimit());
+        inFlight.switchMembership();
+    }
+
+    void releaseBuffers() {
+        probeOperation.releaseBuffers();
+    }
+}

@@ -1,0 +1,177 @@
+package io.pbft.client.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.message.client.ReadReply;
+import io.pbft.protocol.message.client.ReadRequest;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * Manages the queued and in-flight unordered reads. A read that cannot get enough matching replies in time is handed
+ * back for ordering. Not thread-safe.
+ */
+final class UnorderedReads {
+    /** Receives the reads that fall back to ordering. */
+    interface OrderingFallback {
+        void order(long ticket, Bytes operation);
+    }
+
+    private record QueuedRead(Bytes operation, boolean linearizable) {}
+
+    private final Supplier<Config> config;
+    private final ReplicaTracker replicas;
+    private final ResultBufferBudget resultBuffers;
+    private final OrderingFallback orderingFallback;
+
+    private final TreeMap<Long, QueuedRead> queue = new TreeMap<>();
+    private final TreeMap<Long, ReadInFlight> inFlight = new TreeMap<>();
+    private final TreeMap<Long, Long> nonceOfTicket = new TreeMap<>();
+    private long nonce;
+    private long fallbackCount;
+
+    UnorderedReads(
+            Supplier<Config> config,
+            long nonceBefore,
+            ReplicaTracker replicas,
+            ResultBufferBudget resultBuffers,
+            OrderingFallback orderingFallback) {
+        this.config = config;
+        this.nonce = nonceBefore;
+        this.replicas = replicas;
+        this.resultBuffers = resultBuffers;
+        this.orderingFallback = orderingFallback;
+    }
+
+    int queuedCount() {
+        return queue.size();
+    }
+
+    int inFlightCount() {
+        return inFlight.size();
+    }
+
+    long fallbackCount() {
+        return fallbackCount;
+    }
+
+    void submit(long ticket, Bytes operation, boolean upToDate) {
+        queue.put(ticket, new QueuedRead(operation, upToDate));
+    }
+
+    /** Abandons a read, and returns whether the ticket belonged to one. */
+    boolean abandon(long ticket) {
+        Long sent = nonceOfTicket.get(ticket);
+        if (sent != null) {
+            removeInFlight(sent);
+        }
+        return queue.remove(ticket) != null || sent != null;
+    }
+
+    void sendQueued(long tick, Effects out) {
+        int reachable = replicas.connectedIds().size();
+        while (!queue.isEmpty() && inFlight.size() < config.get().readsMax()) {
+            Map.Entry<Long, QueuedRead> entry = queue.pollFirstEntry();
+            QueuedRead read = entry.getValue();
+            int needed = read.linearizable()
+                    ? replicas.quorum().quorum()
+                    : replicas.quorum().weak();
+            if (reachable < needed) {
+                fallbackCount++;
+                orderingFallback.order(entry.getKey(), read.operation());
+                continue;
+            }
+            nonce++;
+            ReadInFlight flight = new ReadInFlight(
+                    nonce,
+                    entry.getKey(),
+                    read.operation(),
+                    read.linearizable(),
+                    replicas.nextReplier(),
+                    tick,
+                    replicas.members(),
+                    resultBuffers);
+            inFlight.put(nonce, flight);
+            nonceOfTicket.put(flight.ticket, nonce);
+            for (int replica : replicas.connectedIds()) {
+                send(flight, replica, out);
+            }
+        }
+    }
+
+    private void send(ReadInFlight read, int replica, Effects out) {
+        out.add(new Effect.Send(
+                replica,
+                new ReadRequest(
+                        read.nonce, read.linearizable, read.sendsFullResult(replica), read.operation, replicas.era())));
+    }
+
+    /** Processes a replica's reply, and returns the reason if it was ignored. */
+    Optional<Ignored> onReply(int from, ReadReply answer, Effects out) {
+        ReadInFlight read = inFlight.get(answer.nonce());
+        if (read == null) {
+            return Optional.of(Ignored.UNKNOWN_READ);
+        }
+        Optional<Ignored> ignored = read.offer(from, answer);
+        Optional<AgreedRead> agreed = read.agreedRead(replicas.quorum());
+        if (agreed.isPresent()) {
+            removeInFlight(read.nonce);
+            replicas.recordResultSize(agreed.get().result().size());
+            out.add(new Effect.CompleteRead(read.ticket, agreed.get()));
+        } else if (read.cannotComplete(replicas.connected)) {
+            fallBackToOrdering(read);
+        }
+        return ignored;
+    }
+
+    /** Reads are sent in nonce order and have the same timeout, so the scan stops at the first unexpired one. */
+    void tick(long tick) {
+        while (!inFlight.isEmpty()
+                && inFlight.firstEntry().getValue().sentAtTick + config.get().readTimeoutTicks() <= tick) {
+            fallBackToOrdering(inFlight.firstEntry().getValue());
+        }
+    }
+
+    void onReplicaConnected(int replica, Effects out) {
+        for (ReadInFlight read : inFlight.values()) {
+            if (!read.hasReplyFrom(replica)) {
+                send(read, replica, out);
+            }
+        }
+    }
+
+    void onReplicaDisconnected() {
+        for (ReadInFlight read : List.copyOf(inFlight.values())) {
+            if (read.cannotComplete(replicas.connected)) {
+                fallBackToOrdering(read);
+            }
+        }
+    }
+
+    /** Orders all reads in flight, because replies from different memberships must not be combined. */
+    void switchMembership() {
+        List.copyOf(inFlight.values()).forEach(this::fallBackToOrdering);
+    }
+
+    private void fallBackToOrdering(ReadInFlight read) {
+        removeInFlight(read.nonce);
+        fallbackCount++;
+        orderingFallback.order(read.ticket, read.operation);
+    }
+
+    private void removeInFlight(long readNonce) {
+        ReadInFlight read = inFlight.remove(readNonce);
+        if (read != null) {
+            read.releaseBuffers();
+            nonceOfTicket.remove(read.ticket);
+        }
+    }
+
+    /** Returns whether every read in flight has a ticket and their number is within the limit. */
+    boolean isConsistent() {
+        return inFlight.size() == nonceOfTicket.size()
+                && inFlight.size() <= config.get().readsMax();
+    }
+}

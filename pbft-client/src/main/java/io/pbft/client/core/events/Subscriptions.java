@@ -1,0 +1,125 @@
+package io.pbft.client.core.events;
+
+import io.pbft.client.core.Config;
+import io.pbft.client.core.Effect;
+import io.pbft.client.core.Effects;
+import io.pbft.client.core.Ignored;
+import io.pbft.client.core.Input;
+import io.pbft.client.core.ReplicaTracker;
+import io.pbft.protocol.message.client.Events;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/** The client's subscriptions, with one {@link EventStream} each and a shared {@link Horizon}. Not thread-safe. */
+public final class Subscriptions {
+    private final Supplier<Config> config;
+    private final ReplicaTracker replicas;
+    private final Horizon horizon;
+    private final TreeMap<Long, EventStream> byTicket = new TreeMap<>();
+    private final TreeMap<Long, EventStream> byId = new TreeMap<>();
+    private long lastId;
+    private long tick;
+
+    /** For how many consecutive ticks a quorum of replicas has rejected this client's key. */
+    private long keyRejectedTicks;
+
+    /** @param idBefore the value that precedes the first ID. Processes that share a key must use different IDs */
+    public Subscriptions(Supplier<Config> config, ReplicaTracker replicas, long idBefore) {
+        this.config = config;
+        this.replicas = replicas;
+        this.lastId = idBefore + Horizon.QUERY_ID_COUNT;
+        this.horizon = new Horizon(config, replicas, idBefore + 1);
+    }
+
+    public boolean isEmpty() {
+        return byTicket.isEmpty();
+    }
+
+    public void apply(Input.SubscriptionInput input, Effects out) {
+        if (input instanceof Input.Subscribe follow) {
+            lastId++;
+            int source = (int) Math.floorMod(lastId, (long) replicas.idLimit());
+            EventStream stream = new EventStream(follow, lastId, source, config, replicas);
+            byTicket.put(stream.ticket, stream);
+            byId.put(stream.id, stream);
+            stream.begin(tick, out);
+            stream.checkStartFrom(horizon.requestNewQuery(tick, out));
+            return;
+        }
+        EventStream stream = byTicket.get(input.ticket());
+        if (stream == null) {
+            // The subscription ended while this input was queued.
+            return;
+        }
+        if (input instanceof Input.EventsConsumed taken) {
+            stream.onConsumed(taken.bytes(), tick, out);
+        } else if (input instanceof Input.Sync sync) {
+            stream.sync(sync.syncTicket(), horizon.requestNewQuery(tick, out));
+        } else {
+            remove(stream);
+        }
+    }
+
+    private void remove(EventStream stream) {
+        byTicket.remove(stream.ticket);
+        byId.remove(stream.id);
+    }
+
+    public Optional<Ignored> onEvents(int from, Events answer, Effects out) {
+        if (horizon.ownsQueryId(answer.id())) {
+            Optional<Horizon.Query> asked = horizon.onReply(from, answer);
+            if (asked.isEmpty()) {
+                return Optional.of(Ignored.UNKNOWN_READ);
+            }
+            if (asked.get().hasQuorum()) {
+                for (EventStream stream : List.copyOf(byTicket.values())) {
+                    stream.onHorizon(asked.get(), tick, out);
+                    if (stream.hasEnded()) {
+                        remove(stream);
+                    }
+                }
+                horizon.startQueryIfNeeded(tick, out);
+            }
+            return Optional.empty();
+        }
+        EventStream stream = byId.get(answer.id());
+        if (stream == null) {
+            return Optional.of(Ignored.UNKNOWN_READ);
+        }
+        Optional<Ignored> ignored = stream.onReply(from, answer, tick, out);
+        if (stream.hasEnded()) {
+            remove(stream);
+        }
+        return ignored;
+    }
+
+    public void tick(long now, Effects out) {
+        tick = now;
+        // Replicas that lag behind a new client's registration also reject its key, but only briefly.
+        keyRejectedTicks = replicas.quorumRejectsKey() ? keyRejectedTicks + 1 : 0;
+        if (keyRejectedTicks >= config.get().retransmitTicksMax()) {
+            for (EventStream stream : List.copyOf(byTicket.values())) {
+                out.add(new Effect.SubscriptionRejected(stream.ticket, stream.position()));
+                remove(stream);
+            }
+        }
+        if (!isEmpty()) {
+            horizon.tick(tick, out);
+            byTicket.values().forEach(stream -> stream.tick(tick, out));
+        }
+    }
+
+    public void switchMembership(Effects out) {
+        horizon.switchMembership();
+        byTicket.values().forEach(stream -> stream.switchMembership(tick, out));
+    }
+
+    public void onReplicaConnected(int replica, Effects out) {
+        if (!isEmpty()) {
+            horizon.onReplicaConnected(replica, out);
+            byTicket.values().forEach(stream -> stream.onReplicaConnected(replica, out));
+        }
+    }
+}

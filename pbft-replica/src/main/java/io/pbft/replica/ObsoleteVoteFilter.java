@@ -1,0 +1,98 @@
+package io.pbft.replica;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Identifies votes that the replica no longer needs, so that their signatures need not be verified. These are PREPAREs
+ * for a locally prepared batch and COMMITs for a locally executed batch, with the same view and digest. All n - 1 peers
+ * vote but a quorum suffices, so with n = 4 this saves two of the seven verifications per batch.
+ *
+ * <p>Votes below the window or far above it are also unnecessary. A rejoining replica whose state transfer target is
+ * already outdated needs neither votes nor batches, because they precede the state from which it will continue.
+ *
+ * <p>The core would ignore all of these votes. Within the window, a vote for a <em>different</em> digest is never
+ * filtered, because it may be evidence against its signer (see {@code EquivocationDetector}). Equivocation goes
+ * undetected if the vote for the correct batch arrives after it is needed. This is acceptable, because evidence
+ * collection is best effort.
+ *
+ * <p>Thread-safe. The driver's thread writes and the verifier threads read. A stale read only costs a verification.
+ */
+public final class ObsoleteVoteFilter {
+    /** Indexed by sequence number modulo the window size, so entries within one window never collide. */
+    private final AtomicReferenceArray<@Nullable PreparedSlot> slots;
+
+    /** The last stable checkpoint. Votes at or below it are obsolete. */
+    private volatile long stableSeq;
+
+    private volatile boolean farBehind;
+
+    /** The latest view in which {@code seq} prepared locally, and whether it has been executed. */
+    private record PreparedSlot(long seq, long view, Digest digest, boolean executed) {}
+
+    ObsoleteVoteFilter(int window) {
+        slots = new AtomicReferenceArray<>(window);
+    }
+
+    void onCheckpointStable(long seq) {
+        stableSeq = Math.max(stableSeq, seq);
+    }
+
+    /** Sets whether the replica is so far behind that it will not execute the batches currently being ordered. */
+    void setFarBehind(boolean now) {
+        farBehind = now;
+    }
+
+    void onPrepared(Commit own) {
+        PreparedSlot before = slotAt(own.seq());
+        boolean executed =
+                before != null && before.executed() && before.digest().equals(own.digest());
+        put(new PreparedSlot(own.seq(), own.view(), own.digest(), executed));
+    }
+
+    void onExecuted(long seq, Digest digest) {
+        PreparedSlot standing = slotAt(seq);
+        if (standing != null && standing.digest().equals(digest)) {
+            put(new PreparedSlot(seq, standing.view(), digest, true));
+        }
+    }
+
+    /** Returns whether {@code message} can be discarded, regardless of whether its signature is valid. */
+    public boolean isObsolete(Message message) {
+        if (message instanceof Proposal) {
+            return farBehind;
+        }
+        if (!(message instanceof Signed<?> signed) || !(signed.statement() instanceof Vote vote)) {
+            return false;
+        }
+        // Allow several windows, because the peers' windows may advance while this replica's thread is delayed.
+        if (farBehind || vote.seq() <= stableSeq || vote.seq() > stableSeq + 4L * slots.length()) {
+            return true;
+        }
+        PreparedSlot standing = slotAt(vote.seq());
+        return standing != null
+                && standing.view() == vote.view()
+                && standing.digest().equals(vote.digest())
+                && (vote instanceof Prepare || (vote instanceof Commit && standing.executed()));
+    }
+
+    private @Nullable PreparedSlot slotAt(long seq) {
+        PreparedSlot standing = slots.get(indexOf(seq));
+        return standing == null || standing.seq() != seq ? null : standing;
+    }
+
+    private void put(PreparedSlot standing) {
+        slots.set(indexOf(standing.seq()), standing);
+    }
+
+    private int indexOf(long seq) {
+        return (int) Math.floorMod(seq, (long) slots.length());
+    }
+}

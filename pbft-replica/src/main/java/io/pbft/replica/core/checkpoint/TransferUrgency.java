@@ -1,0 +1,127 @@
+package io.pbft.replica.core.checkpoint;
+
+/**
+ * Decides whether a state transfer is urgent. The bulk of a large state can be fetched slowly, which leaves CPU time to
+ * the peers that are serving clients. The changes that they make in the meantime must be fetched quickly, or the
+ * replica never catches up. Time is passed in as ticks. Not thread-safe.
+ */
+public final class TransferUrgency {
+    /** The bytes that are always fetched at full speed, because throttling so little would cost more than it saves. */
+    public static final long UNTHROTTLED_BYTES = 8L << 20;
+
+    /** If no newer target appears for this long, the peers are nearly idle or are waiting for this replica. */
+    public static final int PEERS_IDLE_MILLIS = 2_000;
+
+    /** A transfer that starts this soon after the previous one fetches only the changes made in the meantime. */
+    static final int FOLLOW_UP_MILLIS = 10_000;
+
+    /** A transfer counts as converging if the number of missing entries shrinks by at least 1/16 between checks. */
+    private static final int CONVERGENCE_DIVISOR = 16;
+
+    /**
+     * The round trips for which an urgent transfer stays with its target. The tree is fetched level by level, so a
+     * transfer from a distant source would otherwise never finish.
+     */
+    static final int TARGET_HOLD_ROUND_TRIPS = 8;
+
+    private final long targetHoldTicks;
+    private final long followUpTicks;
+    private final long peersIdleTicks;
+
+    /** When the current target was adopted, and when a target was last announced. */
+    private long targetTick;
+
+    private long announcedTick;
+
+    /** When the last transfer finished, or a negative value if none has. */
+    private long installedTick = -1;
+
+    /** The number of missing entries at the last convergence check, and the time of that check. */
+    private long missingAtLastCheck = Long.MAX_VALUE;
+
+    private long lastCheckTick;
+
+    /**
+     * The fewest missing entries of any target since the last check. The minimum is used because a new target starts
+     * with all entries missing until the local ones are found.
+     */
+    private long missingMin = Long.MAX_VALUE;
+
+    /** Whether the transfer is urgent, because it closely follows the previous transfer or is not converging. */
+    private boolean urgent;
+
+    /**
+     * Creates the policy for one replica.
+     *
+     * @param keptMillis how long a transfer stays with its target after a newer one appears
+     */
+    public TransferUrgency(int tickMillis, int keptMillis) {
+        this.targetHoldTicks = ticks(keptMillis, tickMillis);
+        this.followUpTicks = ticks(FOLLOW_UP_MILLIS, tickMillis);
+        this.peersIdleTicks = ticks(PEERS_IDLE_MILLIS, tickMillis);
+    }
+
+    private static long ticks(int millis, int tickMillis) {
+        return Math.max(2, millis / tickMillis);
+    }
+
+    /** Records that a new target was announced, which the transfer may adopt later. */
+    public void onTargetAnnounced(long tick) {
+        announcedTick = tick;
+    }
+
+    /** Records the start of a transfer. */
+    public void onTransferStarted(long tick) {
+        urgent = installedTick >= 0 && tick - installedTick < followUpTicks;
+        missingAtLastCheck = Long.MAX_VALUE;
+        missingMin = Long.MAX_VALUE;
+        lastCheckTick = tick;
+        targetTick = tick;
+    }
+
+    /**
+     * Records a switch to a newer target. Convergence is checked at most once per {@link #FOLLOW_UP_MILLIS}, because a
+     * short-lived target reveals little about the transfer rate.
+     *
+     * @param missing the entries of the previous target that were not fetched, or a negative value if its root never
+     *     arrived
+     */
+    public void onRetarget(long tick, long missing) {
+        targetTick = tick;
+        if (missing >= 0) {
+            missingMin = Math.min(missingMin, missing);
+        }
+        if (tick - lastCheckTick >= followUpTicks) {
+            boolean isFirst = missingAtLastCheck == Long.MAX_VALUE;
+            urgent |= !isFirst && missingMin > missingAtLastCheck - missingAtLastCheck / CONVERGENCE_DIVISOR;
+            missingAtLastCheck = missingMin;
+            missingMin = Long.MAX_VALUE;
+            lastCheckTick = tick;
+        }
+    }
+
+    /** Records the end of a transfer. */
+    public void onTransferFinished(long tick) {
+        installedTick = tick;
+    }
+
+    /**
+     * Returns whether the transfer may stay with its current target although a newer one exists.
+     *
+     * @param roundTrip the typical response time of the sources, in ticks
+     */
+    public boolean mayKeepTarget(long tick, long roundTrip) {
+        return tick - targetTick
+                < (urgent ? Math.min(targetHoldTicks, TARGET_HOLD_ROUND_TRIPS * roundTrip) : targetHoldTicks);
+    }
+
+    /**
+     * Returns whether the transfer should run unthrottled.
+     *
+     * @param bytes the bytes received since the transfer started
+     */
+    public boolean isUnthrottled(long tick, long bytes) {
+        boolean alone = tick - announcedTick >= peersIdleTicks;
+        return urgent || alone || bytes < UNTHROTTLED_BYTES;
+    }
+}

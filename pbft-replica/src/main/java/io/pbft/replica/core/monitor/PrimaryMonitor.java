@@ -1,0 +1,166 @@
+package io.pbft.replica.core.monitor;
+
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.state.PeerProgress;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.Slot;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when this replica leaves its view, based on the request timer, fairness and the speed of the primary
+ * (TOCS'02, section 2.3.5; Aardvark, NSDI'09, section 4). Not thread-safe.
+ *
+ * <p>A backup leaves the view if a request is waiting and nothing is executed for the request timeout, or if the
+ * primary keeps skipping a request. Each failed view doubles the timeouts up to the configured limit, and progress
+ * resets them.
+ *
+ * <p>The request timeout is extended in four cases, always by a bounded amount:
+ *
+ * <ul>
+ *   <li>A primary that has not connected since this replica started, or that has no quorum to lead yet, gets {@link
+ * #UNCONNECTED_TIMEOUTS} request timeouts. Once it arrives, it gets one request timeout from that moment.
+ *   <li>A lagging replica waits {@link #LAGGING_TIMEOUTS} request timeouts, so that it can catch up first.
+ *   <li>The primary waits equally long. If nothing is executed in that time, a different primary may do better.
+ *   <li>A replica in a state transfer waits at least the maximum view-change timeout.
+ * </ul>
+ *
+ * <p>In the last three cases, the timer restarts whenever the peers make progress. Without these bounds, two replicas
+ * could excuse a silent primary forever, and the third could not change the view by itself.
+ */
+public final class PrimaryMonitor {
+    /**
+     * The number of request timeouts granted to a primary that has not connected since this replica started. Replicas
+     * do not start simultaneously, and connecting takes time. A primary that never connects is still replaced.
+     */
+    public static final int UNCONNECTED_TIMEOUTS = 2;
+
+    /** The number of request timeouts that a lagging replica or the primary waits. */
+    public static final int LAGGING_TIMEOUTS = 4;
+
+    private final ReplicaState state;
+    private final PeerProgress peers;
+    private final SlowPrimaryDetector slowPrimary;
+    private final Complaints complaints;
+
+    /** The last tick at which this replica was not waiting for the primary. */
+    private long idleSinceTick;
+
+    public PrimaryMonitor(
+            ReplicaState state, PeerProgress peers, SlowPrimaryDetector slowPrimary, Complaints complaints) {
+        this.state = state;
+        this.peers = peers;
+        this.slowPrimary = slowPrimary;
+        this.complaints = complaints;
+    }
+
+    public void onViewStarted() {
+        idleSinceTick = state.tick();
+        slowPrimary.onViewStarted();
+        complaints.onViewStarted();
+    }
+
+    /** Advances one tick in the normal case. Returns the reason to leave the view, or null to stay. */
+    public @Nullable String tick() {
+        if (monitorsPrimary() && slowPrimary.tick()) {
+            complaints.recordSlowPrimary();
+            return "the primary orders requests too slowly";
+        }
+        if (monitorsPrimary() && complaints.justifyViewChange()) {
+            complaints.recordSlowPrimary();
+            return Complaints.VIEW_CHANGE_REASON;
+        }
+        // A request that another request has settled must not run the timer, or it would use up the next request's
+        // time.
+        state.queue.dropSettledHeads(state.clientTable);
+        if (!hasPendingWork()) {
+            idleSinceTick = state.tick();
+            return null;
+        }
+        if (awaitsCheckpoint()) {
+            idleSinceTick = state.tick();
+        }
+        return viewChangeReason();
+    }
+
+    /**
+     * Returns whether the checkpoint of a full log is being written. No primary can propose meanwhile (rule: slow
+     * links).
+     */
+    private boolean awaitsCheckpoint() {
+        return state.log.size().isFull(0)
+                && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1)
+                && state.tick() - state.progress.lastProgressTick()
+                        < LAGGING_TIMEOUTS * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+    }
+
+    private boolean monitorsPrimary() {
+        return !state.isPrimary() && !state.isTransferringState();
+    }
+
+    private @Nullable String viewChangeReason() {
+        boolean late = peers.isAheadOfSelf();
+        long waitedTicks = state.tick() - timerStartTick();
+        if (monitorsPrimary()) {
+            long fairnessTicks = state.progress.timeoutTicks(state.parameters.fairnessTimeoutMillis());
+            if (state.queue.hasStarvedClient(
+                    state.tick(), late ? LAGGING_TIMEOUTS * fairnessTicks : fairnessTicks, state.clientTable)) {
+                return "the primary skipped a request until the fairness timeout expired";
+            }
+            // If the peers make progress without this replica, the fault lies with its own connection.
+            if (!late
+                    && state.connections.hasTimedOut(state.primary())
+                    && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis())) {
+                return "the primary is disconnected";
+            }
+        }
+        return waitedTicks >= timeoutTicks() ? "no request was executed within the request timeout" : null;
+    }
+
+    /** Returns the tick at which the request timer started. */
+    private long timerStartTick() {
+        // A primary cannot receive requests before it arrives. A Byzantine primary can exploit this only once per start
+        // of this replica.
+        long arrivedTick = state.arrivals.readyToLeadTick(state.primary());
+        long sinceTick = Math.max(arrivedTick, Math.max(idleSinceTick, state.progress.lastProgressTick()));
+        return hasExtendedTimeout() ? Math.max(sinceTick, peers.progressTick()) : sinceTick;
+    }
+
+    private long timeoutTicks() {
+        long ticks = state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+        if (state.isTransferringState()) {
+            return Math.max(LAGGING_TIMEOUTS * ticks, state.ticks(state.parameters.viewChangeTimeoutMaxMillis()));
+        }
+        if (hasExtendedTimeout()) {
+            return LAGGING_TIMEOUTS * ticks;
+        }
+        return state.arrivals.isPrimaryOrQuorumAbsent(state.primary()) ? UNCONNECTED_TIMEOUTS * ticks : ticks;
+    }
+
+    private boolean hasExtendedTimeout() {
+        return !monitorsPrimary() || peers.isAheadOfSelf();
+    }
+
+    /** Returns the running timer, for monitoring. */
+    public Optional<ReplicaReport.Timer> timer() {
+        return hasPendingWork()
+                ? Optional.of(
+                        new ReplicaReport.Timer(ReplicaReport.TimerKind.REQUEST, timerStartTick(), timeoutTicks()))
+                : Optional.empty();
+    }
+
+    /** Returns whether this replica knows of work that should be executed in this view. */
+    private boolean hasPendingWork() {
+        if (state.needsNullRequests() || !state.queue.isEmpty()) {
+            // A pending era boundary or registry activation counts as work. Once the era has ended, the primary is not
+            // responsible for the requests that remain queued.
+            return !state.isAtEraBoundary();
+        }
+        for (Slot slot : state.log.unexecutedSlots()) {
+            if (slot.acceptedIn(state.view()) != null) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

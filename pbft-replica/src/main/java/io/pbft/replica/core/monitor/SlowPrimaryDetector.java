@@ -1,0 +1,193 @@
+package io.pbft.replica.core.monitor;
+
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.state.PeerProgress;
+import io.pbft.replica.core.state.ReplicaState;
+import io.pbft.replica.core.state.Slot;
+import java.util.List;
+
+/**
+ * Detects a primary that delays all requests, but not enough to trigger the request timer (rule: slow primary). It
+ * measures how long the primary takes to propose the requests that this backup forwarded. Not thread-safe.
+ *
+ * <p>A correct primary proposes a known request immediately if its pipeline has capacity. The backup therefore counts
+ * only the ticks in which the request is unproposed and <em>no batch is in flight locally</em>. During those ticks the
+ * pipeline is empty, so the delay cannot be due to agreement, disks or execution. A request is slow if these ticks add
+ * up to half of the request timeout.
+ *
+ * <p>Aardvark (NSDI'09, section 4.1.3) requires each view to reach a rising share of the throughput of earlier views,
+ * so it eventually replaces every primary. This class replaces a primary only for cause, and requires all of the
+ * following:
+ *
+ * <ul>
+ *   <li>A period of at least the fairness timeout contains at least {@link #SAMPLES_MIN} requests, and three quarters
+ * of them were slow.
+ *   <li>The primary proposed at most one full batch of operations and bytes per fairness timeout in that period. A
+ * primary that proposes more is busy rather than slow.
+ *   <li>This replica found fewer than f consecutive earlier views slow. One of f + 1 primaries is correct, so if all of
+ * them are slow, the cause is the network or the hardware. A fast primary resets the count.
+ * </ul>
+ *
+ * <p>Only the primary can make a request look slow, because the measurement starts when this replica itself forwards
+ * the request and relies on no claim by a client or peer. To provide samples, clients that see slow replies send some
+ * of their requests to all replicas immediately.
+ *
+ * <p>A single backup may act on this result. {@link TurnaroundMonitor} receives the same events and detects shorter delays.
+ */
+public final class SlowPrimaryDetector {
+    /** The minimum number of requests needed to evaluate the primary. */
+    static final int SAMPLES_MIN = 4;
+
+    /** The number of fairness timeouts after which a period with too few requests is discarded. */
+    static final int PERIODS_MAX = 8;
+
+    private final ReplicaState state;
+    private final PeerProgress peers;
+    private final TurnaroundMonitor turnaround;
+
+    /** The number of ticks in which no batch was in flight locally. Delays are measured on this clock. */
+    private long idlePipelineTicks;
+
+    private long periodStartTick;
+    private int sampleCount;
+    private int slowSampleCount;
+    private long operations;
+    private long bytes;
+
+    /** Consecutive views whose primary this replica found slow. */
+    private int slowViews;
+
+    public SlowPrimaryDetector(ReplicaState state, PeerProgress peers, TurnaroundMonitor turnaround) {
+        this.state = state;
+        this.peers = peers;
+        this.turnaround = turnaround;
+    }
+
+    void onViewStarted() {
+        turnaround.onViewStarted();
+        // The peers may have found this replica slow in the previous view. A primary does not evaluate itself, so count
+        // that view anyway. Otherwise this replica could accuse one more primary than its peers and leave the view
+        // alone.
+        if (state.members.primary(state.view() - 1) == state.self) {
+            slowViews = Math.min(slowViews + 1, state.quorum.faulty());
+        }
+        startPeriod();
+    }
+
+    private void startPeriod() {
+        periodStartTick = state.tick();
+        sampleCount = 0;
+        slowSampleCount = 0;
+        operations = 0;
+        bytes = 0;
+    }
+
+    /** Records that {@code request} was forwarded to the primary. It does not count if the primary is disconnected. */
+    public void onForwarded(Request request) {
+        if (state.connections.isOpen(state.primary())) {
+            state.queue.onForwarded(request, idlePipelineTicks);
+            turnaround.onForwarded(request);
+        }
+    }
+
+    /** Records that this replica accepted a proposal. */
+    public void onProposed(long seq, Batch batch) {
+        for (int i = 0; i < batch.requests().size(); i++) {
+            // A request under a key other than its client's is never executed, and the primary may have forged it.
+            if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
+                onProposed(batch.requests().get(i).statement());
+            }
+        }
+    }
+
+    private void onProposed(Request request) {
+        if (!state.clientTable.isSettled(request)) {
+            operations += request.operations().size();
+            bytes += request.operationBytes();
+            turnaround.onProposed(request);
+        }
+        long toldAt = state.queue.onProposed(request);
+        if (toldAt >= 0) {
+            sampleCount++;
+            if (idlePipelineTicks - toldAt >= slowThresholdTicks()) {
+                slowSampleCount++;
+            }
+        }
+    }
+
+    private long slowThresholdTicks() {
+        return Math.max(1, state.progress.timeoutTicks(state.parameters.requestTimeoutMillis()) / 2);
+    }
+
+    /** Advances one tick on a backup in the normal case, and returns whether the primary should be replaced. */
+    boolean tick() {
+        // A lagging replica cannot know which batches are in flight.
+        boolean empty = !peers.isAheadOfSelf() && !hasBatchInFlight();
+        if (empty) {
+            idlePipelineTicks++;
+        }
+        turnaround.tick(empty);
+        long elapsed = state.tick() - periodStartTick;
+        long periodTicks = state.ticks(state.parameters.fairnessTimeoutMillis());
+        if (elapsed < periodTicks) {
+            return false;
+        }
+        if (sampleCount >= SAMPLES_MIN) {
+            boolean isSlow = 4 * slowSampleCount >= 3 * sampleCount && isThroughputLow(elapsed, periodTicks);
+            startPeriod();
+            if (!isSlow) {
+                slowViews = 0;
+                return false;
+            }
+            return slowViews++ < state.quorum.faulty();
+        }
+        if (slowSampleCount == 0) {
+            if (operations > 0) {
+                slowViews = 0;
+            }
+            startPeriod();
+        } else if (elapsed >= PERIODS_MAX * periodTicks) {
+            startPeriod();
+        }
+        return false;
+    }
+
+    private boolean isThroughputLow(long elapsed, long periodTicks) {
+        return operations * periodTicks <= state.parameters.batchOperationsMax() * elapsed
+                && bytes * periodTicks <= state.parameters.batchBytesMax() * elapsed;
+    }
+
+    /**
+     * Returns whether a batch of this view with real work is in flight. Batches that contain only settled requests,
+     * forged requests or none do not count, so the primary cannot hide its idleness behind them.
+     */
+    private boolean hasBatchInFlight() {
+        for (Slot slot : state.log.unexecutedSlots()) {
+            Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
+            if (accepted != null && hasWork(slot, slot.proposal(accepted).batch())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Resumes at the position of the previous call, because rescanning a window of settled requests on every tick would
+     * be too slow.
+     */
+    private boolean hasWork(Slot slot, Batch batch) {
+        List<Signed<Request>> requests = batch.requests();
+        while (slot.settledRequestCount() < requests.size()) {
+            if (state.registry.isSignedWithCurrentKey(slot.seq, batch, slot.settledRequestCount())
+                    && !state.clientTable.isSettled(
+                            requests.get(slot.settledRequestCount()).statement())) {
+                return true;
+            }
+            slot.markNextRequestSettled();
+        }
+        return false;
+    }
+}

@@ -1,0 +1,93 @@
+package io.pbft.replica.core.ordering;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Verified;
+import io.pbft.protocol.message.BroadcastAck;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.state.ReplicaState;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+
+/**
+ * Delays a request that its client broadcast until the backups report that they have it, and then adds it to the
+ * primary's queue (rule: spread requests). The request waits outside the queue and outside any batch, so a client that
+ * sends to only some replicas delays only itself. Not thread-safe.
+ */
+public final class BroadcastWaiter {
+    /**
+     * The maximum delay is the request timeout divided by this value, which is half of the client's retransmission
+     * delay.
+     */
+    public static final int TIMEOUT_DIVISOR = 4;
+
+    private final ReplicaState state;
+    private final BiConsumer<Verified<?>, Effects> requestHandler;
+    private final TreeMap<Digest, Wait> waits = new TreeMap<>();
+
+    private record Wait(long sinceTick, long dueTick) {}
+
+    /**
+     * Creates the component for one replica.
+     *
+     * @param requestHandler handles a request as if it had just been sent to this replica only
+     */
+    public BroadcastWaiter(ReplicaState state, BiConsumer<Verified<?>, Effects> requestHandler) {
+        this.state = state;
+        this.requestHandler = requestHandler;
+    }
+
+    /**
+     * Handles a newly stored broadcast request. A backup notifies the primary, and the primary starts to wait for the
+     * backups.
+     */
+    public void onRequestStored(Digest request, Effects out) {
+        if (state.isPrimary()) {
+            long patience = Math.max(1, state.ticks(state.parameters.requestTimeoutMillis()) / TIMEOUT_DIVISOR);
+            waits.put(request, new Wait(state.tick(), state.tick() + patience));
+            enqueueIfReady(request, out);
+        } else if (state.primary() != state.self) {
+            out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), new BroadcastAck(request)));
+        }
+    }
+
+    public void onBroadcastAck(int backup, Digest request, Effects out) {
+        state.broadcastAcks.add(backup, request);
+        enqueueIfReady(request, out);
+    }
+
+    public void tick(Effects out) {
+        state.broadcastRequests.tick();
+        for (Digest request : List.copyOf(waits.keySet())) {
+            enqueueIfReady(request, out);
+        }
+    }
+
+    private void enqueueIfReady(Digest request, Effects out) {
+        Wait wait = waits.get(request);
+        if (wait == null) {
+            return;
+        }
+        int holding = 0;
+        int lacking = 0;
+        for (int backup : state.members.ids()) {
+            if (state.broadcastAcks.hasRequest(backup, request)) {
+                holding++;
+            } else if (backup != state.self && state.connections.isOpen(backup)) {
+                lacking++;
+            }
+        }
+        if (lacking == 0
+                || state.tick() >= wait.dueTick()
+                || !state.isPrimary()
+                || state.broadcastRequests.find(request).isEmpty()) {
+            waits.remove(request);
+            state.broadcastRequests.take(request).ifPresent(spread -> requestHandler.accept(spread, out));
+        } else if (holding >= state.quorum.prepares()) {
+            // The remaining backups may be faulty, so give them only as much additional time as the first ones took.
+            long dueTick = Math.min(wait.dueTick(), 2 * state.tick() - wait.sinceTick() + 1);
+            waits.put(request, new Wait(wait.sinceTick(), dueTick));
+        }
+    }
+}

@@ -1,0 +1,137 @@
+package io.pbft.replica.core.state;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Verified;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.client.BroadcastRequest;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.InvariantViolation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * Stores the requests that clients broadcast with {@link BroadcastRequest} until they are proposed. They start no timer, because
+ * the client may not have sent them to the primary. They use the capacity that the {@link RequestQueue} leaves free,
+ * and the client with the most bytes is evicted first. Eviction is harmless, because the primary sends any request that
+ * a backup lacks. Not thread-safe.
+ */
+public final class BroadcastRequests {
+    /** The limit per client, which allows four requests for each of its sessions with the default parameters. */
+    public static final int CLIENT_REQUESTS_MAX = 64;
+
+    /** The minimum charge per request, which bounds the total number of requests. */
+    static final int BYTES_MIN = 16 << 10;
+
+    private record StoredRequest(Verified<?> message, Request request, long bytes, long tick) {}
+
+    /** The stored requests of one client, oldest first. */
+    private static final class ClientRequests {
+        final List<StoredRequest> requests = new ArrayList<>();
+        long bytes;
+    }
+
+    private final ReplicaState state;
+    private final TreeMap<Digest, StoredRequest> byDigest = new TreeMap<>();
+    private final TreeMap<Integer, ClientRequests> byClient = new TreeMap<>();
+    private long bytes;
+
+    BroadcastRequests(ReplicaState state) {
+        this.state = state;
+    }
+
+    /** Stores a request. Returns false if it is already stored or does not fit. */
+    public boolean add(Verified<?> spread) {
+        Request request = spread.message(BroadcastRequest.class).request().statement();
+        long size = Math.max(
+                BYTES_MIN, Codec.size(spread.message(BroadcastRequest.class).request()));
+        ClientRequests share = byClient.getOrDefault(request.client(), new ClientRequests());
+        // Drop settled requests, which arrived after their proposals or were executed through catch-up.
+        List.copyOf(share.requests).stream()
+                .filter(kept -> state.clientTable.isSettled(kept.request()))
+                .forEach(this::remove);
+        if (byDigest.containsKey(request.digest())
+                || share.requests.size() >= CLIENT_REQUESTS_MAX
+                || share.bytes + size > RequestQueue.CLIENT_BYTES_MAX
+                || !evictToFit(size, share.bytes + size)) {
+            return false;
+        }
+        StoredRequest kept = new StoredRequest(spread, request, size, state.tick());
+        byDigest.put(request.digest(), kept);
+        byClient.put(request.client(), share);
+        share.requests.add(kept);
+        share.bytes += size;
+        bytes += size;
+        return true;
+    }
+
+    /**
+     * Evicts the newest requests of the largest clients until {@code size} more bytes fit. Only clients with more than
+     * {@code own} bytes are considered.
+     */
+    private boolean evictToFit(long size, long own) {
+        while (state.queue.bytes() + bytes + size > RequestQueue.BYTES_MAX) {
+            ClientRequests most = null;
+            for (ClientRequests share : byClient.values()) {
+                if (share.bytes > (most == null ? own : most.bytes)) {
+                    most = share;
+                }
+            }
+            if (most == null) {
+                return false;
+            }
+            remove(most.requests.get(most.requests.size() - 1));
+        }
+        return true;
+    }
+
+    public Optional<Request> find(Digest digest) {
+        return Optional.ofNullable(byDigest.get(digest)).map(StoredRequest::request);
+    }
+
+    /** Removes a request and returns the message in which it arrived. */
+    public Optional<Verified<?>> take(Digest digest) {
+        StoredRequest kept = byDigest.get(digest);
+        if (kept == null) {
+            return Optional.empty();
+        }
+        remove(kept);
+        return Optional.of(kept.message());
+    }
+
+    /** Removes the requests of {@code batch}, which the log now contains. */
+    public void removeProposed(Batch batch) {
+        if (!byDigest.isEmpty()) {
+            batch.requests().forEach(request -> take(request.statement().digest()));
+        }
+    }
+
+    public void tick() {
+        if (byDigest.isEmpty()) {
+            return;
+        }
+        long oldest = state.tick() - state.ticks(state.parameters.fairnessTimeoutMillis());
+        for (ClientRequests share : List.copyOf(byClient.values())) {
+            while (!share.requests.isEmpty() && share.requests.get(0).tick() < oldest) {
+                remove(share.requests.get(0));
+            }
+        }
+        evictToFit(0, 0);
+    }
+
+    private void remove(StoredRequest kept) {
+        int client = kept.request().client();
+        ClientRequests share = InvariantViolation.checkNotNull(
+                byClient.get(client), "a stored request is missing from its client's share of the buffer");
+        byDigest.remove(kept.request().digest());
+        share.requests.removeIf(
+                other -> other.request().digest().equals(kept.request().digest()));
+        share.bytes -= kept.bytes();
+        bytes -= kept.bytes();
+        if (share.requests.isEmpty()) {
+            byClient.remove(client);
+        }
+    }
+}

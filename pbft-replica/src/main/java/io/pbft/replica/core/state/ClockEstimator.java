@@ -1,0 +1,186 @@
+package io.pbft.replica.core.state;
+
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effects;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.TreeSet;
+
+/**
+ * Estimates the current time although some clocks may be faulty. Replicas report their clocks in STATUS messages. Once
+ * a quorum of clocks is known, the f lowest and f highest are discarded. The remaining {@link #plausibleRange} lies between the
+ * clocks of correct replicas, regardless of what f Byzantine replicas report. Not thread-safe.
+ *
+ * <p>The agreed time never decreases. If the clocks ran ahead and were then corrected, the agreed time stays constant
+ * until they catch up, and operations continue to execute with that time.
+ */
+public final class ClockEstimator {
+    /**
+     * Marks the {@code awaited} field of a STATUS as a clock reading. Version 1 treats such a value as an unreachable
+     * checkpoint and orders no null requests for it.
+     */
+    private static final long CLOCK_READING_FLAG = 1L << 62;
+
+    /** The number of readings kept per clock. The median is used, because a message may be delayed. */
+    private static final int READINGS_MAX = 5;
+
+    private final ReplicaState state;
+
+    /** The latest readings of how far each replica's clock was ahead of the local clock, in milliseconds. */
+    private final List<List<Long>> aheadMillis = new ArrayList<>();
+
+    /**
+     * The number of status intervals for which a replica's awaited checkpoint stays valid while it reports its clock
+     * instead.
+     */
+    private static final int AWAITED_VALID_INTERVALS = 3;
+
+    private final int intervalTicks;
+
+    /** The checkpoint that each replica last reported as awaited, and when. */
+    private final long[] awaitedSeqs;
+
+    private final long[] awaitedTick;
+
+    /** The replicas whose clocks are known to be incorrect. */
+    private final TreeSet<Integer> skewedReplicas = new TreeSet<>();
+
+    /** The range of plausible clock values, relative to the local clock. */
+    private record Range(boolean known, long lowMillis, long highMillis) {
+        /** Clamps {@code millis} to this range. */
+        long clamp(long millis) {
+            return Math.max(lowMillis, Math.min(highMillis, millis));
+        }
+    }
+
+    /** The range to use until a quorum of clocks is known. It contains only the local clock. */
+    private static final Range LOCAL_CLOCK_ONLY = new Range(false, 0, 0);
+
+    public ClockEstimator(ReplicaState state) {
+        this.state = state;
+        this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
+        this.awaitedSeqs = new long[state.members.idLimit()];
+        this.awaitedTick = new long[state.members.idLimit()];
+        for (int replica = 0; replica < state.members.idLimit(); replica++) {
+            aheadMillis.add(new ArrayList<>());
+        }
+    }
+
+    /**
+     * Returns the {@code awaited} field for this replica's next STATUS. If it is waiting for checkpoint {@code number},
+     * the field alternates between that number and the clock. Clock readings must keep flowing, because a replica with
+     * a faulty clock rejects all proposals until it knows a quorum of clocks, and the awaited checkpoint may need its
+     * vote.
+     */
+    public long encodeAwaitedField(long number) {
+        boolean clocksTurn = (state.tick() + state.self) / intervalTicks % 2 == 0;
+        return state.wallMillis() > 0 && (number == 0 || clocksTurn) ? CLOCK_READING_FLAG | state.wallMillis() : number;
+    }
+
+    /**
+     * Decodes the {@code awaited} field of a peer's STATUS. Records any clock reading and returns the checkpoint that
+     * the peer is waiting for.
+     */
+    public long decodeAwaitedField(int replica, long field, Effects out) {
+        if ((field & CLOCK_READING_FLAG) == 0) {
+            awaitedSeqs[replica] = field;
+            awaitedTick[replica] = state.tick();
+            return field;
+        }
+        if (state.wallMillis() > 0) {
+            List<Long> readings = aheadMillis.get(replica);
+            readings.add((field ^ CLOCK_READING_FLAG) - state.wallMillis());
+            if (readings.size() > READINGS_MAX) {
+                readings.remove(0);
+            }
+            reportSkewedClocks(out);
+        }
+        return state.tick() - awaitedTick[replica] < (long) AWAITED_VALID_INTERVALS * intervalTicks
+                ? awaitedSeqs[replica]
+                : 0;
+    }
+
+    private boolean hasReading(int replica) {
+        return replica == state.self || !aheadMillis.get(replica).isEmpty();
+    }
+
+    private long aheadMillis(int replica) {
+        if (replica == state.self) {
+            return 0;
+        }
+        long[] sorted = aheadMillis.get(replica).stream()
+                .mapToLong(Long::longValue)
+                .sorted()
+                .toArray();
+        return sorted[sorted.length / 2];
+    }
+
+    private Range plausibleRange() {
+        long[] known = new long[state.members.idLimit()];
+        int count = 0;
+        for (int replica = 0; replica < known.length; replica++) {
+            if (hasReading(replica)) {
+                known[count++] = aheadMillis(replica);
+            }
+        }
+        if (count < state.quorum.quorum()) {
+            return LOCAL_CLOCK_ONLY;
+        }
+        Arrays.sort(known, 0, count);
+        int faulty = state.quorum.faulty();
+        return new Range(true, known[faulty], known[count - 1 - faulty]);
+    }
+
+    /** Returns the timestamp to propose, which is the local time clamped to the plausible range. */
+    public long proposalMillis() {
+        return Math.max(1, state.wallMillis() + plausibleRange().clamp(0));
+    }
+
+    /**
+     * Returns whether a proposed timestamp is acceptable. It may be ahead of the plausible clocks by at most the
+     * configured skew, unless it does not advance the agreed time. It must also not leave the agreed time behind them
+     * by more than the skew.
+     */
+    public boolean isAcceptableTime(long timeMillis) {
+        if (state.wallMillis() == 0) {
+            return false;
+        }
+        Range range = plausibleRange();
+        long skewMillis = state.parameters.clockSkewMillis();
+        long lowest = state.wallMillis() + Math.min(0, range.lowMillis()) - skewMillis;
+        long highest = state.wallMillis() + Math.max(0, range.highMillis()) + skewMillis;
+        boolean standsStill = timeMillis <= state.agreedTimeMillis();
+        return (timeMillis <= highest || standsStill) && Math.max(timeMillis, state.agreedTimeMillis()) >= lowest;
+    }
+
+    /** Returns the incorrect clocks with their offsets, or an empty list until a quorum of clocks is known. */
+    public List<Concern> concerns() {
+        List<Concern> concerns = new ArrayList<>();
+        Range range = plausibleRange();
+        if (!range.known()) {
+            return concerns;
+        }
+        long right = range.clamp(0);
+        for (int replica = 0; replica < state.members.idLimit(); replica++) {
+            long offMillis = hasReading(replica) ? aheadMillis(replica) - right : 0;
+            if (Math.abs(offMillis) > state.parameters.clockSkewMillis()) {
+                concerns.add(new Concern(Concern.Kind.CLOCK, replica, offMillis));
+            }
+        }
+        return concerns;
+    }
+
+    private void reportSkewedClocks(Effects out) {
+        TreeSet<Integer> now = new TreeSet<>();
+        for (Concern concern : concerns()) {
+            now.add(concern.replica());
+            if (!skewedReplicas.contains(concern.replica())) {
+                state.reportEvent(out, CoreEvent.CLOCK_WRONG, state.lastExecuted(), concern.text());
+            }
+        }
+        skewedReplicas.clear();
+        skewedReplicas.addAll(now);
+    }
+}

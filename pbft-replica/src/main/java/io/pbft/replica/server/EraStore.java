@@ -1,0 +1,106 @@
+package io.pbft.replica.server;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.codec.Codec;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Internal: stores a replica's era transition proofs and the configuration of its newest era. Once that configuration
+ * is written, the replica never returns to an earlier era, regardless of {@code cluster.json}.
+ *
+ * <pre>
+ * era-N, eras-N      the proofs; see {@link ProofFiles}
+ * cluster.era.json   the configuration of the newest era
+ * </pre>
+ */
+public final class EraStore {
+    /** The number of proofs that a replica holds in memory. A peer that missed more eras fetches them from the disk. */
+    static final int RECENT_PROOFS = 128;
+
+    private final ReplicaFolder folder;
+    private final ProofFiles proofs;
+
+    public EraStore(ReplicaFolder folder) {
+        this.folder = folder;
+        this.proofs = new ProofFiles(folder.path());
+    }
+
+    /**
+     * Returns {@code file} or the stored configuration, whichever has the later era. Clients and administrators always
+     * come from {@code file}.
+     */
+    public ClusterConfig newestConfig(ClusterConfig file) {
+        if (!Files.exists(folder.eraCluster())) {
+            return file;
+        }
+        ClusterConfig kept = ClusterConfig.read(folder.eraCluster(), new Ed25519());
+        return kept.era().number() <= file.era().number() || !kept.clusterId().equals(file.clusterId())
+                ? file
+                : new ClusterConfig(
+                        file.clusterId(),
+                        kept.replicas(),
+                        file.clients(),
+                        kept.parameters(),
+                        file.administrators(),
+                        kept.era());
+    }
+
+    /**
+     * Returns the configuration with which the era of {@code cluster} started, or {@code cluster} if it is not stored.
+     */
+    public ClusterConfig configAtEraStart(ClusterConfig cluster) {
+        if (!Files.exists(folder.eraCluster())) {
+            return cluster;
+        }
+        ClusterConfig kept = ClusterConfig.read(folder.eraCluster(), new Ed25519());
+        return kept.era().equals(cluster.era()) ? kept : cluster;
+    }
+
+    /** Durably moves this replica to the era that {@code link} leads to. */
+    public void storeEra(Link link, ClusterConfig next) {
+        // Peers also store the link, so it is harmless if a crash loses only that file.
+        DurableFile.write(
+                proofs.singleFile(next.era().number()),
+                Codec.encode(link),
+                folder.eraCluster(),
+                next.toJson().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Durably moves this replica to a later era, whose proofs are already stored. */
+    void storeEra(ClusterConfig next) {
+        DurableFile.write(folder.eraCluster(), next.toJson().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Returns the stored links of the last {@value #RECENT_PROOFS} eras in ascending order.
+     *
+     * @throws StorageFailure if a link cannot be read
+     */
+    public List<Link> recentProofs(long newest) {
+        List<Link> links = new ArrayList<>();
+        for (long number = Math.max(0, newest - RECENT_PROOFS) + 1; number <= newest; number++) {
+            proofs.read(number).ifPresent(links::add);
+        }
+        return links;
+    }
+
+    /** Lazily reads the links after {@code era}, up to the first missing one. */
+    public Iterable<Link> proofsAfter(long era, long newest) {
+        return proofs.proofsAfter(era, newest);
+    }
+
+    /** Applies the stored links to {@code earlier} until it reaches {@code era} or a link is missing. */
+    ClusterConfig configInEra(ClusterConfig earlier, long era) {
+        ClusterConfig found = earlier;
+        for (Link link : proofs.proofsAfter(earlier.era().number(), era)) {
+            found = found.next(link);
+        }
+        return found;
+    }
+}

@@ -1,0 +1,333 @@
+package io.pbft.replica.server.config;
+
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.crypto.Ed25519;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ClientInfo;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.server.DirectoryMarkers;
+import io.pbft.replica.server.DurableFile;
+import io.pbft.replica.server.EraStore;
+import io.pbft.replica.server.ReplicaFolder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Stores the configuration that a replica has run with, and rejects incompatible changes to {@code cluster.json} before
+ * the journal is read. A restarted replica re-executes operations and must use the same {@link ExecutionParameters},
+ * and its journal is signed with the replica keys of that time.
+ *
+ * <pre>
+ * terms               the execution parameters; see {@link ExecutionParametersFile}
+ * cluster.last.json   the last cluster.json that all replicas were known to have
+ * cluster.first.json  the initial configuration, if the replicated state defines the clients. Every replica
+ *                     starts from these clients, even if they have changed before its first start
+ * </pre>
+ *
+ * <p>Thread-safe.
+ */
+public final class StoredConfiguration {
+    private static final String CONFIGURATION = "cluster configuration";
+
+    private static final String MANUAL_EDIT_MESSAGE =
+            "they were edited by hand, which has no effect. Change them on the running cluster with"
+                    + " pbft client and pbft key. The cluster started with the ";
+
+    private static final String NO_REJOIN_ADVICE = "Do not start it with --rejoin for this";
+
+    private final ReplicaFolder folder;
+    private final ClusterConfig cluster;
+    private final List<ClientInfo> previousClients;
+    private final List<ExecutionParameters> parameterHistory;
+    private Optional<String> ignoredEdit = Optional.empty();
+
+    /** The initial configuration, if it is stored. */
+    private final Optional<ClusterConfig> initialConfig;
+
+    /** The path of the stored configuration, for error messages. */
+    private final Path storedConfigPath;
+
+    /** Checks and stores the configuration of a replica that is starting. */
+    public StoredConfiguration(ReplicaFolder folder, ClusterConfig cluster) {
+        this(folder, cluster, false);
+    }
+
+    /**
+     * Checks {@code cluster} against the stored configuration, and stores it.
+     *
+     * @param crosses whether the replica continues from the previous era. The write is then skipped, because {@link
+     *     EraStore} has just stored the configuration and every fsync delays clients
+     * @throws ConfigException if the replica cannot run with this configuration
+     * @throws io.pbft.checkpoint.StorageFailure if the data directory cannot be written
+     */
+    public StoredConfiguration(ReplicaFolder folder, ClusterConfig cluster, boolean crosses) {
+        this.folder = folder;
+        this.cluster = cluster;
+        Optional<ClusterConfig> found = readInitialConfig();
+        boolean first = DirectoryMarkers.isNew(folder) || !Files.exists(folder.lastCluster());
+        ClusterConfig before = first ? cluster : ClusterConfig.read(folder.lastCluster(), new Ed25519());
+        requireSameCluster(before);
+        requireSameAdministrators(first, found);
+        requireMatchingGenesis(found);
+        boolean newEra = before.era().number() != cluster.era().number();
+        this.storedConfigPath =
+                newEra && Files.exists(folder.eraCluster()) ? folder.eraCluster() : folder.lastCluster();
+        ClusterConfig begun = newEra ? new EraStore(folder).configAtEraStart(cluster) : before;
+        requireSameReplicas(begun);
+        requireSame("checkpointInterval", begun.parameters().checkpointInterval(), cluster.parameters());
+        // The end of an era is computed from the window, so replicas must never disagree on it, not even during a
+        // rolling restart.
+        if (cluster.administrators().exist()
+                || cluster.parameters().window() < begun.parameters().window()) {
+            requireSame("window", begun.parameters().window(), cluster.parameters());
+        }
+        // Operations before the start of an era are never re-executed, so earlier parameters can be dropped.
+        List<ExecutionParameters> fromTheBeginning = List.of(ExecutionParametersChange.deriveParameters(0, begun));
+        if (!Files.exists(folder.terms())
+                || (newEra && !ExecutionParametersFile.read(folder.terms()).equals(fromTheBeginning))) {
+            ExecutionParametersFile.write(folder.terms(), fromTheBeginning);
+        }
+        if (cluster.administrators().exist() && found.isEmpty()) {
+            folder.keepFirstCluster(cluster);
+        }
+        this.initialConfig = found.isPresent() ? found : readInitialConfig();
+        this.parameterHistory = ExecutionParametersFile.read(folder.terms());
+        requireSameExecutionParameters(parameterHistory.get(parameterHistory.size() - 1));
+        requireCompleteUpgrade();
+        this.previousClients = before.clients();
+        if (!crosses) {
+            storeWithClients(previousClients);
+        }
+    }
+
+    private Optional<ClusterConfig> readInitialConfig() {
+        return Files.exists(folder.firstCluster())
+                ? Optional.of(ClusterConfig.read(folder.firstCluster(), new Ed25519()))
+                : Optional.empty();
+    }
+
+    private void storeWithClients(List<ClientInfo> clients) {
+        ClusterConfig last = new ClusterConfig(
+                cluster.clusterId(),
+                cluster.replicas(),
+                clients,
+                cluster.parameters(),
+                cluster.administrators(),
+                cluster.era());
+        DurableFile.write(folder.lastCluster(), last.toJson().getBytes(StandardCharsets.UTF_8));
+    }
+
+    private void requireSameCluster(ClusterConfig before) {
+        if (!before.clusterId().equals(cluster.clusterId())) {
+            throw changedFieldException(
+                    "clusterId",
+                    "found " + cluster.clusterId() + ", and this replica belongs to cluster " + before.clusterId()
+                            + "; use a data directory and a configuration from the same cluster");
+        }
+    }
+
+    private void requireSameReplicas(ClusterConfig before) {
+        if (before.replicas().size() != cluster.replicas().size()) {
+            throw changedFieldException(
+                    "replicas",
+                    "found " + cluster.replicas().size() + " of them, and this replica has run as one of "
+                            + before.replicas().size() + ": its votes are valid only for that"
+                            + " membership. " + restoreAdvice());
+        }
+        for (ReplicaInfo replica : cluster.replicas()) {
+            ReplicaInfo known = before.replica(replica.id()).orElse(replica);
+            if (!known.publicKey().equals(replica.publicKey())) {
+                throw changedFieldException(
+                        "replicas[" + replica.id() + "].publicKey",
+                        "found " + replica.publicKey() + ", and this replica knows replica " + replica.id() + " by "
+                                + known.publicKey()
+                                + ": its journal contains signatures by that key, which would become invalid. "
+                                + restoreAdvice() + " " + NO_REJOIN_ADVICE);
+            }
+        }
+    }
+
+    /**
+     * Journaled batches include client keys only if the cluster has administrators. A journal would therefore appear
+     * corrupt if administrators were added or removed in the file.
+     */
+    private void requireSameAdministrators(boolean first, Optional<ClusterConfig> made) {
+        int found = cluster.administrators().needed();
+        Path kept = made.isPresent() ? folder.firstCluster() : folder.lastCluster();
+        boolean isKept = made.isPresent() || !first;
+        int known = isKept
+                ? made.orElseGet(() -> ClusterConfig.read(kept, new Ed25519()))
+                        .administrators()
+                        .needed()
+                : 0;
+        // Version 1 stored no configuration, so its journal is the only sign that it ran.
+        boolean ran = isKept || (!DirectoryMarkers.isNew(folder) && SegmentJournal.exists(folder.path()));
+        if (!ran || found == known) {
+            return;
+        }
+        if (known == 0) {
+            throw changedFieldException(
+                    "administrators",
+                    "they were added, and this replica has run in a cluster without any. Stop all replicas, and then,"
+                            + " on each machine: pbft upgrade activate --dir D. Alternatively, remove"
+                            + " the field from cluster.json. " + NO_REJOIN_ADVICE);
+        }
+        throw changedFieldException(
+                "administrators",
+                (found == 0 ? "they were removed" : "found \"needed\": " + found)
+                        + ", and this replica's cluster was created with \"needed\": " + known
+                        + ", which cannot change. Restore the previous value from " + kept + ". " + NO_REJOIN_ADVICE
+                        + (DirectoryMarkers.isNew(folder)
+                                ? ". If no replica of this cluster has ever run, delete that file in"
+                                        + " all data directories instead"
+                                : ""));
+    }
+
+    /** Checks that the initial configuration belongs to this cluster and that its keys were not edited by hand. */
+    private void requireMatchingGenesis(Optional<ClusterConfig> made) {
+        if (!cluster.administrators().exist() || made.isEmpty()) {
+            return;
+        }
+        ClusterConfig first = made.get();
+        if (!first.clusterId().equals(cluster.clusterId())) {
+            throw new ConfigException(
+                    folder.firstCluster().toString(),
+                    "clusterId",
+                    "found " + first.clusterId() + ", but cluster.json belongs to cluster " + cluster.clusterId()
+                            + ". Copy this file from another replica's data directory");
+        }
+        Optional<String> edited = manuallyEditedField(first);
+        if (edited.isPresent() && DirectoryMarkers.isNew(folder)) {
+            throw changedFieldException(
+                    edited.get(),
+                    MANUAL_EDIT_MESSAGE + describeClients(first)
+                            + ". Restore the previous value. Alternatively, if no replica of this"
+                            + " cluster has ever run, delete that file in all data directories, so that"
+                            + " the cluster starts from cluster.json");
+        }
+        ignoredEdit = edited.map(field -> field + ": " + MANUAL_EDIT_MESSAGE + describeClients(first));
+    }
+
+    private String describeClients(ClusterConfig first) {
+        return first.clients().size() + " clients of " + folder.firstCluster();
+    }
+
+    /** Returns the field that was edited by hand, if any. Commands would have raised the configuration number. */
+    private Optional<String> manuallyEditedField(ClusterConfig first) {
+        if (cluster.administrators().configuration() > 1) {
+            return Optional.empty();
+        }
+        if (!first.clients().equals(cluster.clients())) {
+            return Optional.of("clients");
+        }
+        return first.administrators().keys().equals(cluster.administrators().keys())
+                ? Optional.empty()
+                : Optional.of("administrators.publicKeys");
+    }
+
+    private void requireCompleteUpgrade() {
+        boolean counted = parameterHistory.get(0).clients() > 0;
+        if (!cluster.administrators().exist()
+                && counted
+                && !ProtocolUpgradeWatcher.isPending(parameterHistory)
+                && parameterHistory.get(parameterHistory.size() - 1).clients() == 0) {
+            throw changedFieldException(
+                    "administrators",
+                    "they are missing, and " + folder.terms() + " requires them, so pbft upgrade"
+                            + " activate was interrupted. Run it again, or copy cluster.json from a"
+                            + " machine where it completed");
+        }
+    }
+
+    private void requireSameExecutionParameters(ExecutionParameters now) {
+        ProtocolParameters found = cluster.parameters();
+        requireExecutionParameter("clockSkewMillis", now.clockSkewMillis(), found.clockSkewMillis());
+        requireExecutionParameter("sessionWindow", now.sessionWindow(), found.sessionWindow());
+        requireExecutionParameter("sessionsPerClient", now.sessionsPerClient(), found.sessionsPerClient());
+        requireExecutionParameter("resultBytesMax", now.resultBytesMax(), found.resultBytesMax());
+        requireExecutionParameter("eventBytesMax", now.eventBytesMax(), found.eventBytesMax());
+    }
+
+    private static void requireExecutionParameter(String name, int now, int found) {
+        if (now != found) {
+            throw changedFieldException(
+                    "parameters." + name,
+                    "found " + found + ", but this replica runs with " + now
+                            + ": re-executing acknowledged operations could produce different results."
+                            + " Restore the value " + now + ". To change it, run: pbft params set --dir D "
+                            + name + "=" + found);
+        }
+    }
+
+    private void requireSame(String name, int before, ProtocolParameters parameters) {
+        int found = name.equals("window") ? parameters.window() : parameters.checkpointInterval();
+        if (before != found) {
+            throw changedFieldException(
+                    "parameters." + name,
+                    "found " + found + ", but this replica's votes are valid only with " + before + ". "
+                            + restoreAdvice());
+        }
+    }
+
+    private String restoreAdvice() {
+        return "Restore the previous value from " + storedConfigPath + "."
+                + (cluster.administrators().exist()
+                        ? " To change replicas, their keys or these parameters on the running cluster,"
+                                + " use pbft member, pbft key or pbft params"
+                        : "");
+    }
+
+    private static ConfigException changedFieldException(String field, String problem) {
+        return new ConfigException(CONFIGURATION, field, problem);
+    }
+
+    /** Returns the history of execution parameters, in ascending order. */
+    public List<ExecutionParameters> parameterHistory() {
+        return parameterHistory;
+    }
+
+    /** Returns the initial clients and administrators. */
+    public GenesisRegistry genesisRegistry() {
+        if (!cluster.administrators().exist()) {
+            return GenesisRegistry.NONE;
+        }
+        GenesisRegistry founders = GenesisRegistry.of(initialConfig.orElseThrow());
+        // The client count is 0 in the parameters from the point at which the replicated state defines the clients.
+        return parameterHistory.stream()
+                .filter(each -> each.clients() == 0)
+                .findFirst()
+                .map(each -> founders.activatedAfter(each.afterSeq()))
+                .orElseThrow(() -> changedFieldException(
+                        "administrators",
+                        "this replica has run in a cluster without any, and " + folder.terms()
+                                + " does not record when they become active. Stop the replica, then"
+                                + " run: pbft upgrade activate --dir D"));
+    }
+
+    /** Returns the service that the replica runs. */
+    ServiceIdentity service() {
+        return ServiceIdentity.read(folder);
+    }
+
+    /** Describes a manual edit of {@code cluster.json} that has no effect, if there is one. */
+    public Optional<String> ignoredEdit() {
+        return ignoredEdit;
+    }
+
+    /** Returns the last client list that all replicas were known to have. */
+    List<ClientInfo> previousClients() {
+        return previousClients;
+    }
+
+    /** Records that all replicas have the clients of this replica's {@code cluster.json}. */
+    void confirmClients() {
+        storeWithClients(cluster.clients());
+    }
+}

@@ -1,0 +1,225 @@
+package io.pbft.replica.server.disk;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.durable.LmdbStateStore;
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.checkpoint.tree.StateEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.execution.InitialSystemEntries;
+import io.pbft.replica.core.replicated.StoredSettings;
+import io.pbft.replica.server.DirectoryMarkers;
+import io.pbft.replica.server.ReplicaFolder;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Seeds the replicas of a new cluster with a state from a backup. The result looks as if all replicas had stopped right
+ * after a checkpoint: each has the state and a journaled certificate signed by a quorum. This requires the replicas'
+ * private keys, which are in one place only while a cluster is being created. The protocol is not involved.
+ *
+ * <p>The application's entries, the agreed time and the settings are copied. The other system entries are created from
+ * scratch, because registered clients and cached replies belong to the old cluster.
+ *
+ * <p>Not thread-safe. Each instance is used once.
+ */
+public final class ClusterRestorer implements AutoCloseable {
+    /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
+    private static final long PART_BYTES = 16L << 20;
+
+    /** 2025-01-01T00:00:00Z. */
+    private static final long SEQ_ORIGIN_MILLIS = 1_735_689_600_000L;
+
+    /** Exceeds the average rate of any cluster, because every batch waits for signatures and an fsync. */
+    private static final long BATCHES_PER_MILLI_MAX = 10;
+
+    private final Path directory;
+    private final ClusterConfig cluster;
+    private final Completions completions = new Completions();
+    private final LmdbStateStore store;
+    private Bytes agreedTime = Bytes.wrap(new byte[Long.BYTES]);
+    private @Nullable StoredSettings settings;
+    private long partCount;
+    private long partBytes;
+
+    /** Starts a restore into {@code directory}, whose replica directories must contain keys but no data. */
+    public ClusterRestorer(Path directory, ClusterConfig cluster) {
+        this.directory = directory;
+        this.cluster = cluster;
+        this.store = LmdbStateStore.open(folder(0).path(), completions, completions::failed);
+    }
+
+    private ReplicaFolder folder(int id) {
+        return ReplicaFolder.of(directory, id);
+    }
+
+    /** Copies an entry of the backup, or skips it if it belongs to the old cluster. */
+    public void addEntry(StateEntry entry) {
+        if (!entry.system()) {
+            store.state().put(entry.key(), entry.value());
+            partBytes += entry.key().size() + entry.value().size();
+            if (partBytes >= PART_BYTES) {
+                completions.await();
+                checkpoint(++partCount, Map.of());
+            }
+        } else if (InitialSystemEntries.isAgreedTimeKey(entry.key())) {
+            agreedTime = entry.value();
+        } else if (entry.key().equals(StoredSettings.KEY)) {
+            // A restore may rewrite entries of a service, so the new cluster measures its state again.
+            settings = StoredSettings.decode(entry.value()).withoutSize();
+        }
+    }
+
+    /** Returns the application's entries that have been copied so far, for a few changes before {@link #finish}. */
+    public State state() {
+        return store.state();
+    }
+
+    private void checkpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
+        partBytes = 0;
+        completions.expect();
+        store.checkpoint(seq, system, root -> {
+            store.release(seq, Set.of());
+            completions.markCompleted();
+        });
+    }
+
+    /**
+     * Makes the replicas ready to start.
+     *
+     * @param former the sequence number of the backup's checkpoint; the application never sees a lower one again
+     * @return the sequence number at which the new cluster starts
+     */
+    public long finish(long former) throws IOException {
+        long interval = cluster.parameters().checkpointInterval();
+        long begins =
+                (Math.max(Math.max(former, partCount + 1), firstUnusedSeq()) + interval - 1) / interval * interval;
+        completions.await();
+        Map<Bytes, Optional<Bytes>> system = InitialSystemEntries.entries(GenesisRegistry.of(cluster), agreedTime);
+        if (settings != null) {
+            system.put(StoredSettings.KEY, Optional.of(settings.encode()));
+        }
+        checkpoint(begins, system);
+        completions.await();
+        Digest root = store.root();
+        store.close();
+        for (int id = 1; id < cluster.replicas().size(); id++) {
+            copy(folder(0).state().resolve("data.mdb"), folder(id).state());
+        }
+        CheckpointCertificate proof = signCertificate(begins, root);
+        for (int id = 0; id < cluster.replicas().size(); id++) {
+            journalCertificate(proof, folder(id));
+        }
+        return begins;
+    }
+
+    /**
+     * Returns a sequence number that no cluster can have reached by now. The original cluster may have run long after
+     * the backup was taken. If its numbers were used again, a subscriber that resumes at one of them would silently
+     * skip changes. The number depends on the time alone, so it also exceeds those of an earlier restore.
+     */
+    private static long firstUnusedSeq() {
+        return (System.currentTimeMillis() - SEQ_ORIGIN_MILLIS) * BATCHES_PER_MILLI_MAX;
+    }
+
+    private static void copy(Path file, Path folder) throws IOException {
+        Path copy = Files.createDirectories(folder).resolve(file.getFileName());
+        Files.copy(file, copy);
+        try (FileChannel channel = FileChannel.open(copy, StandardOpenOption.WRITE)) {
+            channel.force(true);
+        }
+    }
+
+    private CheckpointCertificate signCertificate(long seq, Digest root) {
+        List<Signed<Checkpoint>> signed = new ArrayList<>();
+        for (int id = 0; id < cluster.quorum().quorum(); id++) {
+            Sealer sealer = new Sealer(
+                    cluster.clusterId(),
+                    NodeId.replica(id),
+                    new Ed25519().signer(KeyFiles.readPrivate(folder(id).key())));
+            signed.add(sealer.seal(new Checkpoint(seq, root, id)).message());
+        }
+        return new CheckpointCertificate(seq, root, signed);
+    }
+
+    /** Journals the certificate and marks the replica as having run. */
+    private void journalCertificate(CheckpointCertificate proof, ReplicaFolder folder) {
+        JournalEntry entry = new JournalEntry(JournalEntry.Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(proof)));
+        try (SegmentJournal journal = SegmentJournal.open(folder.path(), completions, completions::failed)) {
+            journal.load();
+            completions.expect();
+            journal.append(() -> List.of(entry), completions::markCompleted);
+            completions.await();
+        }
+        DirectoryMarkers.setStarted(folder);
+    }
+
+    /** Idempotent. */
+    @Override
+    public void close() {
+        store.close();
+    }
+
+    /** Runs storage callbacks on the calling thread. */
+    private static final class Completions implements Executor {
+        private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+        private int pendingCount;
+        private @Nullable StorageFailure failure;
+
+        @Override
+        public void execute(Runnable task) {
+            tasks.add(task);
+        }
+
+        void failed(StorageFailure cause) {
+            tasks.add(() -> failure = cause);
+        }
+
+        void expect() {
+            pendingCount++;
+        }
+
+        void markCompleted() {
+            pendingCount--;
+        }
+
+        /** Blocks until all expected callbacks have run. */
+        void await() {
+            while (pendingCount > 0) {
+                try {
+                    tasks.take().run();
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new StorageFailure("interrupted while waiting for a disk write", e);
+                }
+                StorageFailure known = failure;
+                if (known != null) {
+                    throw known;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,108 @@
+package io.pbft.replica.server.disk;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.Equivocation;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores equivocation proofs, one per file, such as {@code equivocation-replica-2-PREPARE-1f0c....pbft}. Duplicates are
+ * skipped, and the number of proofs per replica is limited so that a faulty replica cannot fill the disk.
+ *
+ * <p>Not thread-safe; used only on the core's thread.
+ */
+public final class EvidenceStore {
+    static final int FILES_PER_REPLICA_MAX = 16;
+
+    private static final Logger LOG = LoggerFactory.getLogger(EvidenceStore.class);
+    private static final String PREFIX = "equivocation-";
+    private static final String SUFFIX = ".pbft";
+    private static final Pattern PROOF_FILE_PATTERN = Pattern.compile(PREFIX + "replica-(\\d{1,9})-.*\\" + SUFFIX);
+
+    private final Path directory;
+    private final Map<NodeId, Integer> proofCounts = new HashMap<>();
+
+    public EvidenceStore(Path directory) {
+        this.directory = directory;
+    }
+
+    /** Stores a proof. A write failure is logged and does not halt the replica. */
+    public void store(Signed<?> first, Signed<?> second) {
+        if (!Equivocation.conflicts(first.statement(), second.statement())) {
+            LOG.error(
+                    "ignored an accusation against {}, because the statements do not conflict: {} and {}",
+                    first.statement().signer(),
+                    first,
+                    second);
+            return;
+        }
+        Equivocation proof = new Equivocation(first, second);
+        NodeId accused = proof.accused();
+        Bytes content = proof.encode();
+        String name = PREFIX + accused + "-" + first.type() + "-"
+                + Digest.of(content).toHex().substring(0, 16) + SUFFIX;
+        try {
+            Path file = Files.createDirectories(directory).resolve(name);
+            if (Files.exists(file) || count(accused) >= FILES_PER_REPLICA_MAX) {
+                return;
+            }
+            Path temporary = directory.resolve(name + ".new");
+            Files.write(temporary, content.toByteArray());
+            Files.move(temporary, file, StandardCopyOption.REPLACE_EXISTING);
+            proofCounts.merge(accused, 1, Integer::sum);
+            LOG.warn(
+                    "{} signed two conflicting {} messages; the proof is kept: pbft verify checks {}",
+                    accused,
+                    first.type(),
+                    file);
+        } catch (IOException | RuntimeException e) {
+            LOG.error("cannot store the proof {} against {} in {}", name, accused, directory, e);
+        }
+    }
+
+    /** Returns the replicas against which {@code folder} contains proofs. Thread-safe. */
+    public static List<Integer> accusedReplicas(Path folder) {
+        if (!Files.isDirectory(folder)) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.map(file -> PROOF_FILE_PATTERN.matcher(String.valueOf(file.getFileName())))
+                    .filter(Matcher::matches)
+                    .map(proof -> Integer.valueOf(proof.group(1)))
+                    .distinct()
+                    .sorted()
+                    .toList();
+        } catch (IOException | UncheckedIOException e) {
+            LOG.debug("{} cannot be listed", folder, e);
+            return List.of();
+        }
+    }
+
+    private int count(NodeId accused) throws IOException {
+        Integer known = proofCounts.get(accused);
+        if (known != null) {
+            return known;
+        }
+        try (Stream<Path> files = Files.list(directory)) {
+            int found = (int) files.map(file -> String.valueOf(file.getFileName()))
+                    .filter(name -> name.startsWith(PREFIX + accused + "-") && name.endsWith(SUFFIX))
+                    .count();
+            proofCounts.put(accused, found);
+            return found;
+        }
+    }
+}

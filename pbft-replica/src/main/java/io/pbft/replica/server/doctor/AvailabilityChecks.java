@@ -1,0 +1,115 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.status.ProbeResult;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/** Produces findings for replicas that are unreachable, halted or disconnected from each other. Not thread-safe. */
+final class AvailabilityChecks {
+    private final List<Finding> findings = new ArrayList<>();
+
+    private AvailabilityChecks() {}
+
+    /** Returns findings for the replicas that do not respond or that have halted. */
+    static List<Finding> checkReplicas(List<ProbeResult> seen) {
+        AvailabilityChecks absences = new AvailabilityChecks();
+        seen.forEach(absences::checkReplica);
+        return absences.findings;
+    }
+
+    /** Returns findings for missing connections between running replicas. */
+    static List<Finding> checkConnections(List<ProbeResult> working) {
+        AvailabilityChecks absences = new AvailabilityChecks();
+        absences.reportMissingConnections(working);
+        return absences.findings;
+    }
+
+    private void add(Finding.Summary what, String how, String todo) {
+        findings.add(new Finding(false, what, how, todo));
+    }
+
+    private void checkReplica(ProbeResult seen) {
+        if (seen.silent()) {
+            add(
+                    Kind.STATUS_UNAVAILABLE.summary(seen.id()),
+                    "Probed at " + seen.address() + ": " + seen.problem() + ".",
+                    "If it runs version 0.1.0, upgrade it; otherwise check its load and retry.");
+        } else if (seen.news() == null) {
+            add(
+                    Kind.REPLICA_UNREACHABLE.summary(seen.id()),
+                    "Probed at " + seen.address() + ": " + seen.problem() + ".",
+                    unreachableRemedy(seen));
+        } else if (Diagnosis.status(seen).halted() != null) {
+            add(
+                    Kind.REPLICA_HALTED.summary(seen.id()),
+                    "Reported cause: " + Diagnosis.status(seen).halted(),
+                    "Fix the cause and restart the replica normally.");
+        }
+    }
+
+    /** Returns the remedy for an unreachable replica. */
+    private static String unreachableRemedy(ProbeResult seen) {
+        return switch (seen.problem()) {
+            case ProbeResult.UNRESPONSIVE ->
+                "On its machine, find the process on that port (ss -ltnp). If it is paused, resume it"
+                        + " with kill -CONT PID. Otherwise give it more memory or CPU.";
+            case ProbeResult.CONNECT_TIMED_OUT ->
+                "Start its machine, or allow connections to " + seen.address()
+                        + " in the firewall. The replica itself may be healthy.";
+            case ProbeResult.NO_SUCH_HOST -> "Correct the name in DNS, or in /etc/hosts of this machine.";
+            case ProbeResult.KEY_MISMATCH, ProbeResult.HANDSHAKE_ABORTED ->
+                "If another program uses " + seen.address()
+                        + ", stop it, because replica " + seen.id()
+                        + " cannot listen there. If the process is the replica, it uses the data"
+                        + " directory or cluster.json of a different cluster. Install the correct files"
+                        + " and restart it.";
+            case ProbeResult.CLIENT_KEY_REJECTED ->
+                "Check with pbft config that this client is not revoked and has its current key. Otherwise compare"
+                        + " cluster.json with the one on the replica's machine, and restart it if that was wrong.";
+            default ->
+                "Check its machine and the end of its log, then start it with: pbft replica --dir D --id " + seen.id();
+        };
+    }
+
+    /** Reports each missing connection once, under the replica that lacks the most connections. */
+    private void reportMissingConnections(List<ProbeResult> working) {
+        Map<Integer, Set<Integer>> broken = new TreeMap<>();
+        for (ProbeResult one : working) {
+            for (ProbeResult other : working) {
+                if (one.id() != other.id()
+                        && !Diagnosis.status(one).connectedReplicas().contains(other.id())) {
+                    broken.computeIfAbsent(one.id(), id -> new TreeSet<>()).add(other.id());
+                    broken.computeIfAbsent(other.id(), id -> new TreeSet<>()).add(one.id());
+                }
+            }
+        }
+        while (!broken.isEmpty()) {
+            int worst = Collections.max(
+                    broken.keySet(),
+                    Comparator.comparing((Integer id) ->
+                                    broken.getOrDefault(id, Set.of()).size())
+                            .thenComparing(Comparator.reverseOrder()));
+            List<Integer> unreached = List.copyOf(broken.getOrDefault(worst, Set.of()));
+            broken.remove(worst);
+            broken.values().forEach(others -> others.remove(worst));
+            broken.values().removeIf(Set::isEmpty);
+            add(
+                    Kind.PEERS_UNREACHABLE.summary(worst, unreached),
+                    "All of these replicas are reachable from here, but the connections between them are down.",
+                    "Allow connections in both directions between its machine and: "
+                            + working.stream()
+                                    .filter(seen -> unreached.contains(seen.id()))
+                                    .map(ProbeResult::address)
+                                    .collect(Collectors.joining(", "))
+                            + ". If a replica listens only on loopback, start it with --listen 0.0.0.0.");
+        }
+    }
+}

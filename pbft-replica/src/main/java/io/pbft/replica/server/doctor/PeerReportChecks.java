@@ -1,0 +1,248 @@
+package io.pbft.replica.server.doctor;
+
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.Rejection;
+import io.pbft.protocol.membership.Members;
+import io.pbft.replica.core.Concern;
+import io.pbft.replica.server.config.Greeting;
+import io.pbft.replica.server.doctor.Finding.Kind;
+import io.pbft.replica.server.net.MessageCounters;
+import io.pbft.replica.server.status.AbuseReport;
+import io.pbft.replica.server.status.ProbeResult;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Produces findings from what replicas report about other nodes: configuration mismatches, equivocation, slow
+ * primaries, invalid signatures and flooding. Not thread-safe.
+ */
+final class PeerReportChecks {
+    /** Rejection reasons that a correct replica cannot cause, regardless of its version and era. */
+    private static final Set<String> BYZANTINE_REJECTIONS = Stream.of(
+                    Rejection.BAD_SIGNATURE,
+                    Rejection.NOT_BY_PRIMARY,
+                    Rejection.PREPARE_BY_PRIMARY,
+                    Rejection.WRONG_COUNT,
+                    Rejection.NOT_ASCENDING,
+                    Rejection.VOTE_MISMATCH,
+                    Rejection.DUPLICATE_REQUEST,
+                    Rejection.DIGEST_MISMATCH)
+            .map(Rejection::name)
+            .collect(Collectors.toUnmodifiableSet());
+
+    /** The prefix of client names. */
+    private static final String CLIENT_PREFIX = "client-";
+
+    private final Quorum quorum;
+    private final Members members;
+    private final List<ProbeResult> runningReplicas;
+    private final List<Finding> findings = new ArrayList<>();
+
+    private PeerReportChecks(ClusterConfig cluster, List<ProbeResult> runningReplicas) {
+        this.quorum = cluster.quorum();
+        this.members = cluster.era().members();
+        this.runningReplicas = runningReplicas;
+    }
+
+    /** Returns the findings that follow from the reports of the running replicas. */
+    static List<Finding> of(ClusterConfig cluster, List<ProbeResult> working) {
+        PeerReportChecks accusations = new PeerReportChecks(cluster, working);
+        accusations.checkConfigurations();
+        accusations.checkByzantineReplicas();
+        accusations.checkSlowPrimaries();
+        accusations.checkClientSignatures();
+        accusations.checkAbusiveClients();
+        accusations.checkUnauthenticatedPeers();
+        return accusations.findings;
+    }
+
+    private void add(Finding.Summary what, String how, String todo) {
+        findings.add(new Finding(false, what, how, todo));
+    }
+
+    /** Two replicas that differ report each other, so blame only a replica that f + 1 peers report. */
+    private void checkConfigurations() {
+        Map<Integer, List<String>> differences = new TreeMap<>();
+        Map<Integer, Integer> namedBy = new TreeMap<>();
+        for (ProbeResult seen : runningReplicas) {
+            Diagnosis.status(seen).otherConfigurations().forEach((other, what) -> {
+                differences.putIfAbsent(other, what);
+                namedBy.merge(other, 1, Integer::sum);
+            });
+        }
+        differences.forEach((other, what) -> {
+            if (namedBy.getOrDefault(other, 0) < quorum.weak()) {
+                return;
+            }
+            if (Greeting.areServiceDifferences(what)) {
+                add(
+                        Kind.SERVICE_MISMATCH.summary(other),
+                        "Its peers report: " + String.join("; ", what) + ".",
+                        "Install the same build on all machines, one at a time.");
+            } else {
+                add(
+                        Kind.CONFIG_MISMATCH.summary(other),
+                        "Its peers report: " + String.join("; ", what) + ".",
+                        "Stop it, copy cluster.json from a peer, and restart it.");
+            }
+        });
+    }
+
+    private void checkByzantineReplicas() {
+        Map<Integer, List<Integer>> provenBy = new TreeMap<>();
+        Map<Integer, List<Integer>> refusedBy = new TreeMap<>();
+        Map<Integer, Set<String>> reasons = new TreeMap<>();
+        for (ProbeResult seen : runningReplicas) {
+            if (seen.news() != null) {
+                seen.news()
+                        .liars()
+                        .forEach(liar -> provenBy.computeIfAbsent(liar, other -> new ArrayList<>())
+                                .add(seen.id()));
+            }
+            for (int other : members.ids()) {
+                Set<String> wrong = new TreeSet<>(Diagnosis.status(seen)
+                        .refused()
+                        .getOrDefault(NodeId.replica(other).toString(), Map.of())
+                        .keySet());
+                wrong.retainAll(BYZANTINE_REJECTIONS);
+                if (!wrong.isEmpty()) {
+                    refusedBy.computeIfAbsent(other, liar -> new ArrayList<>()).add(seen.id());
+                    reasons.computeIfAbsent(other, liar -> new TreeSet<>()).addAll(wrong);
+                }
+            }
+        }
+        provenBy.forEach((liar, holders) -> add(
+                Kind.EQUIVOCATION.summary(liar),
+                "Replicas " + holders + " have the proof in their evidence directories.",
+                "Check the proof with: pbft verify --config D/cluster.json D/replica-" + holders.get(0)
+                        + "/evidence/FILE. If it is valid, treat the machine as compromised and run"
+                        + " pbft member replace. Then move the proof out of the directory."));
+        refusedBy.forEach((liar, refusing) -> {
+            if (refusing.size() >= quorum.weak() && !provenBy.containsKey(liar)) {
+                add(
+                        Kind.INVALID_MESSAGES.summary(liar),
+                        "Replicas " + refusing + " have rejected its messages since they started: "
+                                + String.join(", ", reasons.getOrDefault(liar, Set.of())) + ".",
+                        "Restart it with the same version and cluster.json as its peers. If the problem"
+                                + " persists, its memory is faulty or its machine is compromised, so replace it.");
+            }
+        });
+    }
+
+    private void checkSlowPrimaries() {
+        Map<Integer, Set<Integer>> namedBy = new TreeMap<>();
+        for (ProbeResult seen : runningReplicas) {
+            Diagnosis.status(seen).concerns().stream()
+                    .filter(concern -> concern.kind() == Concern.Kind.SLOW)
+                    .forEach(concern -> namedBy.computeIfAbsent(concern.replica(), slow -> new TreeSet<>())
+                            .add(seen.id()));
+        }
+        namedBy.forEach((slow, naming) -> {
+            if (naming.size() >= quorum.weak()) {
+                add(
+                        Kind.SLOW_PRIMARY.summary(slow),
+                        "Replicas " + naming + " were idle while they waited for its proposals.",
+                        "Check its CPU, disk and network load. If these are normal, it may have delayed"
+                                + " proposals deliberately.");
+            }
+        });
+    }
+
+    /** Such requests cost the replicas little and achieve nothing, but they suggest that a client key has leaked. */
+    private void checkClientSignatures() {
+        checkClientRejections(
+                Rejection.BAD_SIGNATURE.name(),
+                Kind.CLIENT_BAD_SIGNATURES,
+                "They block the client for 100 ms after each one.");
+        checkClientRejections(
+                MessageCounters.CONTRADICTION,
+                Kind.CLIENT_EQUIVOCATION,
+                "While this continues, each replica limits the client to 40 messages per second.");
+    }
+
+    private void checkClientRejections(String reason, Kind kind, String meanwhile) {
+        Map<String, List<Integer>> refusedBy = new TreeMap<>();
+        for (ProbeResult seen : runningReplicas) {
+            Diagnosis.status(seen).refused().forEach((sender, reasons) -> {
+                if (sender.startsWith(CLIENT_PREFIX) && reasons.containsKey(reason)) {
+                    refusedBy
+                            .computeIfAbsent(sender.substring(CLIENT_PREFIX.length()), client -> new ArrayList<>())
+                            .add(seen.id());
+                }
+            });
+        }
+        refusedBy.forEach((client, refusing) -> {
+            if (refusing.size() >= quorum.weak()) {
+                add(
+                        kind.summary(client),
+                        "Replicas " + refusing + " have rejected such requests since they started. " + meanwhile,
+                        clientRemedy(client));
+            }
+        });
+    }
+
+    private static String clientRemedy(String client) {
+        return "Find the program that uses the key in client-" + client
+                + ". If you do not recognize it, run: pbft client revoke --dir D " + client;
+    }
+
+    private void checkAbusiveClients() {
+        checkClientAbuse(AbuseReport::greedy, Kind.CLIENT_THROTTLED, "paused reading from it to protect other clients");
+        checkClientAbuse(
+                AbuseReport::deaf,
+                Kind.CLIENT_NOT_READING,
+                "had a backlog of replies that it did not" + " read for several seconds");
+    }
+
+    private void checkClientAbuse(Function<AbuseReport, List<Integer>> clients, Kind kind, String what) {
+        Map<Integer, List<Integer>> namedBy = new TreeMap<>();
+        for (ProbeResult seen : runningReplicas) {
+            for (int client : clients.apply(abuseReport(seen))) {
+                namedBy.computeIfAbsent(client, first -> new ArrayList<>()).add(seen.id());
+            }
+        }
+        namedBy.forEach((client, naming) -> {
+            if (naming.size() >= quorum.weak()) {
+                add(
+                        kind.summary(client),
+                        "In the last minute, replicas " + naming + " " + what + ".",
+                        clientRemedy(client.toString()));
+            }
+        });
+    }
+
+    /** Unauthenticated peers may target a single replica, so one report is sufficient. */
+    private void checkUnauthenticatedPeers() {
+        List<ProbeResult> crowded = runningReplicas.stream()
+                .filter(seen -> !abuseReport(seen).strangers().isEmpty())
+                .toList();
+        if (!crowded.isEmpty()) {
+            add(
+                    Kind.HANDSHAKE_SLOTS_EXHAUSTED.summary(
+                            crowded.stream().map(ProbeResult::id).toList()),
+                    "In the last minute, new connections were rejected because unfinished TLS"
+                            + " handshakes occupied the slots: "
+                            + crowded.stream()
+                                    .map(seen -> "replica " + seen.id() + " reports "
+                                            + String.join(
+                                                    ", ", abuseReport(seen).strangers()))
+                                    .collect(Collectors.joining("; "))
+                            + ".",
+                    "Configure a firewall to allow only replicas and clients. If these addresses are"
+                            + " yours, check their keys and load.");
+        }
+    }
+
+    private static AbuseReport abuseReport(ProbeResult seen) {
+        return seen.news() == null ? AbuseReport.NONE : seen.news().nuisances();
+    }
+}

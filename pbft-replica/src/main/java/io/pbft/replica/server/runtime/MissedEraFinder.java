@@ -1,0 +1,165 @@
+package io.pbft.replica.server.runtime;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.replica.server.ProofFiles;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaServer;
+import io.pbft.replica.server.status.Readiness;
+import io.pbft.transport.Incident;
+import io.pbft.transport.Transport;
+import io.pbft.transport.TransportConfig;
+import io.pbft.transport.discovery.AnnouncedEra;
+import io.pbft.transport.discovery.ProofSearch;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the current era for a replica that its peers cannot lead there with LINK messages. Either it does not know their
+ * keys, because they were renewed while it was offline, or it needs older proofs than they hold in memory.
+ *
+ * <p>The peers are not trusted. Every proof needs the signatures that a client requires, which is more than a LINK
+ * needs, so retired keys gain nothing from this path. Thread-safe.
+ */
+final class MissedEraFinder implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
+    private static final long CHECK_SECONDS = 3;
+    private static final long PAUSE_SECONDS_MAX = 60;
+
+    private final int id;
+    private final ClusterConfig cluster;
+    private final ReplicaFolder folder;
+    private final Set<Integer> connected;
+    private final Consumer<ClusterConfig> onEraFound;
+
+    /** The members that announced an era beyond the next one. */
+    private final Set<Integer> membersFarAhead = ConcurrentHashMap.newKeySet();
+
+    private volatile Runnable stopAction = () -> {};
+
+    /**
+     * @param connected the members that are connected at any time
+     * @param onEraFound receives a later configuration, once the proofs that lead to it are stored
+     */
+    MissedEraFinder(
+            int id,
+            ClusterConfig cluster,
+            ReplicaFolder folder,
+            Set<Integer> connected,
+            Consumer<ClusterConfig> onEraFound) {
+        this.id = id;
+        this.cluster = cluster;
+        this.folder = folder;
+        this.connected = connected;
+        this.onEraFound = onEraFound;
+    }
+
+    void onGreeting(int member, Bytes greeting) {
+        if (AnnouncedEra.of(greeting) > cluster.era().number() + 1) {
+            membersFarAhead.add(member);
+        }
+    }
+
+    void start(Transport transport, Bytes greeting) {
+        if (cluster.administrators().exist()) {
+            Thread thread = new Thread(() -> runChecks(transport, greeting), "pbft-replica-" + id + "-discovery");
+            thread.setDaemon(true);
+            stopAction = thread::interrupt;
+            thread.start();
+        }
+    }
+
+    /** Unknown keys trigger a search even with a quorum, because that quorum may consist of retired keys. */
+    private void runChecks(Transport transport, Bytes greeting) {
+        long unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
+        long pauseSeconds = CHECK_SECONDS;
+        try {
+            while (true) {
+                TimeUnit.SECONDS.sleep(pauseSeconds);
+                long before = unknownKeys;
+                unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
+                boolean mayLag = unknownKeys > before
+                        || !membersFarAhead.isEmpty()
+                        || !Readiness.hasQuorum(cluster.quorum(), connected.size());
+                if (mayLag) {
+                    search(greeting);
+                }
+                pauseSeconds = mayLag ? Math.min(2 * pauseSeconds, PAUSE_SECONDS_MAX) : CHECK_SECONDS;
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Tries the next key too, because peers accept only that key if it was rotated in while the replica was offline. */
+    private void search(Bytes greeting) {
+        List<ReplicaInfo> peers = cluster.replicas().stream()
+                .filter(peer ->
+                        peer.id() != id && (!connected.contains(peer.id()) || membersFarAhead.contains(peer.id())))
+                .toList();
+        ProofRecorder follower = new ProofRecorder();
+        for (Path key : List.of(folder.key(), folder.nextKey())) {
+            try {
+                if (!peers.isEmpty() && follower.provenConfig.equals(cluster) && Files.exists(key)) {
+                    new ProofSearch(
+                                    NodeId.replica(id),
+                                    KeyFiles.readPrivate(key),
+                                    TransportConfig.PROOFS_ONLY_PREFIX.concat(greeting),
+                                    0,
+                                    ProofSearch.TIMEOUT)
+                            .run(cluster, peers, follower);
+                }
+            } catch (KeyFiles.KeyFileException e) {
+                LOG.warn("replica {} cannot query its peers for later eras: {}", id, e.getMessage());
+            }
+        }
+        if (!follower.provenConfig.equals(cluster) && !Thread.currentThread().isInterrupted()) {
+            onEraFound.accept(follower.provenConfig);
+        }
+    }
+
+    /** Stores the proofs. It stops before a removal of this replica, because a removed replica stays in its last era. */
+    private final class ProofRecorder implements ProofSearch.Listener {
+        private volatile ClusterConfig provenConfig = cluster;
+
+        @Override
+        public boolean onProven(List<Link> links) {
+            ClusterConfig next = provenConfig;
+            List<Link> followed = new ArrayList<>();
+            for (Link link : links) {
+                if (next.era().members().has(id)
+                        && !link.plan().plan().members().has(id)) {
+                    break;
+                }
+                next = next.next(link);
+                followed.add(link);
+            }
+            try {
+                new ProofFiles(folder.path()).add(followed);
+            } catch (StorageFailure e) {
+                LOG.warn("replica {} cannot store the proofs of the eras that it missed: {}", id, e.getMessage());
+                return false;
+            }
+            provenConfig = next;
+            return followed.size() == links.size();
+        }
+    }
+
+    @Override
+    public void close() {
+        stopAction.run();
+    }
+}

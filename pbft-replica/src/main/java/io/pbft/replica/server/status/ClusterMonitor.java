@@ -1,0 +1,352 @@
+package io.pbft.replica.server.status;
+
+import io.pbft.checkpoint.StorageFailure;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterSettings;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Succession;
+import io.pbft.protocol.proof.EraProofChain;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.server.EraStore;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.ReplicaStatus;
+import io.pbft.replica.server.config.BuildVersion;
+import io.pbft.replica.server.config.ExecutionParametersFile;
+import io.pbft.replica.server.config.ServiceIdentity;
+import io.pbft.replica.server.disk.EvidenceStore;
+import io.pbft.replica.server.net.ReplicaIdentity;
+import io.pbft.replica.server.net.TransportOutbox;
+import io.pbft.transport.Inbound;
+import io.pbft.transport.Lane;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Polls peers for their status, and responds to status requests from peers and clients. The results are used only for
+ * monitoring: {@link Readiness readiness}, the status page, metrics and the log. Thread-safe.
+ */
+public final class ClusterMonitor implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterMonitor.class);
+    private static final long TICK_MILLIS = 250;
+
+    /** A ready replica polls only on every eighth tick. */
+    private static final int TICKS_BETWEEN_POLLS = 8;
+
+    private static final long REPORT_AGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
+
+    /** Peers that have sent no status this long after a quorum connected are assumed to run a build without it. */
+    private static final long STATUS_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final int self;
+    private final Quorum quorum;
+
+    /** The replica addresses by ID. */
+    private final SortedMap<Integer, String> addresses = new TreeMap<>();
+
+    private final TransportOutbox.Sender sender;
+    private final Supplier<ReplicaStatus> localStatus;
+    private final Path directory;
+    private final ScheduledExecutorService thread;
+    private final PeerProblemLog log;
+    private final Map<Integer, PeerReport> peerReports = new ConcurrentHashMap<>();
+    private final Map<Integer, Long> pendingNonces = new ConcurrentHashMap<>();
+    private final StatusRateLimiter<Long> statusRequests = new StatusRateLimiter<>(this::schedule, this::sendStatus);
+    private final StatusRateLimiter<EraProofChain.KnownEra> proofRequests =
+            new StatusRateLimiter<>(this::schedule, this::sendProofs);
+    private final LongSupplier nanoClock;
+    private final ClusterConfig cluster;
+    private final long administratorsAfter;
+    private final ServiceIdentity service;
+    private final ReplacedPrimaries replacedPrimaries;
+    private final AbuseTracker abuseTracker;
+
+    /** The time since which a quorum has been connected, or null if none is. */
+    private volatile @Nullable Long quorumSinceNanos;
+
+    /** The key rotations of administrators. */
+    private volatile List<Succession> successions = List.of();
+
+    private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNSUPPORTED;
+
+    private volatile boolean stopped;
+    private int ticks;
+
+    private record PeerReport(HealthReport report, long receivedNanos, long clockOffsetMillis, long roundTripMillis) {}
+
+    public ClusterMonitor(
+            int self,
+            ClusterConfig cluster,
+            TransportOutbox.Sender sender,
+            Supplier<ReplicaStatus> localStatus,
+            Path directory) {
+        this(self, cluster, sender, localStatus, directory, System::nanoTime);
+    }
+
+    /** Creates an instance that reads monotonic nanoseconds from {@code nanoClock}. */
+    public ClusterMonitor(
+            int self,
+            ClusterConfig cluster,
+            TransportOutbox.Sender sender,
+            Supplier<ReplicaStatus> localStatus,
+            Path directory,
+            LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+        this.cluster = cluster;
+        this.service = ServiceIdentity.read(new ReplicaFolder(directory));
+        this.administratorsAfter = administratorsAfter(new ReplicaFolder(directory));
+        this.self = self;
+        this.quorum = cluster.quorum();
+        this.replacedPrimaries = new ReplacedPrimaries(cluster.era().members());
+        cluster.replicas().forEach(replica -> addresses.put(replica.id(), replica.address()));
+        this.abuseTracker = new AbuseTracker(nanoClock);
+        this.sender = sender;
+        this.localStatus = localStatus;
+        this.directory = directory;
+        this.log = new PeerProblemLog(self, quorum, cluster.parameters().clockSkewMillis());
+        this.thread = Executors.newSingleThreadScheduledExecutor(task -> {
+            Thread made = new Thread(task, "pbft-replica-" + self + "-watch");
+            made.setDaemon(true);
+            return made;
+        });
+    }
+
+    /** Starts polling. {@code listening} is this replica's bind address. */
+    public void start(InetSocketAddress listening) {
+        schedule(() -> loopbackHint(listening, List.copyOf(addresses.values())).ifPresent(log::setHint));
+        var unused = thread.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Returns a hint if the replica listens on loopback although a peer is on a different machine. */
+    static Optional<String> loopbackHint(InetSocketAddress listening, List<String> addresses) {
+        if (listening.isUnresolved() || !listening.getAddress().isLoopbackAddress()) {
+            return Optional.empty();
+        }
+        for (String address : addresses) {
+            try {
+                String host = address.substring(0, address.lastIndexOf(':'));
+                if (!InetAddress.getByName(host).isLoopbackAddress()) {
+                    return Optional.of("it listens at " + listening.getAddress().getHostAddress()
+                            + ", which other machines cannot reach, but a peer is at " + address
+                            + ": start it with --listen 0.0.0.0, unless a proxy forwards connections to it");
+                }
+            } catch (UnknownHostException e) {
+                LOG.warn("the host name in {} cannot be resolved here: {}", address, e.getMessage());
+            }
+        }
+        return Optional.empty();
+    }
+
+    void tick() {
+        if (stopped) {
+            return;
+        }
+        try {
+            ReplicaStatus status = localStatus.get();
+            if (status.state().equals("NORMAL")) {
+                replacedPrimaries.recordView(status.view(), nanoClock.getAsLong());
+            }
+            boolean hasQuorum =
+                    Readiness.hasQuorum(quorum, status.connectedReplicas().size());
+            if (!hasQuorum) {
+                quorumSinceNanos = null;
+            } else if (quorumSinceNanos == null) {
+                quorumSinceNanos = nanoClock.getAsLong();
+            }
+            if (ticks++ % TICKS_BETWEEN_POLLS == 0 || !notReadyReason(status).isEmpty()) {
+                for (int other : status.connectedReplicas()) {
+                    long nonce = nanoClock.getAsLong();
+                    pendingNonces.put(other, nonce);
+                    sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
+                }
+            }
+            log.check(status, probeResults(), nanoClock.getAsLong());
+        } catch (RuntimeException e) {
+            LOG.error("replica {}: cannot poll the status of its peers", self, e);
+        }
+    }
+
+    /** Returns the collector whose report is included in the {@link #healthReport}. */
+    public AbuseTracker abuseTracker() {
+        return abuseTracker;
+    }
+
+    /** Stops polling and logging, because this replica was removed from the cluster. */
+    public void stopPolling() {
+        stopped = true;
+    }
+
+    /** Sets the key rotations to include in responses. */
+    public void setSuccessions(List<Succession> ofAdministrators) {
+        successions = ofAdministrators;
+    }
+
+    /**
+     * Sends the proofs that lead from the requester's configuration to the current one. It may need several requests.
+     */
+    private void sendProofs(Inbound to, EraProofChain.KnownEra known) {
+        long newest = cluster.era().number();
+        Iterable<Link> links = new EraStore(new ReplicaFolder(directory)).proofsAfter(known.era(), newest);
+        try {
+            EraProofChain.respond(known, links, successions).ifPresent(answer -> to.respond(Lane.BULK, answer));
+        } catch (StorageFailure e) {
+            LOG.warn("replica {}: cannot send the era transition proofs to {}: {}", self, to.peer(), e.getMessage());
+        }
+    }
+
+    /** Handles the frame and returns true if it is a status or proof chain frame. Called on the network threads. */
+    public boolean tryHandleFrame(Inbound from, Bytes frame) {
+        if (StatusCodec.isResponse(frame)) {
+            // One response per request is parsed, so a faulty replica cannot fill the queue with unsolicited ones.
+            if (from.peer().isReplica() && pendingNonces.remove(from.peer().index(), StatusCodec.nonce(frame))) {
+                schedule(() -> onStatusResponse(from.peer().index(), frame));
+            }
+            return true;
+        }
+        Optional<EraProofChain.KnownEra> known = EraProofChain.decodeRequest(frame);
+        if (known.isPresent()) {
+            proofRequests.submit(from, known.get());
+            return true;
+        }
+        Optional<Long> nonce = StatusCodec.decodeRequest(frame);
+        nonce.ifPresent(number -> statusRequests.submit(from, number));
+        return nonce.isPresent();
+    }
+
+    private void schedule(Runnable task) {
+        schedule(0, task);
+    }
+
+    private void schedule(long nanos, Runnable task) {
+        try {
+            var unused = thread.schedule(task, nanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("replica {}: dropped a status task during shutdown", self);
+        }
+    }
+
+    private void onStatusResponse(int from, Bytes frame) {
+        long now = nanoClock.getAsLong();
+        StatusCodec.decodeResponse(frame).ifPresent(answer -> {
+            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - answer.nonce());
+            long ahead = answer.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
+            peerReports.put(from, new PeerReport(answer.report(), now, ahead, roundTrip));
+        });
+    }
+
+    private void sendStatus(Inbound to, long nonce) {
+        try {
+            to.respond(Lane.PRIORITY, StatusCodec.encodeResponse(nonce, healthReport()));
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("replica {}: cannot report its status to {}", self, to.peer(), e);
+        }
+    }
+
+    private static long administratorsAfter(ReplicaFolder folder) {
+        if (!Files.exists(folder.terms())) {
+            return 0;
+        }
+        List<ExecutionParameters> terms = ExecutionParametersFile.read(folder.terms());
+        return terms.get(terms.size() - 1).afterSeq();
+    }
+
+    /** Includes the cluster's settings in this replica's status. */
+    public void setSettingsSource(Supplier<ClusterSettings> source) {
+        settings = () -> SettingsStatus.of(source.get());
+    }
+
+    /** Returns this replica's own status. */
+    public HealthReport healthReport() {
+        ReplicaStatus status = localStatus.get();
+        String missing = notReadyReason(status);
+        return new HealthReport(
+                status,
+                missing.isEmpty(),
+                missing,
+                version(),
+                System.currentTimeMillis(),
+                freeBytes(),
+                EvidenceStore.accusedReplicas(new ReplicaFolder(directory).evidence()),
+                Versions.of(cluster, administratorsAfter, status, service),
+                replacedPrimaries.recent(nanoClock.getAsLong()),
+                abuseTracker.recentReport(),
+                ReplicaIdentity.nextPublicKey(new ReplicaFolder(directory)),
+                settings.get());
+    }
+
+    private String notReadyReason(ReplicaStatus status) {
+        long now = nanoClock.getAsLong();
+        List<ReplicaStatus> others = new ArrayList<>();
+        peerReports.forEach((id, answer) -> {
+            if (now - answer.receivedNanos() < REPORT_AGE_NANOS_MAX
+                    && status.connectedReplicas().contains(id)) {
+                others.add(answer.report().status());
+            }
+        });
+        Long since = quorumSinceNanos;
+        return Readiness.notReadyReason(quorum, status, others, since == null || now - since < STATUS_TIMEOUT_NANOS);
+    }
+
+    /** Returns the latest probe result for every replica, including this one. */
+    public List<ProbeResult> probeResults() {
+        long now = nanoClock.getAsLong();
+        HealthReport mine = healthReport();
+        List<ProbeResult> sightings = new ArrayList<>();
+        for (int id : addresses.keySet()) {
+            String address = Objects.requireNonNull(addresses.get(id));
+            PeerReport answer = peerReports.get(id);
+            boolean connected = mine.status().connectedReplicas().contains(id);
+            if (id == self) {
+                sightings.add(ProbeResult.of(id, address, mine, 0, 0));
+            } else if (!connected) {
+                sightings.add(ProbeResult.unreachable(id, address, "there is no connection with it"));
+            } else if (answer == null || now - answer.receivedNanos() > REPORT_AGE_NANOS_MAX) {
+                sightings.add(ProbeResult.silent(id, address));
+            } else {
+                sightings.add(ProbeResult.of(
+                        id, address, answer.report(), answer.clockOffsetMillis(), answer.roundTripMillis()));
+            }
+        }
+        return sightings;
+    }
+
+    public static String version() {
+        return BuildVersion.CURRENT;
+    }
+
+    private long freeBytes() {
+        try {
+            return Files.getFileStore(directory).getUsableSpace();
+        } catch (IOException e) {
+            return -1;
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}

@@ -1,0 +1,113 @@
+package io.pbft.replica.server.status;
+
+import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.pbft.replica.server.ReplicaStatus;
+import java.util.List;
+import java.util.Objects;
+
+/**
+ * The status that a replica reports to any authenticated node.
+ *
+ * @param ready whether the replica is connected to a quorum, caught up and voting
+ * @param notReady the reason why it is not ready, or an empty string
+ * @param version the version of its build
+ * @param timeMillis its clock at the time of the response
+ * @param freeBytes the free space on the file system of its data directory
+ * @param liars the replicas against which it has equivocation proofs
+ * @param versions the protocol and service versions that it supports
+ * @param replacedPrimaries the replaced primary of each view that ended in the last ten minutes
+ * @param nextKey the public half of {@code key.next.pem} in hexadecimal; empty if there is none or it is not reported
+ * @param settings the revision of the cluster's settings, and the state's size with its limit
+ */
+@JsonIgnoreProperties(ignoreUnknown = true)
+public record HealthReport(
+        ReplicaStatus status,
+        boolean ready,
+        String notReady,
+        String version,
+        long timeMillis,
+        long freeBytes,
+        List<Integer> liars,
+        Versions versions,
+        List<Integer> replacedPrimaries,
+        AbuseReport nuisances,
+        String nextKey,
+        SettingsStatus settings) {
+    /** Supplies defaults for the fields that older builds omit. */
+    public HealthReport {
+        // Release 0.2.0 reports the number 0.1.0. The real 0.1.0 sends no such status, so the number is unambiguous.
+        if ("0.1.0".equals(version)) {
+            version = "0.2.0";
+        }
+        liars = List.copyOf(Objects.requireNonNullElse(liars, List.of()));
+        nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
+        nextKey = Objects.requireNonNullElse(nextKey, "");
+        settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
+        versions = Objects.requireNonNullElse(versions, Versions.FIRST);
+        replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
+    }
+
+    /** Creates the status of a replica without a next key. */
+    public HealthReport(
+            ReplicaStatus status,
+            boolean ready,
+            String notReady,
+            String version,
+            long timeMillis,
+            long freeBytes,
+            List<Integer> liars,
+            Versions versions,
+            List<Integer> replacedPrimaries,
+            AbuseReport nuisances) {
+        this(
+                status,
+                ready,
+                notReady,
+                version,
+                timeMillis,
+                freeBytes,
+                liars,
+                versions,
+                replacedPrimaries,
+                nuisances,
+                "",
+                SettingsStatus.UNSUPPORTED);
+    }
+
+    /** Creates the status of a build that supports only protocol version 1. */
+    public HealthReport(
+            ReplicaStatus status,
+            boolean ready,
+            String notReady,
+            String version,
+            long timeMillis,
+            long freeBytes,
+            List<Integer> liars) {
+        this(
+                status,
+                ready,
+                notReady,
+                version,
+                timeMillis,
+                freeBytes,
+                liars,
+                Versions.FIRST,
+                List.of(),
+                AbuseReport.NONE,
+                "",
+                SettingsStatus.UNSUPPORTED);
+    }
+
+    /** Returns whether a received status has all required fields. */
+    @JsonIgnore
+    @SuppressWarnings("ConstantValue")
+    boolean isComplete() {
+        return status != null
+                && status.state() != null
+                && status.stateRoot() != null
+                && status.disk() != null
+                && notReady != null
+                && version != null;
+    }
+}

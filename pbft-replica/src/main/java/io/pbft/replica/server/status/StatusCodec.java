@@ -1,0 +1,80 @@
+package io.pbft.replica.server.status;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.pbft.crypto.Bytes;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+
+/**
+ * Encodes status requests and responses. They share the protocol's authenticated connections but are not protocol
+ * messages and change no state. Versions that do not know them reject them as malformed. Stateless and thread-safe.
+ *
+ * <pre>
+ * request    64, nonce i64
+ * response   65, the request's nonce i64, {@link HealthReport} as JSON in UTF-8
+ * </pre>
+ */
+public final class StatusCodec {
+    private static final byte REQUEST_CODE = 64;
+    private static final byte RESPONSE_CODE = 65;
+    private static final int HEADER_BYTES = 1 + Long.BYTES;
+    private static final int RESPONSE_BYTES_MAX = 1 << 20;
+    private static final ObjectMapper JSON = new ObjectMapper()
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_AS_NULL);
+
+    /** A decoded response. */
+    public record Response(long nonce, HealthReport report) {}
+
+    private StatusCodec() {}
+
+    public static Bytes encodeRequest(long nonce) {
+        return frame(REQUEST_CODE, nonce, new byte[0]);
+    }
+
+    /** Returns the nonce of a request, or empty if {@code frame} is not a request. */
+    static Optional<Long> decodeRequest(Bytes frame) {
+        return frame.size() == HEADER_BYTES && frame.get(0) == REQUEST_CODE
+                ? Optional.of(frame.asReadOnlyBuffer().getLong(1))
+                : Optional.empty();
+    }
+
+    static boolean isResponse(Bytes frame) {
+        return frame.size() > HEADER_BYTES && frame.get(0) == RESPONSE_CODE;
+    }
+
+    /** Returns the nonce of a frame for which {@link #isResponse} is true, without parsing the rest. */
+    static long nonce(Bytes answer) {
+        return answer.asReadOnlyBuffer().getLong(1);
+    }
+
+    static Bytes encodeResponse(long nonce, HealthReport news) throws IOException {
+        return frame(RESPONSE_CODE, nonce, JSON.writeValueAsBytes(news));
+    }
+
+    /** Decodes a response. Returns empty if {@code frame} is not a response that this build can read. */
+    public static Optional<Response> decodeResponse(Bytes frame) {
+        if (!isResponse(frame) || frame.size() > RESPONSE_BYTES_MAX) {
+            return Optional.empty();
+        }
+        try {
+            byte[] all = frame.toByteArray();
+            HealthReport news = JSON.readValue(all, HEADER_BYTES, all.length - HEADER_BYTES, HealthReport.class);
+            return news != null && news.isComplete()
+                    ? Optional.of(new Response(ByteBuffer.wrap(all).getLong(1), news))
+                    : Optional.empty();
+        } catch (IOException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static Bytes frame(byte code, long nonce, byte[] content) {
+        return Bytes.wrap(ByteBuffer.allocate(HEADER_BYTES + content.length)
+                .put(code)
+                .putLong(nonce)
+                .put(content)
+                .array());
+    }
+}

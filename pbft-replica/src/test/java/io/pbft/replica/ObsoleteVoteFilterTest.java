@@ -1,0 +1,115 @@
+package io.pbft.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Commit;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ResultBudget;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class ObsoleteVoteFilterTest {
+    private static final Digest DIGEST = Digest.of(Bytes.utf8("batch"));
+    private static final Digest OTHER = Digest.of(Bytes.utf8("another"));
+    private static final int WINDOW = DriverFixture.CONFIG.parameters().window();
+
+    private final Deque<Effect> wanted = new ArrayDeque<>();
+    private final DriverFixture bench =
+            new DriverFixture(input -> wanted.isEmpty() ? List.of() : List.of(wanted.removeFirst()));
+
+    private static Message prepare(long view, long seq, Digest digest) {
+        return DriverFixture.signed(new Prepare(view, seq, digest, 2));
+    }
+
+    private static Message commit(long view, long seq, Digest digest) {
+        return DriverFixture.signed(new Commit(view, seq, digest, 2));
+    }
+
+    private boolean spent(Message message) {
+        return bench.driver.obsoleteVotes().isObsolete(message);
+    }
+
+    private void prepared(long view, long seq) {
+        PrePrepare prePrepare = new PrePrepare(view, seq, DIGEST, (int) view);
+        wanted.add(new Effect.JournalAndSend(new Promise.SendCommit(
+                new Commit(view, seq, DIGEST, 0),
+                new PreparedCertificate(DriverFixture.signed(prePrepare), List.of()),
+                Optional.empty())));
+        bench.driver.handle(DriverFixture.TICK);
+    }
+
+    private void executed(long seq) {
+        wanted.add(new Effect.Execute(seq, 1, DIGEST, List.of(), ResultBudget.UNBOUNDED));
+        bench.driver.handle(DriverFixture.TICK);
+    }
+
+    @Test
+    void aPrepareIsSpentOnceItsBatchIsPrepared() {
+        assertThat(spent(prepare(1, 5, DIGEST))).isFalse();
+        prepared(1, 5);
+        assertThat(spent(prepare(1, 5, DIGEST))).isTrue();
+        assertThat(spent(prepare(1, 6, DIGEST))).isFalse();
+        assertThat(spent(prepare(1, 5 + WINDOW, DIGEST))).isFalse();
+        assertThat(spent(commit(1, 5, DIGEST))).as("not executed yet").isFalse();
+    }
+
+    @Test
+    void aCommitIsSpentOnceItsBatchIsExecuted() {
+        prepared(1, 5);
+        executed(5);
+        assertThat(spent(commit(1, 5, DIGEST))).isTrue();
+        assertThat(spent(prepare(1, 5, DIGEST))).isTrue();
+        assertThat(spent(commit(1, 4, DIGEST))).isFalse();
+    }
+
+    /** The core needs such a vote, because it may show that its signer or the primary equivocated. */
+    @Test
+    void voteForADifferentDigestIsNeverSpent() {
+        prepared(1, 5);
+        executed(5);
+        assertThat(spent(prepare(1, 5, OTHER))).isFalse();
+        assertThat(spent(commit(1, 5, OTHER))).isFalse();
+    }
+
+    /** A batch must be prepared and committed again in a new view, even if it was executed. */
+    @Test
+    void votesOfALaterViewAreNeeded() {
+        prepared(1, 5);
+        executed(5);
+        assertThat(spent(prepare(2, 5, DIGEST))).isFalse();
+        assertThat(spent(commit(2, 5, DIGEST))).isFalse();
+        prepared(2, 5);
+        assertThat(spent(prepare(2, 5, DIGEST))).isTrue();
+        assertThat(spent(commit(2, 5, DIGEST))).isTrue();
+    }
+
+    @Test
+    void votesOutsideOfTheWindowAreSpent() {
+        wanted.add(new Effect.PersistStableProof(new CheckpointCertificate(100, DIGEST, List.of())));
+        bench.driver.handle(DriverFixture.TICK);
+        assertThat(spent(commit(1, 100, OTHER))).isTrue();
+        assertThat(spent(prepare(1, 101, OTHER))).isFalse();
+        assertThat(spent(prepare(1, 100 + WINDOW, OTHER))).isFalse();
+        assertThat(spent(prepare(1, 101 + 4 * WINDOW, OTHER))).isTrue();
+    }
+
+    @Test
+    void prePrepareIsNeverSpent() {
+        prepared(1, 5);
+        executed(5);
+        Statement prePrepare = new PrePrepare(1, 5, DIGEST, 1);
+        assertThat(spent(DriverFixture.signed(prePrepare))).isFalse();
+    }
+}

@@ -1,0 +1,367 @@
+package io.pbft.replica.server.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.pbft.checkpoint.journal.SegmentJournal;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.ClusterConfig;
+import io.pbft.protocol.ClusterConfig.ClientInfo;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.ConfigException;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.server.DirectoryMarkers;
+import io.pbft.replica.server.ReplicaFolder;
+import io.pbft.replica.server.TestCluster;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.assertj.core.api.InstanceOfAssertFactories;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests changes to cluster.json between runs, and the comparison of greetings between replicas. */
+class StoredConfigurationTest {
+    private static final Digest CLUSTER = Digest.of(Bytes.utf8("kept"));
+    private static final ClusterConfig CONFIG = config(4, 2, 0, ProtocolParameters.DEFAULT);
+
+    @TempDir
+    Path directory;
+
+    private ReplicaFolder folder;
+    private long nanos;
+
+    @BeforeEach
+    void makeFolder() {
+        folder = new ReplicaFolder(directory);
+    }
+
+    /** {@code keys} is the index of the first replica key. */
+    private static ClusterConfig config(int replicas, int clients, int keys, ProtocolParameters parameters) {
+        List<ReplicaInfo> infos = new ArrayList<>();
+        for (int id = 0; id < replicas; id++) {
+            infos.add(new ReplicaInfo(id, "127.0.0.1", 7000 + id, TestCluster.publicKey(NodeId.replica(keys + id))));
+        }
+        List<ClientInfo> known = new ArrayList<>();
+        for (int id = 0; id < clients; id++) {
+            known.add(new ClientInfo(id, TestCluster.publicKey(NodeId.client(id))));
+        }
+        return new ClusterConfig(CLUSTER, infos, known, parameters);
+    }
+
+    private static ProtocolParameters parameters(int interval, int window, int requestTimeout, int sessionWindow) {
+        return new ProtocolParameters(
+                interval,
+                window,
+                8,
+                2_000,
+                1 << 20,
+                10,
+                requestTimeout,
+                150,
+                4_000,
+                1_000,
+                60_000,
+                200,
+                10_000,
+                sessionWindow,
+                16,
+                64 << 20);
+    }
+
+    @Test
+    void executionParametersSurviveACompatibleEdit() {
+        new StoredConfiguration(folder, CONFIG);
+        // Clients and timeouts may change, but the result cache is still shared by the old client count.
+        StoredConfiguration next = new StoredConfiguration(folder, config(4, 5, 0, parameters(64, 512, 2_000, 4_096)));
+        assertThat(next.parameterHistory()).containsExactly(ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
+        assertThat(next.previousClients()).isEqualTo(CONFIG.clients());
+    }
+
+    @Test
+    void editedExecutionParameterIsRejectedWithARemedy() {
+        new StoredConfiguration(folder, CONFIG);
+        assertThatThrownBy(() -> new StoredConfiguration(folder, config(4, 2, 0, parameters(64, 256, 1_000, 2))))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll(
+                        "parameters.sessionWindow", "found 2", "4096", "pbft params set --dir D sessionWindow=2");
+        // The rejected configuration was not stored.
+        new StoredConfiguration(folder, CONFIG);
+    }
+
+    @Test
+    void editsThatInvalidateTheJournalAreRejected() {
+        new StoredConfiguration(folder, CONFIG);
+        refused(config(4, 2, 3, ProtocolParameters.DEFAULT), "replicas[0].publicKey", "Do not start it with --rejoin");
+        refused(config(5, 2, 0, ProtocolParameters.DEFAULT), "replicas: found 5");
+        refused(config(4, 2, 0, parameters(32, 256, 1_000, 4_096)), "parameters.checkpointInterval");
+        refused(config(4, 2, 0, parameters(64, 128, 1_000, 4_096)), "parameters.window");
+        refused(
+                new ClusterConfig(Digest.ZERO, CONFIG.replicas(), CONFIG.clients(), CONFIG.parameters()),
+                "clusterId",
+                "same cluster");
+    }
+
+    private static ClusterConfig administered(ClusterConfig cluster, int needed) {
+        return administered(cluster, needed, 1);
+    }
+
+    /** {@code configuration} is the configuration number, which administrative commands increase. */
+    private static ClusterConfig administered(ClusterConfig cluster, int needed, int configuration) {
+        List<PublicKey> keys =
+                List.of(TestCluster.publicKey(NodeId.client(20)), TestCluster.publicKey(NodeId.client(21)));
+        return new ClusterConfig(
+                cluster.clusterId(),
+                cluster.replicas(),
+                cluster.clients(),
+                cluster.parameters(),
+                new Administrators(needed, keys, configuration));
+    }
+
+    @Test
+    void administratorsCannotBeAddedOrRemovedByEditing() throws Exception {
+        new StoredConfiguration(folder, CONFIG);
+        refused(
+                administered(CONFIG, 1),
+                "administrators",
+                "added",
+                "pbft upgrade activate",
+                "remove the field",
+                "Do not start it with --rejoin");
+        new StoredConfiguration(folder, CONFIG);
+
+        folder = new ReplicaFolder(Files.createDirectories(directory.resolve("administered")));
+        new StoredConfiguration(folder, administered(CONFIG, 1));
+        refused(
+                CONFIG,
+                "administrators",
+                "were removed",
+                folder.firstCluster().toString(),
+                "Do not start it with --rejoin");
+        refused(administered(CONFIG, 2), "administrators", "found \"needed\": 2", "created with \"needed\": 1");
+        Files.delete(folder.firstCluster());
+        refused(CONFIG, "administrators", "were removed", folder.lastCluster().toString());
+        new StoredConfiguration(folder, administered(CONFIG, 1));
+    }
+
+    @Test
+    void versionOneDirectoryRejectsAddedAdministrators() throws Exception {
+        // Version 1 left only a journal and no stored configuration.
+        SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
+        refused(administered(CONFIG, 1), "administrators", "added", "Do not start it with --rejoin");
+        assertThat(folder.lastCluster()).doesNotExist();
+        assertThat(folder.firstCluster()).doesNotExist();
+        new StoredConfiguration(folder, CONFIG);
+    }
+
+    @Test
+    void lateReplicaUsesTheInitialRegistry() {
+        ClusterConfig made = administered(CONFIG, 1);
+        folder.markNew();
+        folder.keepFirstCluster(made);
+        ClusterConfig since = administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1, 2);
+        assertThat(new StoredConfiguration(folder, since).genesisRegistry()).isEqualTo(GenesisRegistry.of(made));
+    }
+
+    @Test
+    void manualClientEditIsReported() throws Exception {
+        ClusterConfig made = administered(CONFIG, 1);
+        folder.markNew();
+        folder.keepFirstCluster(made);
+        ClusterConfig edited = administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1);
+        refused(
+                edited,
+                "clients",
+                "by hand",
+                "pbft client",
+                folder.firstCluster().toString(),
+                "delete that file");
+        assertThat(new StoredConfiguration(folder, made).ignoredEdit()).isEmpty();
+        DirectoryMarkers.setStarted(folder);
+        assertThat(new StoredConfiguration(folder, edited).ignoredEdit())
+                .hasValueSatisfying(what -> assertThat(what).contains("clients", "by hand", "pbft client"));
+
+        ClusterConfig other = new ClusterConfig(
+                Digest.ZERO, made.replicas(), made.clients(), made.parameters(), made.administrators());
+        folder.keepFirstCluster(other);
+        refused(made, folder.firstCluster().toString(), "clusterId", "another replica's data directory");
+    }
+
+    @Test
+    void versionOneDirectoryAcceptsAdministratorsAfterActivation() {
+        SegmentJournal.open(directory, Runnable::run, failure -> {}).close();
+        new StoredConfiguration(folder, CONFIG);
+        ClusterConfig next = administered(CONFIG, 1);
+        refused(next, "pbft upgrade activate");
+        long after = new ExecutionParametersChange(CONFIG, List.of(folder)).apply(next, 0);
+        refused(CONFIG, "administrators", "was interrupted", "Run it again");
+        folder.keepFirstCluster(next);
+        refused(CONFIG, "administrators", "were removed");
+        StoredConfiguration kept = new StoredConfiguration(folder, next);
+        assertThat(kept.genesisRegistry()).isEqualTo(GenesisRegistry.of(next).activatedAfter(after));
+        assertThat(after).isPositive();
+        assertThat(new StoredConfiguration(folder, next).genesisRegistry().activeAfterSeq())
+                .isEqualTo(after);
+    }
+
+    private void refused(ClusterConfig changed, String... words) {
+        assertThatThrownBy(() -> new StoredConfiguration(folder, changed))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll(words);
+    }
+
+    @Test
+    void malformedTermsFileIsRejected() throws Exception {
+        new StoredConfiguration(folder, CONFIG);
+        Files.writeString(folder.terms(), "after=0 clients=2\n");
+        assertThatThrownBy(() -> new StoredConfiguration(folder, CONFIG))
+                .hasMessageContainingAll(folder.terms().toString(), "copy it from another replica's data directory");
+    }
+
+    private PeerConfigTracker neighbours(ClusterConfig now) {
+        return new PeerConfigTracker(0, now, new StoredConfiguration(folder, now), () -> nanos);
+    }
+
+    private static Bytes greetingOf(ClusterConfig other) {
+        return Greeting.of(other, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT))
+                .encode();
+    }
+
+    @Test
+    void aNewClientIsServedOnceAllReplicasKnowIt() {
+        new StoredConfiguration(folder, CONFIG);
+        ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
+        PeerConfigTracker neighbours = neighbours(more);
+        neighbours.onGreeting(1, greetingOf(more));
+        neighbours.onGreeting(2, greetingOf(CONFIG));
+        neighbours.onGreeting(3, greetingOf(more));
+        assertThat(neighbours.keysForNewRequests().of(2)).isEmpty();
+        assertThat(neighbours.keysForNewRequests().of(1)).hasSize(1);
+        assertThat(neighbours.keysForOrderedRequests().of(2)).hasSize(1);
+        assertThat(neighbours.differences()).containsOnlyKeys(2);
+        assertThat(neighbours.differences().get(2)).containsExactly("it knows 2 clients, this replica 3");
+
+        neighbours.onGreeting(2, greetingOf(more));
+        assertThat(neighbours.keysForNewRequests().of(2)).hasSize(1);
+        assertThat(neighbours.differences()).isEmpty();
+        assertThat(neighbours(more).keysForNewRequests().of(2))
+                .as("also after a restart")
+                .hasSize(1);
+    }
+
+    @Test
+    void absentPeerDelaysANewClientUntilTheTimeout() {
+        new StoredConfiguration(folder, CONFIG);
+        ClusterConfig more = config(4, 3, 0, ProtocolParameters.DEFAULT);
+        PeerConfigTracker neighbours = neighbours(more);
+        neighbours.onGreeting(1, greetingOf(more));
+        // An older build reports no clients, which does not block the change.
+        neighbours.onGreeting(2, Bytes.EMPTY);
+        assertThat(neighbours.keysForNewRequests().of(2)).isEmpty();
+        nanos += PeerConfigTracker.GREETING_TIMEOUT_MILLIS * 1_000_000;
+        assertThat(neighbours.keysForNewRequests().of(2)).hasSize(1);
+    }
+
+    @Test
+    void oldClientKeyAppliesUntilAllPeersHaveTheNewOne() {
+        new StoredConfiguration(folder, CONFIG);
+        List<ClientInfo> clients =
+                List.of(CONFIG.clients().get(0), new ClientInfo(1, TestCluster.publicKey(NodeId.client(9))));
+        ClusterConfig other = new ClusterConfig(CLUSTER, CONFIG.replicas(), clients, CONFIG.parameters());
+        PeerConfigTracker neighbours = neighbours(other);
+        for (int id = 1; id < 4; id++) {
+            assertThat(neighbours.keysForNewRequests().of(1))
+                    .containsExactly(CONFIG.clients().get(1).publicKey());
+            neighbours.onGreeting(id, greetingOf(other));
+        }
+        assertThat(neighbours.keysForNewRequests().of(1))
+                .containsExactly(clients.get(1).publicKey());
+        assertThat(neighbours.keysForOrderedRequests().of(1)).hasSize(2);
+    }
+
+    /** Whichever side was changed, a replica must halt once f + 1 peers disagree with it. */
+    @Test
+    void conflictWithMoreThanFPeersHaltsTheReplica() {
+        PeerConfigTracker neighbours = neighbours(CONFIG);
+        ExecutionParameters changed = ExecutionParameters.of(640, 2, parameters(64, 256, 1_000, 8_192));
+        neighbours.onGreeting(1, Greeting.of(CONFIG, changed).encode());
+        assertThat(neighbours.conflict()).as("a single peer may be faulty").isEmpty();
+        assertThat(neighbours.differences().get(1))
+                .singleElement(InstanceOfAssertFactories.STRING)
+                .contains("sessionWindow=8192", "pbft params set was not run on all machines", "the files terms");
+        neighbours.onGreeting(2, greetingOf(CONFIG));
+        assertThat(neighbours.conflict()).isEmpty();
+        neighbours.onGreeting(3, Greeting.of(CONFIG, changed).encode());
+        assertThat(neighbours.conflict())
+                .hasValueSatisfying(why -> assertThat(why).contains("replicas [1, 3]", "sessionWindow=8192"));
+        // A replica that lost its disk reports the same values as applying from 0.
+        ExecutionParameters lost = ExecutionParameters.of(0, 2, parameters(64, 256, 1_000, 8_192));
+        assertThat(conflict(Greeting.of(CONFIG, lost), Greeting.of(CONFIG, changed)))
+                .isEmpty();
+        assertThat(conflict(
+                        Greeting.of(CONFIG, ExecutionParameters.of(0, 5, ProtocolParameters.DEFAULT)),
+                        Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT))))
+                .hasValueSatisfying(why -> assertThat(why).contains("clients=5", "the files terms"));
+    }
+
+    /** A client was added in the middle of a rolling upgrade from version 1. */
+    @Test
+    void differentClientCountDoesNotHaltTheReplica() {
+        PeerConfigTracker neighbours = neighbours(CONFIG);
+        for (int id = 1; id < 4; id++) {
+            neighbours.onGreeting(
+                    id,
+                    Greeting.of(CONFIG, ExecutionParameters.of(0, 3, ProtocolParameters.DEFAULT))
+                            .encode());
+        }
+        assertThat(neighbours.conflict()).isEmpty();
+        assertThat(neighbours.differences().get(1))
+                .singleElement(InstanceOfAssertFactories.STRING)
+                .contains("clients=3", "the files terms");
+    }
+
+    private static Optional<String> conflict(Greeting there, Greeting here) {
+        return Greeting.decode(there.encode()).conflict(here);
+    }
+
+    @Test
+    void differentInitialRegistryIsAConflict() {
+        ClusterConfig made = administered(CONFIG, 1);
+        ExecutionParameters terms = ExecutionParameters.of(0, 0, ProtocolParameters.DEFAULT);
+        GenesisRegistry founders = GenesisRegistry.of(made);
+        Greeting here = Greeting.of(made, terms, founders);
+        assertThat(conflict(here, here)).isEmpty();
+        GenesisRegistry others = GenesisRegistry.of(administered(config(4, 3, 0, ProtocolParameters.DEFAULT), 1));
+        assertThat(conflict(Greeting.of(made, terms, others), here))
+                .hasValueSatisfying(why -> assertThat(why).contains("different initial clients", "cluster.first.json"));
+        Greeting versionOne = Greeting.of(CONFIG, ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
+        assertThat(conflict(versionOne, here))
+                .hasValueSatisfying(why -> assertThat(why).contains("here the cluster has administrators"));
+        assertThat(conflict(here, versionOne))
+                .hasValueSatisfying(why -> assertThat(why).contains("here it has none", "pbft upgrade activate"));
+    }
+
+    @Test
+    void eachDifferenceIsReported() {
+        PeerConfigTracker neighbours = neighbours(CONFIG);
+        List<ReplicaInfo> moved = new ArrayList<>(CONFIG.replicas());
+        moved.set(2, new ReplicaInfo(2, "elsewhere", 7002, moved.get(2).publicKey()));
+        neighbours.onGreeting(
+                3, greetingOf(new ClusterConfig(CLUSTER, moved, CONFIG.clients(), parameters(64, 256, 2_000, 4_096))));
+        assertThat(neighbours.differences().get(3))
+                .containsExactly(
+                        "parameters.requestTimeoutMillis is 2000 there, 1000 here",
+                        "replica.2 is elsewhere:7002 there, 127.0.0.1:7002 here");
+        neighbours.onGreeting(3, Bytes.utf8("replica.2=\u001b[2J\nno line\nclients=x"));
+        assertThat(neighbours.differences().get(3)).containsExactly("replica.2 is ?[2J there, 127.0.0.1:7002 here");
+    }
+}

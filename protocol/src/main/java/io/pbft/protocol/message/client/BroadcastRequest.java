@@ -1,0 +1,17 @@
+package io.pbft.protocol.message.client;
+
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+
+/**
+ * A request that the client broadcasts to all replicas, so that the primary need not send it (TOCS'02, section 5.1.5).
+ * The primary orders it. A backup stores it and sends {@link io.pbft.protocol.message.BroadcastAck}, but does not wait for its
+ * execution.
+ */
+public record BroadcastRequest(Signed<Request> request) implements Message {
+    @Override
+    public MessageType type() {
+        return MessageType.SPREAD;
+    }
+}

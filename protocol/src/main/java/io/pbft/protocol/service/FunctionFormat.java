@@ -1,0 +1,26 @@
+package io.pbft.protocol.service;
+
+import io.pbft.crypto.Bytes;
+
+/** A format that consists of an encoding function and a decoding function. */
+record FunctionFormat<T>(String typeName, Format.Step<T, Bytes> encoder, Format.Step<Bytes, T> decoder)
+        implements Format<T> {
+    @Override
+    public Bytes encode(T value) {
+        return applyStep(encoder, value);
+    }
+
+    @Override
+    public T decode(Bytes bytes) {
+        return applyStep(decoder, bytes);
+    }
+
+    private <A, B> B applyStep(Format.Step<A, B> step, A from) {
+        try {
+            return step.apply(from);
+        } catch (Exception e) {
+            // Omit the cause's message, because it may come from a library whose version differs between replicas.
+            throw new IllegalArgumentException("this is no " + typeName, e);
+        }
+    }
+}

@@ -1,0 +1,278 @@
+package io.pbft.etcd.store;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.api.Kv.DeleteRangeRequest;
+import io.pbft.etcd.api.Kv.PutRequest;
+import io.pbft.etcd.api.Kv.RangeRequest;
+import io.pbft.etcd.api.Kv.RequestOp;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.CallCodec;
+import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyRange;
+import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.Requests;
+import io.pbft.etcd.codec.Result;
+import io.pbft.etcd.codec.ResultCodec;
+import io.pbft.protocol.wire.WireWriter;
+import io.pbft.replica.Operation;
+import io.pbft.replica.frontend.SessionClock;
+import io.pbft.replica.frontend.Upload;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The execution of one command. A call that fails with an etcd error has changed nothing. Not thread-safe. */
+final class CommandExecution {
+    /**
+     * A small command can write much more than its size, by deleting a range or copying a value. Replicas keep writes in
+     * memory until the next checkpoint, so such bytes count as a debt that each sequence number reduces. Above this
+     * debt, calls that change keys do not run, and the front end sends them again.
+     */
+    static final long WRITE_DEBT_MAX = 4 << 20;
+
+    private static final long DEBT_REPAID_PER_SEQ = 512 << 10;
+
+    private final Operation operation;
+    private final State state;
+    private final long quotaBytes;
+    private final StoreMetadata meta;
+    private final CommandBudget budget;
+    private final KeyIndex index;
+    private final History history;
+    private final PageReader pages;
+    private final Leases leases;
+    private boolean cleans;
+
+    /** @param units the work that the command may do regardless of its size */
+    CommandExecution(Operation operation, StateView view, StoreMetadata meta, long quotaBytes, int units) {
+        this.operation = operation;
+        this.budget = new CommandBudget(units, operation.payloadView().size());
+        this.state = new MeteredState(view, budget);
+        this.quotaBytes = quotaBytes;
+        this.meta = meta;
+        this.index = new KeyIndex(state, meta);
+        this.history = new History(state, meta, index);
+        this.pages = new PageReader(history, meta, budget);
+        this.leases = new Leases(state, meta, budget, history, index);
+    }
+
+    /** @param cleans whether the command is a heartbeat that may expire leases and do other background work */
+    Bytes run(Command command, boolean cleans) {
+        this.cleans = cleans;
+        long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.debtSeq));
+        meta.writeDebtBytes = Math.max(0, meta.writeDebtBytes - elapsed * DEBT_REPAID_PER_SEQ);
+        meta.debtSeq = operation.seq();
+        if (command instanceof Command.Batch batch) {
+            return run(batch.calls(), operation.payloadView().size());
+        }
+        if (command instanceof Command.UploadPart part) {
+            upload(part.frontEndId()).add(part.index(), part.content());
+            return run(List.of(new Call.Status()), 0);
+        }
+        Command.FinishUpload whole = (Command.FinishUpload) command;
+        Bytes uploaded = whole.prefix().concat(upload(whole.frontEndId()).assemble(whole.partCount()));
+        if (!Digest.of(uploaded).equals(whole.digest())) {
+            throw new IllegalArgumentException("the uploaded parts belong to a different request");
+        }
+        return run(List.of(CallCodec.decode(uploaded)), uploaded.size());
+    }
+
+    private Upload upload(long speaker) {
+        if (!clock().isRegistered(speaker, operation.client())) {
+            throw new IllegalStateException("this front end has not sent a recent heartbeat");
+        }
+        return new Upload(state, Keys.UPLOADS, speaker);
+    }
+
+    private SessionClock clock() {
+        return new SessionClock(state, Keys.FRONT_ENDS, meta.clock);
+    }
+
+    private Bytes run(List<Call> calls, int commandBytes) {
+        long debtBefore = meta.writeDebtBytes;
+        WireWriter out = new WireWriter();
+        for (Call call : calls) {
+            boolean postponed = meta.writeDebtBytes > WRITE_DEBT_MAX
+                    && (call instanceof Call.RevokeLease || (call instanceof Call.Txn && !call.isReadOnly()));
+            if (postponed || budget.isExhausted() || !budget.reserve(minResultBytes(call))) {
+                break;
+            }
+            Result result;
+            try {
+                result = run(call);
+            } catch (EtcdException e) {
+                result = new Result.Failed(e.error());
+            } catch (Postponed e) {
+                break;
+            }
+            ResultCodec.write(out, result);
+        }
+        meta.writeDebtBytes = Math.max(debtBefore, meta.writeDebtBytes - 2L * commandBytes);
+        index.flush();
+        return out.toBytes();
+    }
+
+    /** Returns the space that a call's result needs if all its pages are empty or omitted. */
+    private static int minResultBytes(Call call) {
+        if (call instanceof Call.Txn txn) {
+            return ResultCodec.RESULT_OVERHEAD_BYTES + ResultCodec.OP_RESULT_BYTES * Requests.countOps(txn.request());
+        }
+        if (call instanceof Call.Scan) {
+            return PageReader.OVERHEAD_BYTES;
+        }
+        return ResultCodec.RESULT_OVERHEAD_BYTES + (call instanceof Call.ReadValue ? EtcdLimits.VALUE_PART_BYTES : 0);
+    }
+
+    private Result run(Call call) {
+        if (call instanceof Call.Txn txn) {
+            return transact(txn);
+        } else if (call instanceof Call.Scan scan) {
+            return pages.scan(scan);
+        } else if (call instanceof Call.ReadValue value) {
+            return pages.value(value);
+        } else if (call instanceof Call.ReadChanges log) {
+            return pages.readChanges(log);
+        } else if (call instanceof Call.KeepAlive keepAlive) {
+            return leases.keepAlive(state, keepAlive.id());
+        } else if (call instanceof Call.TimeToLive timeToLive) {
+            return leases.timeToLive(timeToLive);
+        } else if (call instanceof Call.ListLeases list) {
+            return leases.list(list.from());
+        } else if (call instanceof Call.GrantLease grant) {
+            requireSpace(Leases.LEASE_BYTES);
+            return leases.grant(state, grant, operation.seed());
+        } else if (call instanceof Call.Heartbeat beat) {
+            return heartbeat(beat);
+        } else if (call instanceof Call.RevokeLease revoke) {
+            if (leases.hasDeletedKeys(revoke.id())) {
+                throw new Postponed();
+            }
+            budget.pay(leases.require(revoke.id()).keys());
+            leases.revoke(state, revoke.id());
+        } else if (call instanceof Call.Compact compact) {
+            new Compactor(state, meta, budget, history, index).compact(compact.revision());
+        }
+        return storeStatus(false);
+    }
+
+    private Result storeStatus(boolean backlog) {
+        return new Result.StoreStatus(meta.revision, meta.compactRevision, meta.usedBytes, backlog);
+    }
+
+    /** Deletes are exempt from the quota, because they are the only way to free space. */
+    private void requireSpace(long bytes) {
+        if (bytes > 0 && meta.usedBytes + bytes > quotaBytes) {
+            throw new EtcdException(EtcdError.NO_SPACE);
+        }
+    }
+
+    private Result transact(Call.Txn txn) {
+        TxnPlan plan = new TxnPlan(txn, history, leases, meta, budget);
+        requireSpace(plan.addedBytes());
+        long before = meta.revision;
+        RevisionWriter revision = new RevisionWriter(state, meta, leases, index);
+        List<Result.OpResult> steps = new ArrayList<>(plan.ops().size());
+        for (RequestOp op : plan.ops()) {
+            if (op instanceof RangeRequest range) {
+                steps.add(range(range, revision));
+            } else if (op instanceof PutRequest put) {
+                steps.add(put(put, revision));
+            } else if (op instanceof DeleteRangeRequest delete) {
+                steps.add(delete(delete, plan.keysToDelete(steps.size()), revision));
+            } else {
+                steps.add(new Result.OpResult(plan.succeeded(steps.size()) ? 1 : 0, null));
+            }
+        }
+        revision.commit();
+        return new Result.TxnResult(before, steps);
+    }
+
+    private Result.OpResult range(RangeRequest range, RevisionWriter revision) {
+        long view = range.revision() > 0 ? Position.after(range.revision()) : revision.position();
+        KeyRange keys = KeyRange.of(range.key(), range.rangeEnd());
+        return new Result.OpResult(
+                0, pages.firstPage(keys, view, Requests.keysToRead(range), Requests.needsValues(range)));
+    }
+
+    private Result.OpResult put(PutRequest put, RevisionWriter revision) {
+        Result.Page previous = put.prevKv()
+                ? pages.firstPage(KeyRange.of(put.key(), Bytes.EMPTY), revision.position(), Integer.MAX_VALUE, true)
+                : null;
+        Item head = history.head(put.key());
+        Bytes value = put.ignoreValue() && head != null ? history.value(head) : put.value();
+        revision.put(put.key(), head, value, put.ignoreLease() && head != null ? head.lease() : put.lease());
+        return new Result.OpResult(1, previous);
+    }
+
+    private Result.OpResult delete(DeleteRangeRequest delete, @Nullable Set<Bytes> keys, RevisionWriter revision) {
+        KeyRange range = KeyRange.of(delete.key(), delete.rangeEnd());
+        Result.Page previous =
+                delete.prevKv() ? pages.firstPage(range, revision.position(), Integer.MAX_VALUE, true) : null;
+        if (keys == null) {
+            int count = history.count(range);
+            if (count > 0) {
+                meta.largeDelete.add(range, count, revision);
+            }
+            return new Result.OpResult(count, previous);
+        }
+        int deleted = 0;
+        for (Bytes key : keys) {
+            Item head = history.liveHead(key);
+            if (head != null) {
+                revision.delete(head);
+                deleted++;
+            }
+        }
+        return new Result.OpResult(deleted, previous);
+    }
+
+    private Result heartbeat(Call.Heartbeat beat) {
+        SessionClock clock = clock();
+        if (meta.clock.frontEndCount() == SessionClock.FRONT_ENDS_MAX
+                && !clock.isRegistered(beat.frontEndId(), operation.client())) {
+            // Leases do not belong to speakers, so an evicted front end loses nothing but an upload in progress.
+            clock.frontEnds().stream()
+                    .max(Comparator.comparingLong(SessionClock.FrontEndIdleTime::idleMillis))
+                    .ifPresent(idle -> evict(idle.frontEndId()));
+        }
+        clock.heartbeat(beat.frontEndId(), beat.clockMillis(), operation.client(), operation.timeMillis());
+        if (!cleans) {
+            return storeStatus(false);
+        }
+        if (meta.clock.millis() >= meta.expiryMillis) {
+            meta.expiryMillis = Math.min(evictIdle(clock), leases.expire(state));
+        }
+        meta.largeDelete.writeDeletes(history, new RevisionWriter(state, meta, leases, index), meta, budget);
+        boolean building = index.build(budget);
+        boolean cleaning =
+                meta.largeDelete.isPending() || new Compactor(state, meta, budget, history, index).removeHistory();
+        return storeStatus(building || cleaning || meta.clock.millis() >= meta.expiryMillis);
+    }
+
+    /** Evicts the front ends that have stopped, and returns the clock at which the next one may be due. */
+    private long evictIdle(SessionClock clock) {
+        long idleMax = 0;
+        for (SessionClock.FrontEndIdleTime idle : clock.frontEnds()) {
+            if (idle.idleMillis() >= SessionClock.EVICTION_MILLIS && !budget.isExhausted()) {
+                evict(idle.frontEndId());
+            } else {
+                idleMax = Math.max(idleMax, idle.idleMillis());
+            }
+        }
+        return meta.clock.millis() + SessionClock.EVICTION_MILLIS - idleMax;
+    }
+
+    private void evict(long speaker) {
+        clock().evict(speaker);
+        new Upload(state, Keys.UPLOADS, speaker).discard();
+    }
+}

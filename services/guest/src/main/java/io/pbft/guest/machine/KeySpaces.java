@@ -1,0 +1,86 @@
+package io.pbft.guest.machine;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.StateView;
+import io.pbft.crypto.Bytes;
+import io.pbft.guest.wire.FieldCodec;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.wire.WireReader;
+import java.util.List;
+
+/** Allocates the spaces of {@link Keys}, and deletes discarded ones in portions that do not delay other operations. */
+final class KeySpaces {
+    private static final int SCAN_ENTRIES = 64;
+    private static final int COLLECT_ENTRIES = 1_024;
+    private static final int COLLECT_BYTES = 4 << 20;
+
+    private KeySpaces() {}
+
+    static long allocate(State state) {
+        long space = state.get(Keys.NEXT_SPACE).map(value -> value.getLong(0)).orElse(0L);
+        state.put(Keys.NEXT_SPACE, FieldCodec.encode(out -> out.i64(space + 1)));
+        return space;
+    }
+
+    static void discard(State state, long space) {
+        Queue queue = Queue.of(state);
+        state.put(Keys.garbage(queue.end), Keys.space(space));
+        queue.end++;
+        queue.save(state);
+    }
+
+    /** Deletes some entries of discarded spaces, and returns whether more may remain. */
+    static boolean collect(State state) {
+        Queue queue = Queue.of(state);
+        long bytes = 0;
+        for (int entries = 0;
+                queue.first < queue.end && entries < COLLECT_ENTRIES && bytes < COLLECT_BYTES;
+                entries += SCAN_ENTRIES) {
+            Bytes space = state.get(Keys.garbage(queue.first)).orElseThrow();
+            List<StateView.Entry> found = state.scan(space, queue.cursor, SCAN_ENTRIES);
+            for (StateView.Entry entry : found) {
+                state.delete(entry.key());
+                bytes += entry.value().size();
+                queue.cursor = entry.key().concat(Bytes.wrap(new byte[1]));
+            }
+            if (found.size() < SCAN_ENTRIES) {
+                state.delete(Keys.garbage(queue.first++));
+                queue.cursor = Bytes.EMPTY;
+            }
+        }
+        queue.save(state);
+        return queue.first < queue.end;
+    }
+
+    /**
+     * The discarded spaces. A scan reads deleted entries again until their checkpoint is on disk, so the collection
+     * continues at a cursor and never searches from the start.
+     */
+    private static final class Queue {
+        long first;
+        long end;
+        Bytes cursor = Bytes.EMPTY;
+
+        static Queue of(State state) {
+            Queue queue = new Queue();
+            state.get(Keys.GARBAGE).map(WireReader::ofViews).ifPresent(in -> {
+                queue.first = in.i64("first");
+                queue.end = in.i64("end");
+                queue.cursor = in.bytes("cursor", Limits.KEY_BYTES_MAX);
+            });
+            return queue;
+        }
+
+        void save(State state) {
+            if (first == end) {
+                state.delete(Keys.GARBAGE);
+                return;
+            }
+            state.put(Keys.GARBAGE, FieldCodec.encode(out -> {
+                out.i64(first);
+                out.i64(end);
+                out.bytes(cursor);
+            }));
+        }
+    }
+}

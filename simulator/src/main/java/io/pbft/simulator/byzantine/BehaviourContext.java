@@ -1,0 +1,53 @@
+package io.pbft.simulator.byzantine;
+
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+
+/** The actions and replica state that are available to a {@link Behaviour}. Messages continue along the chain. */
+interface BehaviourContext {
+    /** Forwards a message unchanged. */
+    void forward(NodeId to, Message message);
+
+    /** Forwards a message unchanged after a delay. */
+    void delay(NodeId to, Message message, long micros);
+
+    /** Sends a message that a correct replica would not send. The trace attributes it to this behaviour. */
+    void sendForged(NodeId to, Message message);
+
+    /** Drops a message that a correct replica would send. */
+    void withhold(NodeId to, Message message);
+
+    /**
+     * Decides whether to misbehave. The decision is keyed, so it can be removed from a run individually.
+     *
+     * @param about identifies the decision; the same value and receiver always give the same result
+     */
+    boolean shouldMisbehave(double probability, NodeId to, long about);
+
+    /** Returns 64 random bits determined by {@code about} and {@code which}. */
+    long randomBits(long about, long which);
+
+    /** Signs with the replica's own key. The statement must name the replica as its signer. */
+    <S extends Statement> Signed<S> sign(S statement);
+
+    /** Signs with the replica's own key, but for a different cluster ID. */
+    <S extends Statement> Signed<S> signForOtherCluster(S statement);
+
+    /** Signs a client's request with a leaked former key of that client, or with an unregistered key. */
+    Forgery forge(Request request, long chance);
+
+    int self();
+
+    int replicas();
+
+    /** Returns the highest view in any message that the replica has sent. */
+    long view();
+
+    long nowMicros();
+
+    /** Crashes the replica. */
+    void crash();
+}

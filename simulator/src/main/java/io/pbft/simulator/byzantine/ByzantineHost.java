@@ -1,0 +1,48 @@
+package io.pbft.simulator.byzantine;
+
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Request;
+import java.util.Optional;
+
+/**
+ * The environment of a Byzantine replica, which is either the simulator or a real process. It gives a
+ * {@link ByzantineReplica} only its own key, a clock, randomness and a way to send messages. Not thread-safe.
+ */
+interface ByzantineHost {
+    int self();
+
+    int replicas();
+
+    /** Returns a sealer for the replica's own key. */
+    Sealer sealer();
+
+    /** See {@link BehaviourContext#forge}. */
+    Forgery forge(Request request, long chance);
+
+    /** Returns the microseconds since the simulation or the process started. */
+    long nowMicros();
+
+    /** Sends {@code message} after a delay of {@code delayMicros}. */
+    void send(NodeId to, Message message, long delayMicros);
+
+    /** Decides whether the behaviour at {@code stage} misbehaves. Equal arguments give equal results. */
+    boolean shouldMisbehave(double probability, int stage, NodeId to, long about);
+
+    /** Returns 64 random bits for the behaviour at {@code stage}. */
+    long randomBits(int stage, long about, long which);
+
+    /** Returns the state shared with colluding replicas. */
+    CollusionState collusionState();
+
+    /** Records a call of {@link BehaviourContext#sendForged}. {@code honest} is the correct message that was replaced, if any. */
+    void onForged(NodeId to, Message message, String behaviour, Optional<Message> honest);
+
+    void onWithheld(NodeId to, Message message, String behaviour);
+
+    void onDelayed(NodeId to, Message message, long micros, String behaviour);
+
+    /** Crashes the replica. */
+    void crash();
+}

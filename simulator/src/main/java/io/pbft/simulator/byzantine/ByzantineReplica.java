@@ -1,0 +1,201 @@
+package io.pbft.simulator.byzantine;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Status;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.Outbox;
+import io.pbft.simulator.BehaviourSpec;
+import io.pbft.simulator.node.ReplicaNode;
+import io.pbft.simulator.node.World;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Passes all traffic of a Byzantine replica through its chain of {@link Behaviour}s. Each behaviour applies only during
+ * its configured interval. Not thread-safe.
+ */
+public final class ByzantineReplica implements Outbox {
+    private static final Digest OTHER_CLUSTER_ID = Digest.of(Bytes.utf8("another cluster"));
+
+    private record Stage(BehaviourSpec spec, Behaviour behaviour) {}
+
+    private final ByzantineHost host;
+    private final List<Stage> stages = new ArrayList<>();
+    private long view;
+
+    ByzantineReplica(ByzantineHost host, List<BehaviourSpec> specs) {
+        this.host = host;
+        for (BehaviourSpec spec : specs) {
+            Behaviours.create(spec, host).ifPresent(b -> stages.add(new Stage(spec, b)));
+        }
+    }
+
+    /** Installs the behaviours in {@code specs} between a simulated replica and the network. */
+    public static void install(World world, ReplicaNode node, List<BehaviourSpec> specs, CollusionState conspiracy) {
+        ByzantineReplica liar = new ByzantineReplica(new SimulatedHost(world, node, conspiracy), specs);
+        node.makeByzantine(liar, liar::shouldDeliver, liar::tick);
+    }
+
+    @Override
+    public void send(NodeId to, Message message) {
+        trackView(message);
+        sendFromStage(0, to, message, 0);
+    }
+
+    @Override
+    public void broadcast(Message message) {
+        trackView(message);
+        for (int i = 0; i < host.replicas(); i++) {
+            if (i != host.self()) {
+                sendFromStage(0, NodeId.replica(i), message, 0);
+            }
+        }
+    }
+
+    private void trackView(Message message) {
+        if (message instanceof Status status) {
+            view = Math.max(view, status.view());
+        } else if (message instanceof Signed<?> signed) {
+            if (signed.statement() instanceof Vote vote) {
+                view = Math.max(view, vote.view());
+            } else if (signed.statement() instanceof ViewChange change) {
+                view = Math.max(view, change.view());
+            } else if (signed.statement() instanceof NewView newView) {
+                view = Math.max(view, newView.view());
+            }
+        }
+    }
+
+    private void sendFromStage(int from, NodeId to, Message message, long delayMicros) {
+        for (int i = from; i < stages.size(); i++) {
+            Stage stage = stages.get(i);
+            if (stage.spec.isActive(host.nowMicros())) {
+                stage.behaviour.onSend(to, message, new StageContext(i, delayMicros, Optional.of(message)));
+                return;
+            }
+        }
+        host.send(to, message, delayMicros);
+    }
+
+    /** Returns whether to deliver an incoming message to the core. */
+    boolean shouldDeliver(NodeId from, Message message) {
+        for (int i = 0; i < stages.size(); i++) {
+            Stage stage = stages.get(i);
+            if (stage.spec.isActive(host.nowMicros())
+                    && !stage.behaviour.shouldDeliver(from, message, new StageContext(i, 0, Optional.empty()))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Runs on each tick of the replica's clock, before the core. */
+    void tick() {
+        for (int i = 0; i < stages.size(); i++) {
+            Stage stage = stages.get(i);
+            if (stage.spec.isActive(host.nowMicros())) {
+                stage.behaviour.tick(new StageContext(i, 0, Optional.empty()));
+            }
+        }
+    }
+
+    /** The remainder of the chain after one behaviour. */
+    private final class StageContext implements BehaviourContext {
+        private final int stage;
+        private final long delayMicros;
+
+        /** The message that the behaviour is handling, or empty if it acts on a tick or an incoming message. */
+        private final Optional<Message> original;
+
+        StageContext(int stage, long delayMicros, Optional<Message> original) {
+            this.stage = stage;
+            this.original = original;
+            this.delayMicros = delayMicros;
+        }
+
+        @Override
+        public void forward(NodeId to, Message message) {
+            sendFromStage(stage + 1, to, message, delayMicros);
+        }
+
+        @Override
+        public void delay(NodeId to, Message message, long micros) {
+            host.onDelayed(to, message, micros, behaviourName());
+            sendFromStage(stage + 1, to, message, delayMicros + micros);
+        }
+
+        @Override
+        public void sendForged(NodeId to, Message message) {
+            host.onForged(to, message, behaviourName(), original);
+            sendFromStage(stage + 1, to, message, delayMicros);
+        }
+
+        @Override
+        public void withhold(NodeId to, Message message) {
+            host.onWithheld(to, message, behaviourName());
+        }
+
+        @Override
+        public boolean shouldMisbehave(double probability, NodeId to, long about) {
+            return host.shouldMisbehave(probability, stage, to, about);
+        }
+
+        @Override
+        public long randomBits(long about, long which) {
+            return host.randomBits(stage, about, which);
+        }
+
+        @Override
+        public <S extends Statement> Signed<S> sign(S statement) {
+            return host.sealer().seal(statement).message();
+        }
+
+        @Override
+        public <S extends Statement> Signed<S> signForOtherCluster(S statement) {
+            return host.sealer().inCluster(OTHER_CLUSTER_ID).seal(statement).message();
+        }
+
+        @Override
+        public Forgery forge(Request request, long chance) {
+            return host.forge(request, chance);
+        }
+
+        @Override
+        public int self() {
+            return host.self();
+        }
+
+        @Override
+        public int replicas() {
+            return host.replicas();
+        }
+
+        @Override
+        public long view() {
+            return view;
+        }
+
+        @Override
+        public long nowMicros() {
+            return host.nowMicros();
+        }
+
+        @Override
+        public void crash() {
+            host.crash();
+        }
+
+        private String behaviourName() {
+            return stages.get(stage).spec.name();
+        }
+    }
+}

@@ -1,0 +1,192 @@
+package io.pbft.simulator.byzantine;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.Signer;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.Outbox;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Core;
+import io.pbft.replica.core.Effects;
+import io.pbft.replica.core.Input;
+import io.pbft.replica.core.WrappedCore;
+import io.pbft.replica.server.Corruption;
+import io.pbft.simulator.BehaviourSpec;
+import io.pbft.simulator.world.DecisionKind;
+import io.pbft.simulator.world.FaultPlan;
+import io.pbft.simulator.world.Keyed;
+import io.pbft.simulator.world.Mix;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs the simulator's Byzantine behaviours in a real process, between a correct core and a real network. Time is
+ * measured from the start of the process. Randomness depends only on the seed and the messages.
+ *
+ * <p>A server calls its outbox from both the core thread and the thread that signs replies. Behaviours are not
+ * thread-safe, so all traffic passes through one lock, which the code below this class never acquires.
+ */
+public final class LiveByzantineReplica implements Corruption {
+    private final List<BehaviourSpec> specs;
+    private final long seed;
+    private final Runnable crashAction;
+
+    /**
+     * Creates a Byzantine wrapper with the given behaviours.
+     *
+     * @param crashAction terminates the process immediately, like a crash
+     * @throws IllegalArgumentException if {@code specs} contains {@code twin}, which requires two processes
+     */
+    public LiveByzantineReplica(List<BehaviourSpec> specs, long seed, Runnable crashAction) {
+        for (BehaviourSpec spec : specs) {
+            if (spec.name().equals("twin")) {
+                throw new IllegalArgumentException("twin is two replicas with one key: copy the replica's directory and"
+                        + " start it a second time instead");
+            }
+        }
+        this.specs = List.copyOf(specs);
+        this.seed = seed;
+        this.crashAction = crashAction;
+    }
+
+    @Override
+    public Parts corrupt(Config config, Sealer sealer, Parts honest) {
+        ByzantineReplica liar =
+                new ByzantineReplica(new LiveHost(config, sealer, honest.outbox(), seed, crashAction), specs);
+        Object lock = new Object();
+        return new Parts(new FilteringCore(honest.core(), liar, lock), new ByzantineOutbox(liar, lock));
+    }
+
+    private record ByzantineOutbox(ByzantineReplica byzantine, Object lock) implements Outbox {
+        @Override
+        public void send(NodeId to, Message message) {
+            synchronized (lock) {
+                byzantine.send(to, message);
+            }
+        }
+
+        @Override
+        public void broadcast(Message message) {
+            synchronized (lock) {
+                byzantine.broadcast(message);
+            }
+        }
+    }
+
+    private record FilteringCore(Core delegate, ByzantineReplica byzantine, Object lock) implements WrappedCore {
+        @Override
+        public void step(Input input, Effects out) {
+            synchronized (lock) {
+                if (input instanceof Input.Tick) {
+                    byzantine.tick();
+                } else if (input instanceof Input.Received received
+                        && !byzantine.shouldDeliver(
+                                received.message().from(), received.message().message())) {
+                    return;
+                }
+            }
+            delegate.step(input, out);
+        }
+    }
+
+    /** The host for a real process. */
+    private static final class LiveHost implements ByzantineHost {
+        private final Config config;
+        private final Sealer sealer;
+        private final Outbox realOutbox;
+        private final Keyed keyedRandom;
+        private final Runnable crashAction;
+        private final CollusionState collusionState;
+        private final long startedNanos = System.nanoTime();
+
+        LiveHost(Config config, Sealer sealer, Outbox realOutbox, long seed, Runnable crashAction) {
+            this.config = config;
+            this.sealer = sealer;
+            this.realOutbox = realOutbox;
+            this.crashAction = crashAction;
+            // Faults are not recorded, because the list would grow without bound in a long-running process.
+            this.keyedRandom = new Keyed(seed, new FaultPlan());
+            Quorum quorum = config.quorum();
+            this.collusionState =
+                    new CollusionState(quorum, about -> keyedRandom.randomBits(DecisionKind.TRUST, about, 0));
+        }
+
+        @Override
+        public int self() {
+            return config.self();
+        }
+
+        @Override
+        public int replicas() {
+            return config.quorum().replicas();
+        }
+
+        @Override
+        public Sealer sealer() {
+            return sealer;
+        }
+
+        @Override
+        public Forgery forge(Request request, long chance) {
+            Signer signer = new Ed25519()
+                    .signer(Digest.of(Bytes.utf8("a liar's key " + chance)).toBytes());
+            return new Forgery(
+                    signer.publicKey(),
+                    sealer.of(request.signer(), signer).seal(request).message());
+        }
+
+        @Override
+        public long nowMicros() {
+            return TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - startedNanos);
+        }
+
+        @Override
+        public void send(NodeId to, Message message, long delayMicros) {
+            if (delayMicros == 0) {
+                realOutbox.send(to, message);
+            } else {
+                CompletableFuture.delayedExecutor(delayMicros, TimeUnit.MICROSECONDS)
+                        .execute(() -> realOutbox.send(to, message));
+            }
+        }
+
+        @Override
+        public boolean shouldMisbehave(double probability, int stage, NodeId to, long about) {
+            long key = Mix.mix(config.self(), stage, Mix.mix(to.isReplica() ? 1 : 2, to.index()));
+            return keyedRandom.randomFraction(DecisionKind.LIE, key, about) < probability;
+        }
+
+        @Override
+        public long randomBits(int stage, long about, long which) {
+            return keyedRandom.randomBits(DecisionKind.MUTATE, Mix.mix(config.self(), stage, about), which);
+        }
+
+        @Override
+        public CollusionState collusionState() {
+            return collusionState;
+        }
+
+        @Override
+        public void onForged(NodeId to, Message message, String behaviour, Optional<Message> honestly) {
+            // A real process has no trace. Its peers record evidence of the misbehaviour.
+        }
+
+        @Override
+        public void onWithheld(NodeId to, Message message, String behaviour) {}
+
+        @Override
+        public void onDelayed(NodeId to, Message message, long micros, String behaviour) {}
+
+        @Override
+        public void crash() {
+            crashAction.run();
+        }
+    }
+}

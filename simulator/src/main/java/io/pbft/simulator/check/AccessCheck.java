@@ -1,0 +1,371 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.crypto.SignatureScheme;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.Registration;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.GenesisRegistry;
+import io.pbft.replica.core.Promise;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+
+/**
+ * Checks access control with an independent model of the client registry. It derives the registry at each sequence
+ * number from the initial members and the administrative changes in the log. It then compares the operations, replies
+ * and served keys of correct replicas with that registry. Not thread-safe.
+ */
+final class AccessCheck {
+    private final Findings findings;
+    private final GenesisRegistry genesis;
+    private final Digest clusterId;
+    private final SignatureScheme scheme;
+    private final EraBoundaryCheck boundaries;
+
+    /** The keys of all past and present replicas, which no client or administrator may use. */
+    private final Set<PublicKey> replicaKeys = new HashSet<>();
+
+    /** Used only for lookups, so the iteration order cannot affect a run. */
+    private final Map<Digest, Batch> batches = new HashMap<>();
+
+    /** The administrative operations by digest. Used only for lookups. */
+    private final Map<Digest, Bytes> adminOperations = new HashMap<>();
+
+    /** The registry after each sequence number at which it changes. */
+    private final TreeMap<Long, TreeMap<Integer, Registration>> registryBySeq = new TreeMap<>();
+
+    private long configNumber = 1;
+
+    /** The last executed sequence number, and whether its administrative replies have been processed. */
+    private long lastSeq;
+
+    private boolean repliesChecked = true;
+
+    /** Administrative operations take effect after this sequence number. */
+    private long activationSeq;
+
+    private final int window;
+
+    /**
+     * Creates the checker.
+     *
+     * @param scheme verifies the signatures of administrators
+     * @param window the log window of the first era
+     */
+    AccessCheck(
+            Findings findings,
+            GenesisRegistry genesis,
+            Digest clusterId,
+            SignatureScheme scheme,
+            EraBoundaryCheck boundaries,
+            int window) {
+        this.window = window;
+        this.activationSeq = genesis.activeAfterSeq();
+        this.boundaries = boundaries;
+        this.findings = findings;
+        this.genesis = genesis;
+        this.clusterId = clusterId;
+        this.scheme = scheme;
+        TreeMap<Integer, Registration> first = new TreeMap<>();
+        genesis.registrations().forEach(one -> first.put(one.id(), one));
+        registryBySeq.put(0L, first);
+        replicaKeys.addAll(genesis.replicaKeys());
+    }
+
+    private TreeMap<Integer, Registration> registryAfter(long seq) {
+        return registryBySeq.floorEntry(seq).getValue();
+    }
+
+    private Optional<Registration> activeRegistration(int client, long seq) {
+        return Optional.ofNullable(registryAfter(seq).get(client)).filter(Registration::active);
+    }
+
+    /** Checks an effect that a correct replica's core emitted. */
+    public void onEffect(int replica, Effect effect) {
+        if (genesis.requiredApprovals() == 0) {
+            return;
+        }
+        if (effect instanceof Effect.JournalAndSend bind) {
+            if (bind.promise() instanceof Promise.SendPrePrepare propose) {
+                onProposed(propose.prePrepare().digest(), propose.batch());
+            } else if (bind.promise() instanceof Promise.SendPrepare agree) {
+                onProposed(agree.prepare().digest(), agree.proposal().batch());
+            }
+        } else if (effect instanceof Effect.Execute execute) {
+            onExecuted(replica, execute);
+        } else if (effect instanceof Effect.SendReplies reply) {
+            onAdminReply(replica, reply);
+        } else if (effect instanceof Effect.RunQuery query) {
+            Optional<Registration> client = activeRegistration(query.client(), query.seq());
+            require(
+                    client.filter(one -> one.rights().equals(query.permissions()))
+                            .isPresent(),
+                    () -> "replica " + replica + " lets client " + query.client() + " read after " + query.seq()
+                            + " with " + query.permissions() + ", and it is " + client);
+        }
+    }
+
+    private void onExecuted(int replica, Effect.Execute execute) {
+        if (execute.seq() == lastSeq + 1) {
+            lastSeq = execute.seq();
+            repliesChecked = false;
+        }
+        Batch batch = batches.get(execute.seed());
+        if (execute.seq() != lastSeq || batch == null) {
+            return;
+        }
+        for (Effect.OperationCall call : execute.calls()) {
+            Optional<Registration> client = activeRegistration(call.client(), lastSeq - 1);
+            require(
+                    client.filter(one -> one.rights().equals(call.permissions())
+                                    && checkAuthorized(lastSeq, batch, call, one.key()))
+                            .isPresent(),
+                    () -> "replica " + replica + " executes at " + execute.seq() + " for client " + call.client()
+                            + " with " + call.permissions() + ": "
+                            + call.operation().toUtf8()
+                            + ", which is not signed with the key of " + client);
+            if (call.client() >= Administrators.FIRST_ID) {
+                boolean isAgreed = AdminOperation.decode(call.operation())
+                                instanceof AdminOperation.ActivateService serve
+                        && isApproved(serve.change().approvals())
+                        && serve.change().isSigned(clusterId, scheme)
+                        && execute.timeMillis() <= serve.change().change().validUntilMillis();
+                require(
+                        isAgreed,
+                        () -> "replica " + replica + " gives the application at " + execute.seq()
+                                + " what too few administrators have signed in time: " + call);
+            }
+        }
+    }
+
+    private boolean checkAuthorized(long seq, Batch batch, Effect.OperationCall call, PublicKey key) {
+        if (seq <= activationSeq || batch.keys().isEmpty()) {
+            // Batches from version 1 carry no keys. Their requests are verified with the initial keys elsewhere.
+            return seq <= activationSeq && batch.keys().isEmpty();
+        }
+        for (int i = 0; i < batch.requests().size(); i++) {
+            Request request = batch.requests().get(i).statement();
+            if (request.client() == call.client()
+                    && batch.keys().get(i).equals(key)
+                    && request.operations().contains(call.operation())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** The first replica to execute a sequence number emits all its replies together, in execution order. */
+    private void onAdminReply(int replica, Effect.SendReplies reply) {
+        if (repliesChecked || reply.replies().stream().noneMatch(answer -> answer.seq() == lastSeq)) {
+            return;
+        }
+        repliesChecked = true;
+        for (Effect.UnsignedReply answer : reply.replies()) {
+            if (answer.client() >= Administrators.FIRST_ID
+                    && answer.seq() == lastSeq
+                    && answer.outcome() == Outcome.EXECUTED
+                    && !answer.result().isEmpty()) {
+                findOperation(answer.operation()).ifPresent(operation -> checkResult(replica, operation, answer));
+            }
+        }
+    }
+
+    private void onProposed(Digest digest, Batch batch) {
+        if (batches.put(digest, batch) != null) {
+            return;
+        }
+        for (Signed<Request> request : batch.requests()) {
+            if (request.statement().client() >= Administrators.FIRST_ID) {
+                request.statement().operations().forEach(one -> adminOperations.put(Digest.of(one), one));
+            }
+        }
+    }
+
+    /** Finds an administrative operation by digest among all proposed batches. */
+    private Optional<AdminOperation> findOperation(Digest digest) {
+        return Optional.ofNullable(adminOperations.get(digest)).map(AdminOperation::decode);
+    }
+
+    private void checkResult(int replica, AdminOperation operation, Effect.UnsignedReply answer) {
+        AdminResult told = AdminResult.decode(answer.result());
+        if (operation instanceof AdminOperation.ActivateRegistry || lastSeq <= activationSeq) {
+            checkActivation(replica, operation, told);
+            return;
+        }
+        if (operation instanceof AdminOperation.ChangeRegistration make
+                && told instanceof AdminResult.ChangeResult made) {
+            boolean allowed = isAllowed(make.change(), answer.timeMillis());
+            if (allowed) {
+                applyRegistration(make.change().change().registration());
+            }
+            require(
+                    allowed == (made.verdict() == AdminResult.Verdict.DONE) && made.number() == configNumber,
+                    () -> "replica " + replica + " answers " + made + " at " + lastSeq + " to " + make + ", which is "
+                            + (allowed ? "" : "not ") + "allowed, and the configuration has the number "
+                            + configNumber);
+        } else if (operation instanceof AdminOperation.AdoptPlan adopt
+                && told instanceof AdminResult.ChangeResult made) {
+            boolean isAuthorized = RecoveryAgents.isAgent(answer.client())
+                    ? checkRenewal(adopt.plan(), answer, made)
+                    : isApproved(adopt.plan().approvals());
+            checkPlan(replica, adopt.plan(), isAuthorized, made, boundaries::onPlanAdopted);
+        } else if (operation instanceof AdminOperation.AwaitLearners await
+                && told instanceof AdminResult.ChangeResult made) {
+            checkPlan(
+                    replica, await.plan(), isApproved(await.plan().approvals()), made, boundaries::onAwaitingLearners);
+        } else if (operation instanceof AdminOperation.LearnerReady && told instanceof AdminResult.ChangeResult made) {
+            boolean isToJoin = Learners.isLearner(answer.client())
+                    && boundaries.onLearnerReady(lastSeq, Learners.replicaId(answer.client()));
+            require(
+                    isToJoin == (made.verdict() == AdminResult.Verdict.DONE),
+                    () -> "replica " + replica + " answers " + made + " at " + lastSeq + " to client " + answer.client()
+                            + ", which is " + (isToJoin ? "" : "not ") + "to join and says that it has the state");
+        } else if (operation instanceof AdminOperation.ListRegistrations asked
+                && told instanceof AdminResult.RegistrationPage page) {
+            List<Registration> expected = new ArrayList<>(
+                    registryAfter(lastSeq).tailMap(asked.fromId(), true).values());
+            int shown = Math.min(page.registrations().size(), expected.size());
+            require(
+                    page.configuration() == configNumber
+                            && page.registrations().equals(expected.subList(0, shown))
+                            && page.hasMore() == (shown < expected.size())
+                            && (shown > 0 || expected.isEmpty()),
+                    () -> "replica " + replica + " says at " + lastSeq + " that these are registered: " + page
+                            + "; the order gives number " + configNumber + " and " + registryAfter(lastSeq));
+        }
+    }
+
+    /** Reports an accepted renewal that breaks a rule. Returns whether the preceding era has a plan to renew. */
+    private boolean checkRenewal(Plan.Approved approved, Effect.UnsignedReply answer, AdminResult.ChangeResult made) {
+        int owner = RecoveryAgents.replicaId(answer.client());
+        Set<PublicKey> used = new HashSet<>(replicaKeys);
+        registryBySeq.values().forEach(registry -> registry.values().forEach(one -> used.add(one.key())));
+        Optional<Plan> before = boundaries.plan(approved.plan().era() - 1, lastSeq);
+        if (made.verdict() == AdminResult.Verdict.DONE) {
+            before.flatMap(plan -> RenewalCheck.violation(plan, approved, owner, answer.timeMillis(), used))
+                    .ifPresent(why -> findings.report(
+                            Check.ACCESS, "the renewal of replica " + owner + " at " + lastSeq + " " + why));
+        }
+        return before.isPresent();
+    }
+
+    private void checkPlan(
+            int replica,
+            Plan.Approved approved,
+            boolean isAuthorized,
+            AdminResult.ChangeResult made,
+            BiConsumer<Long, Plan> accepted) {
+        if (made.verdict() == AdminResult.Verdict.DONE) {
+            require(
+                    isAuthorized && approved.isSigned(clusterId, scheme),
+                    () -> "replica " + replica + " takes at " + lastSeq + " what too few have signed: " + approved);
+            configNumber++;
+            approved.plan().replicas().forEach(one -> replicaKeys.add(one.publicKey()));
+            accepted.accept(lastSeq, approved.plan());
+        }
+        require(
+                made.number() == configNumber,
+                () -> "replica " + replica + " answers " + made + " at " + lastSeq + " to a plan, and the configuration"
+                        + " has the number " + configNumber);
+    }
+
+    /** Before activation, administrators can only request the activation, and it happens only once. */
+    private void checkActivation(int replica, AdminOperation operation, AdminResult told) {
+        boolean asksForIt = operation instanceof AdminOperation.ActivateRegistry;
+        if (asksForIt && activationSeq == GenesisRegistry.NOT_ACTIVATED) {
+            activationSeq = lastSeq + window;
+        }
+        AdminResult expected = asksForIt
+                ? new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activationSeq)
+                : new AdminResult.ChangeResult(AdminResult.Verdict.NOT_POSSIBLE, configNumber);
+        require(
+                told.equals(expected),
+                () -> "replica " + replica + " answers " + told + " at " + lastSeq + " to " + operation + ", expected "
+                        + expected);
+    }
+
+    private boolean isApproved(List<Change.Approval> approvals) {
+        Set<PublicKey> signed = new HashSet<>();
+        approvals.forEach(approval -> signed.add(approval.signerKey()));
+        return registryAfter(lastSeq).values().stream()
+                        .filter(one -> one.isAdministrator() && signed.contains(one.key()))
+                        .count()
+                >= genesis.requiredApprovals();
+    }
+
+    private boolean isAllowed(Change.Approved approved, long timeMillis) {
+        Registration next = approved.change().registration();
+        Registration before = registryAfter(lastSeq).get(next.id());
+        boolean isFree = !replicaKeys.contains(next.key())
+                && registryAfter(lastSeq).values().stream()
+                        .noneMatch(one -> one.key().equals(next.key()));
+        boolean fits = before == null
+                ? next.configuration() == 0 && next.active() && isFree && next.id() == clientCount()
+                : before.active()
+                        && next.configuration() == before.configuration()
+                        && (next.key().equals(before.key()) || (isFree && next.active()))
+                        && (next.active() || !next.isAdministrator());
+        return fits
+                && isApproved(approved.approvals())
+                && approved.isSigned(clusterId, scheme)
+                && timeMillis <= approved.change().validUntilMillis();
+    }
+
+    private long clientCount() {
+        return registryAfter(lastSeq).values().stream()
+                .filter(one -> !one.isAdministrator())
+                .count();
+    }
+
+    private void applyRegistration(Registration next) {
+        configNumber++;
+        TreeMap<Integer, Registration> changed = new TreeMap<>(registryAfter(lastSeq));
+        changed.put(
+                next.id(),
+                new Registration(next.id(), next.key(), next.name(), next.rights(), next.active(), configNumber));
+        registryBySeq.put(lastSeq, changed);
+    }
+
+    /** Checks the keys that a correct replica in {@code era} accepts after it has executed {@code seq}. */
+    void checkAcceptedKeys(int replica, long era, long seq, Map<Integer, PublicKey> keys) {
+        Map<Integer, PublicKey> expected = new TreeMap<>();
+        registryAfter(seq).values().stream()
+                .filter(Registration::active)
+                .forEach(one -> expected.put(one.id(), one.key()));
+        boundaries.learners(era, seq).forEach(one -> expected.put(Learners.clientId(one.id()), one.publicKey()));
+        boundaries
+                .plan(era, seq)
+                .ifPresent(plan -> plan.recovery()
+                        .agents()
+                        .forEach(agent -> expected.put(RecoveryAgents.clientId(agent.replica()), agent.key())));
+        require(
+                keys.equals(expected),
+                () -> "replica " + replica + " serves " + keys + " after " + seq + ", and the order gives " + expected);
+    }
+
+    private void require(boolean holds, Supplier<String> otherwise) {
+        if (!holds) {
+            findings.report(Check.ACCESS, otherwise.get());
+        }
+    }
+}

@@ -1,0 +1,335 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.CommitCertificate;
+import io.pbft.protocol.message.Decision;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.StableProof;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.Request;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/**
+ * Verifies every certificate that a correct replica journals or sends. The rules come directly from the paper (OSDI'99,
+ * sections 4.2 to 4.4) and share no code with the replica. In particular, this class counts quorums and computes the
+ * set O itself. Not thread-safe.
+ */
+final class CertificateCheck {
+    private final Findings findings;
+    private final List<Integer> members;
+
+    /** The initial checkpoint, which needs no proof. */
+    private final long base;
+
+    private final Digest baseState;
+    private final int interval;
+    private final Predicate<Signed<?>> isSigned;
+    private final BiPredicate<PublicKey, Signed<?>> isSignedBy;
+
+    /**
+     * The statements already verified, by identity, because votes recur in many certificates. Used only for lookups.
+     */
+    private final Set<Signed<?>> verifiedStatements = Collections.newSetFromMap(new IdentityHashMap<>());
+
+    /** The certificates and NEW-VIEWs already checked, by identity. They are immutable and recur often. */
+    private final Set<Object> checkedCertificates = Collections.newSetFromMap(new IdentityHashMap<>());
+
+    /** The context for a violation message. It is built lazily because violations are rare. */
+    private Supplier<String> context = () -> "";
+
+    /** Creates a checker for a cluster whose batches carry no keys. */
+    CertificateCheck(Findings findings, int replicas, int interval, Predicate<Signed<?>> isSigned) {
+        this(
+                findings,
+                IntStream.range(0, replicas).boxed().toList(),
+                CheckpointCertificate.GENESIS,
+                interval,
+                isSigned,
+                (key, statement) -> false);
+    }
+
+    /**
+     * Creates a checker for one era.
+     *
+     * @param members the IDs of the voting replicas, in ascending order
+     * @param base the checkpoint at which the era starts
+     * @param isSigned verifies that a statement is signed by the signer that it names
+     * @param isSignedBy verifies that a statement is signed with a given key
+     */
+    CertificateCheck(
+            Findings findings,
+            List<Integer> members,
+            CheckpointCertificate base,
+            int interval,
+            Predicate<Signed<?>> isSigned,
+            BiPredicate<PublicKey, Signed<?>> isSignedBy) {
+        this.findings = findings;
+        this.members = members;
+        this.base = base.seq();
+        this.baseState = base.state();
+        this.interval = interval;
+        this.isSigned = isSigned;
+        this.isSignedBy = isSignedBy;
+    }
+
+    /** Checks a message that a correct replica sends. */
+    void onSent(int replica, Message message) {
+        context = () -> "replica " + replica + " sends a " + message.type();
+        if (message instanceof Decision decision) {
+            checkCommitted(decision.certificate());
+            checkBatch(decision.certificate().digest(), decision.batch());
+        } else if (message instanceof StableProof proof) {
+            checkStable(proof.certificate());
+        } else if (message instanceof Signed<?> statement && statement.statement() instanceof NewView newView) {
+            checkNewView(newView);
+        }
+    }
+
+    /** Checks the certificates in an effect of a correct replica, such as the proof that it journals with a vote. */
+    public void onEffect(int replica, Effect effect) {
+        if (effect instanceof Effect.JournalAndSend bind) {
+            context = () -> "replica " + replica + " writes down a "
+                    + bind.promise().getClass().getSimpleName();
+            checkPromise(bind.promise());
+        } else if (effect instanceof Effect.PersistStableProof keep) {
+            context = () -> "replica " + replica + " moves its window";
+            checkStable(keep.stable());
+        } else if (effect instanceof Effect.TruncateJournal truncate) {
+            context = () -> "replica " + replica + " forgets what is behind its stable checkpoint";
+            checkStable(truncate.stable());
+        } else if (effect instanceof Effect.InstallState install) {
+            context = () -> "replica " + replica + " fetches a state";
+            checkTransferTarget(install.checkpoint());
+        }
+    }
+
+    private void checkPromise(Promise promise) {
+        if (promise instanceof Promise.SendPrepare p) {
+            checkProposal(p.proposal());
+            require(
+                    p.prepare().view() == p.proposal().prePrepare().statement().view(),
+                    () -> "agrees in view " + p.prepare().view() + " to "
+                            + p.proposal().prePrepare().statement());
+        } else if (promise instanceof Promise.SendCommit p) {
+            checkPrepared(p.certificate());
+        } else if (promise instanceof Promise.SendViewChange p) {
+            checkViewChange(p.viewChange());
+        } else if (promise instanceof Promise.EnterView p) {
+            checkNewView(p.newView().statement());
+        } else if (promise instanceof Promise.SendNewView p) {
+            checkViewChanges(p.view(), p.viewChanges());
+            checkProposals(p.view(), p.viewChanges(), p.proposals());
+        }
+    }
+
+    private void checkProposal(Proposal proposal) {
+        PrePrepare header = proposal.prePrepare().statement();
+        require(header.replica() == primary(header.view()), () -> "not by the primary of its view: " + header);
+        checkSignature(proposal.prePrepare());
+        checkBatch(header.digest(), proposal.batch());
+    }
+
+    private void checkBatch(Digest digest, Batch batch) {
+        require(batch.digest().equals(digest), () -> "a batch with the digest " + batch.digest() + " for " + digest);
+        if (batch.keys().isEmpty()) {
+            batch.requests().forEach(this::checkSignature);
+        } else if (checkedCertificates.add(batch)) {
+            for (int i = 0; i < batch.keys().size(); i++) {
+                Signed<Request> request = batch.requests().get(i);
+                PublicKey key = batch.keys().get(i);
+                require(
+                        isSignedBy.test(key, request),
+                        () -> "not signed with the key " + key + " beside it: " + request.statement());
+            }
+        }
+    }
+
+    private void checkPrepared(PreparedCertificate certificate) {
+        if (!checkedCertificates.add(certificate)) {
+            return;
+        }
+        PrePrepare header = certificate.prePrepare().statement();
+        int primary = primary(header.view());
+        require(header.replica() == primary, () -> "prepared, though not proposed by the primary: " + header);
+        checkSignature(certificate.prePrepare());
+        Set<Integer> backups = checkVotes(certificate.prepares(), header.view(), header.seq(), header.digest());
+        backups.remove(primary);
+        require(backups.size() + 1 >= quorum(), () -> "prepared by the backups " + backups + " alone: " + header);
+    }
+
+    private void checkCommitted(CommitCertificate certificate) {
+        Set<Integer> voters =
+                checkVotes(certificate.commits(), certificate.view(), certificate.seq(), certificate.digest());
+        require(voters.size() >= quorum(), () -> "committed by " + voters + " alone at " + certificate.seq());
+    }
+
+    private Set<Integer> checkVotes(List<? extends Signed<? extends Vote>> votes, long view, long seq, Digest digest) {
+        Set<Integer> voters = new TreeSet<>();
+        for (Signed<? extends Vote> vote : votes) {
+            Vote statement = vote.statement();
+            if (statement.view() == view
+                    && statement.seq() == seq
+                    && statement.digest().equals(digest)) {
+                checkSignature(vote);
+                voters.add(statement.replica());
+            } else {
+                require(
+                        false,
+                        () -> "a certificate for " + digest + " at " + seq + " in view " + view + " with " + statement);
+            }
+        }
+        return voters;
+    }
+
+    private void checkStable(CheckpointCertificate certificate) {
+        checkCheckpoint(certificate, quorum(), "stable");
+    }
+
+    /**
+     * f + 1 CHECKPOINTs include a correct replica's. That suffices only for fetching the state (TOCS'02, section 2.5).
+     */
+    private void checkTransferTarget(CheckpointCertificate certificate) {
+        checkCheckpoint(certificate, (members.size() - 1) / 3 + 1, "a state to fetch");
+    }
+
+    private void checkCheckpoint(CheckpointCertificate certificate, int needed, String what) {
+        if (certificate.seq() == base) {
+            require(certificate.state().equals(baseState), () -> "a beginning with the state " + certificate.state());
+            return;
+        }
+        if (certificate.proof().size() >= quorum() && !checkedCertificates.add(certificate)) {
+            return;
+        }
+        require((certificate.seq() - base) % interval == 0, () -> what + " at " + certificate.seq());
+        Set<Integer> voters = new TreeSet<>();
+        certificate.proof().forEach(vote -> {
+            checkSignature(vote);
+            boolean equal = vote.statement().seq() == certificate.seq()
+                    && vote.statement().state().equals(certificate.state());
+            require(equal, () -> "the stable checkpoint " + certificate.seq() + " with " + vote.statement());
+            voters.add(vote.statement().replica());
+        });
+        require(voters.size() >= needed, () -> what + " at " + certificate.seq() + " by " + voters + " alone");
+    }
+
+    private void checkViewChange(ViewChange change) {
+        checkStable(change.stable());
+        Set<Long> numbers = new TreeSet<>();
+        for (PreparedCertificate certificate : change.prepared()) {
+            boolean fits = certificate.seq() > change.stable().seq()
+                    && certificate.view() < change.view()
+                    && numbers.add(certificate.seq());
+            require(
+                    fits,
+                    () -> "a VIEW-CHANGE for " + change.view() + " with "
+                            + certificate.prePrepare().statement());
+            checkPrepared(certificate);
+        }
+    }
+
+    private void checkNewView(NewView newView) {
+        if (!checkedCertificates.add(newView)) {
+            return;
+        }
+        require(
+                newView.replica() == primary(newView.view()),
+                () -> "a NEW-VIEW for " + newView.view() + " by " + newView.replica());
+        checkViewChanges(newView.view(), newView.viewChanges());
+        List<PrePrepare> proposals = new ArrayList<>();
+        for (Signed<PrePrepare> proposal : newView.proposals()) {
+            checkSignature(proposal);
+            proposals.add(proposal.statement());
+        }
+        checkProposals(newView.view(), newView.viewChanges(), proposals);
+    }
+
+    private void checkViewChanges(long view, List<Signed<ViewChange>> changes) {
+        Set<Integer> senders = new TreeSet<>();
+        for (Signed<ViewChange> change : changes) {
+            checkSignature(change);
+            require(
+                    change.statement().view() == view,
+                    () -> "a VIEW-CHANGE for " + change.statement().view() + " in V of " + view);
+            checkViewChange(change.statement());
+            senders.add(change.statement().replica());
+        }
+        require(
+                senders.size() >= quorum(),
+                () -> "view " + view + " begins with VIEW-CHANGEs of " + senders + " alone");
+    }
+
+    /**
+     * Checks O, which spans from the highest stable checkpoint in V to the highest prepared sequence number (OSDI'99,
+     * section 4.4).
+     */
+    private void checkProposals(long view, List<Signed<ViewChange>> changes, List<PrePrepare> proposals) {
+        long low = changes.stream()
+                .mapToLong(c -> c.statement().stable().seq())
+                .max()
+                .orElse(base);
+        TreeMap<Long, PreparedCertificate> latest = new TreeMap<>();
+        for (Signed<ViewChange> change : changes) {
+            for (PreparedCertificate certificate : change.statement().prepared()) {
+                PreparedCertificate other = latest.get(certificate.seq());
+                if (certificate.seq() > low && (other == null || other.view() < certificate.view())) {
+                    latest.put(certificate.seq(), certificate);
+                }
+            }
+        }
+        List<PrePrepare> expected = new ArrayList<>();
+        for (long seq = low + 1; !latest.isEmpty() && seq <= latest.lastKey(); seq++) {
+            PreparedCertificate certificate = latest.get(seq);
+            Digest digest = certificate == null ? Batch.NULL.digest() : certificate.digest();
+            expected.add(new PrePrepare(view, seq, digest, primary(view)));
+        }
+        require(
+                expected.equals(proposals),
+                () -> "view " + view + " begins with " + proposals + " instead of " + expected);
+    }
+
+    private void checkSignature(Signed<? extends Statement> statement) {
+        if (!verifiedStatements.contains(statement)) {
+            require(isSigned.test(statement), () -> "without its signer's signature: " + statement.statement());
+            verifiedStatements.add(statement);
+        }
+    }
+
+    /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */
+    private int quorum() {
+        int replicas = members.size();
+        return (replicas + (replicas - 1) / 3 + 2) / 2;
+    }
+
+    /** The lower 40 bits of a view are its number in its era. */
+    private int primary(long view) {
+        return members.get((int) (view % (1L << 40) % members.size()));
+    }
+
+    private void require(boolean holds, Supplier<String> otherwise) {
+        if (!holds) {
+            findings.report(Check.CERTIFICATES, context.get() + ": " + otherwise.get());
+        }
+    }
+}

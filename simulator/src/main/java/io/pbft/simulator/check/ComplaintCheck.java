@@ -1,0 +1,62 @@
+package io.pbft.simulator.check;
+
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.Status;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.IntFunction;
+
+/**
+ * Checks that a correct replica leaves a view because of complaints only if the replicas that have no complaint against
+ * the primary do not form a quorum (rule: turnaround). Not thread-safe.
+ */
+final class ComplaintCheck {
+    private final Findings findings;
+    private final Set<Integer> faulty;
+    private final IntFunction<Members> membersAt;
+
+    /** The replicas that have complained, by view. */
+    private final Map<Long, Set<Integer>> complainersByView = new TreeMap<>();
+
+    /** The highest view that each replica has reached. */
+    private final Map<Integer, Long> highestViews = new TreeMap<>();
+
+    ComplaintCheck(Findings findings, Set<Integer> faulty, IntFunction<Members> membersAt) {
+        this.findings = findings;
+        this.faulty = faulty;
+        this.membersAt = membersAt;
+    }
+
+    void onEffect(int replica, Effect effect) {
+        if (effect instanceof Effect.Broadcast sent
+                && sent.message() instanceof Status status
+                && status.isComplaint()) {
+            complainersByView
+                    .computeIfAbsent(status.view(), view -> new TreeSet<>())
+                    .add(replica);
+        } else if (effect instanceof Effect.ReportEvent note) {
+            highestViews.merge(replica, note.view(), Math::max);
+            if (note.event() == CoreEvent.REQUEST_TIMED_OUT && note.detail().contains("complain")) {
+                checkViewChange(replica, note.view());
+            }
+        }
+    }
+
+    private void checkViewChange(int replica, long view) {
+        Members members = membersAt.apply(replica);
+        Set<Integer> content = new TreeSet<>(members.ids());
+        content.removeAll(complainersByView.getOrDefault(view, Set.of()));
+        content.removeIf(other -> faulty.contains(other) || highestViews.getOrDefault(other, view) > view);
+        content.add(members.primary(view));
+        if (content.contains(replica) || content.size() >= members.quorum().quorum()) {
+            findings.report(
+                    Check.CALM,
+                    "replica " + replica + " leaves view " + view + " for complaints, though " + content
+                            + " have none");
+        }
+    }
+}

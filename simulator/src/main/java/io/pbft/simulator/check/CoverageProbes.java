@@ -1,0 +1,203 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.Rejection;
+import io.pbft.protocol.message.Batch;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import io.pbft.simulator.NodeFault;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+
+/**
+ * Records the rare code paths that correct replicas reach. A path that a campaign never reaches is a gap in its
+ * coverage. Not thread-safe.
+ */
+public final class CoverageProbes {
+    static final String NULL_SLOT = "a view begins with a null request";
+    static final String COMPETING_PREPARED = "a view begins with one of two batches that prepared at the same number";
+    static final String TWO_CHECKPOINTS = "a view begins with VIEW-CHANGEs that show different checkpoints";
+    static final String TWO_VIEW_CHANGES = "a replica sends a second VIEW-CHANGE before it enters a view";
+    static final String VIEWS_SKIPPED = "a replica goes more than one view further at once";
+    static final String VIEW_ENTERED_DIRECTLY = "a replica enters a view without having left the one before";
+    static final String TRANSFER_IN_VIEW_CHANGE = "a state transfer begins during a view change";
+    static final String TRANSFER_RETARGETED = "a state transfer gets a newer target";
+    static final String NULL_CHECKPOINT = "a checkpoint is taken at a null request";
+    static final String SECOND_AGREEMENT = "a replica agrees to a second batch at the same number, in a later view";
+
+    static final String CONFLICTING_PREPARES = "correct replicas agree to different batches at one number of one view";
+    static final String PROPOSAL_SHARED = "a replica shows another what the primary told it";
+
+    static final String EVIDENCE_STORED = "a correct replica keeps evidence against a faulty one";
+
+    static final String CLIENT_EQUIVOCATED =
+            "a correct replica catches a client that signed two requests for one number";
+
+    private static final List<String> PATHS = List.of(
+            NULL_SLOT,
+            COMPETING_PREPARED,
+            TWO_CHECKPOINTS,
+            TWO_VIEW_CHANGES,
+            VIEWS_SKIPPED,
+            VIEW_ENTERED_DIRECTLY,
+            TRANSFER_IN_VIEW_CHANGE,
+            TRANSFER_RETARGETED,
+            NULL_CHECKPOINT,
+            SECOND_AGREEMENT,
+            CONFLICTING_PREPARES,
+            PROPOSAL_SHARED,
+            EVIDENCE_STORED,
+            CLIENT_EQUIVOCATED);
+
+    /** The state of one replica, as inferred from its effects. */
+    private static final class ObservedState {
+        long view;
+        boolean inViewChange;
+        boolean installing;
+        final Map<Long, Digest> acceptedDigests = new TreeMap<>();
+    }
+
+    private record SlotId(long view, long seq) {}
+
+    private final Consumer<String> onHit;
+    private final Map<Integer, ObservedState> replicaStates = new TreeMap<>();
+
+    /** The first digest accepted for each view and sequence number. Used only for lookups. */
+    private final Map<SlotId, Digest> firstAccepted = new HashMap<>();
+
+    CoverageProbes(Consumer<String> onHit) {
+        this.onHit = onHit;
+    }
+
+    /** Returns the names of all probes: the paths above, core events, kinds of fault and rejection reasons. */
+    static SortedSet<String> all() {
+        SortedSet<String> all = new TreeSet<>(PATHS);
+        for (CoreEvent event : CoreEvent.values()) {
+            // Divergence is a violation, not a rare path. The other excluded events require administrators.
+            if (event != CoreEvent.CHECKPOINT_DIVERGED
+                    && event != CoreEvent.ERA_ENDED
+                    && event != CoreEvent.ADMINISTRATORS_BEGAN
+                    && event != CoreEvent.REMOVED) {
+                all.add(note(event));
+            }
+        }
+        for (NodeFault.Kind fault : NodeFault.Kind.values()) {
+            // Administrative changes occur only in campaigns that enable administrators.
+            if (!fault.needsAdministrators()) {
+                all.add(fault(fault));
+            }
+        }
+        for (Rejection reason : Rejection.values()) {
+            if (reason != Rejection.OTHER_ERA) {
+                all.add(rejected(reason));
+            }
+        }
+        return all;
+    }
+
+    public static String note(CoreEvent event) {
+        return "note " + event;
+    }
+
+    public static String fault(NodeFault.Kind fault) {
+        return "fault " + fault;
+    }
+
+    public static String rejected(Rejection reason) {
+        return "rejected " + reason;
+    }
+
+    /** Inspects an effect that a correct replica's core emitted. */
+    public void onEffect(int replica, Effect effect) {
+        ObservedState stand = replicaStates.computeIfAbsent(replica, r -> new ObservedState());
+        if (effect instanceof Effect.JournalAndSend bind) {
+            onPromise(stand, bind.promise());
+        } else if (effect instanceof Effect.InstallState) {
+            hitIf(stand.inViewChange, TRANSFER_IN_VIEW_CHANGE);
+            hitIf(stand.installing, TRANSFER_RETARGETED);
+            stand.installing = true;
+        } else if (effect instanceof Effect.TakeSnapshot) {
+            stand.installing = false;
+        } else if (effect instanceof Effect.Send send) {
+            hitIf(send.message().type() == MessageType.PRE_PREPARE, PROPOSAL_SHARED);
+        } else if (effect instanceof Effect.ReportEvent note && note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {
+            stand.installing = false;
+        }
+    }
+
+    /** Records that a correct replica takes a checkpoint after this batch. */
+    void onCheckpoint(Effect.Execute batch) {
+        hitIf(batch.calls().isEmpty() && batch.seed().equals(Batch.NULL.digest()), NULL_CHECKPOINT);
+    }
+
+    private void onPromise(ObservedState stand, Promise promise) {
+        if (promise instanceof Promise.SendViewChange p) {
+            hitIf(stand.inViewChange, TWO_VIEW_CHANGES);
+            hitIf(p.viewChange().view() > stand.view + 1, VIEWS_SKIPPED);
+            stand.view = p.viewChange().view();
+            stand.inViewChange = true;
+        } else if (promise instanceof Promise.EnterView p) {
+            NewView newView = p.newView().statement();
+            hitIf(newView.view() > stand.view, VIEW_ENTERED_DIRECTLY);
+            onNewView(newView);
+            stand.view = newView.view();
+            stand.inViewChange = false;
+        } else if (promise instanceof Promise.SendNewView p) {
+            stand.view = p.view();
+            stand.inViewChange = false;
+        } else if (promise instanceof Promise.SendPrepare p) {
+            Digest before =
+                    stand.acceptedDigests.put(p.prepare().seq(), p.prepare().digest());
+            hitIf(before != null && !before.equals(p.prepare().digest()), SECOND_AGREEMENT);
+            Digest first = firstAccepted.putIfAbsent(
+                    new SlotId(p.prepare().view(), p.prepare().seq()),
+                    p.prepare().digest());
+            hitIf(first != null && !first.equals(p.prepare().digest()), CONFLICTING_PREPARES);
+        }
+    }
+
+    private void onNewView(NewView newView) {
+        hitIf(
+                newView.proposals().stream()
+                        .anyMatch(proposal -> proposal.statement().digest().equals(Batch.NULL.digest())),
+                NULL_SLOT);
+        Map<Long, Digest> prepared = new TreeMap<>();
+        boolean choice = false;
+        SortedSet<Long> checkpoints = new TreeSet<>();
+        for (Signed<ViewChange> change : newView.viewChanges()) {
+            checkpoints.add(change.statement().stable().seq());
+            for (PreparedCertificate certificate : change.statement().prepared()) {
+                Digest other = prepared.put(certificate.seq(), certificate.digest());
+                choice |= other != null && !other.equals(certificate.digest());
+            }
+        }
+        hitIf(choice, COMPETING_PREPARED);
+        hitIf(checkpoints.size() > 1, TWO_CHECKPOINTS);
+    }
+
+    private void hitIf(boolean taken, String path) {
+        if (taken) {
+            onHit.accept(path);
+        }
+    }
+
+    /** Returns the probes in {@link #all} that are not in {@code seen}. */
+    public static List<String> missing(Set<String> seen) {
+        List<String> missing = new ArrayList<>(all());
+        missing.removeAll(seen);
+        return missing;
+    }
+}

@@ -1,0 +1,238 @@
+package io.pbft.simulator.check;
+
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.PrePrepare;
+import io.pbft.protocol.message.Prepare;
+import io.pbft.protocol.message.PreparedCertificate;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.replica.core.Reservation;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * Checks that a correct replica honors its durable state across view changes and restarts.
+ *
+ * <ul>
+ * <li>Its view never decreases.
+ * <li>It respects the NEW-VIEW. It accepts no other batch at a sequence number that the NEW-VIEW carries over, and does
+ * not vote at or below the checkpoint that the NEW-VIEW proves.
+ * <li>For each sequence number, its VIEW-CHANGE contains a certificate at least as recent as the newest that it
+ * journaled (OSDI'99, section 4.4).
+ * <li>It never has to fetch a batch that it prepared (rule: batches before the view).
+ * <li>Its reservation, which covers votes that it may have sent and lost, only grows within a view. A graceful shutdown
+ * may shrink it because all votes are then durable, but the reservation of an earlier process must remain.
+ * <li>It answers an up-to-date read only after executing every sequence number for which it had journaled a COMMIT when
+ * the read arrived (SRDS'21, docs/explanation/differences.md).
+ * </ul>
+ *
+ * <p>Agreement and linearizability depend on all of these properties, but fail only if several replicas lose the same
+ * state at the worst moment, so the properties are checked directly. {@link PromiseCheck} checks individual votes. Not
+ * thread-safe.
+ */
+final class DurableStateCheck {
+    private record ReadId(int client, long nonce) {}
+
+    private record PreparedBatch(long view, Digest digest) {}
+
+    /** The durable state of one replica. */
+    private static final class DurableState {
+        /** The highest view of a durable VIEW-CHANGE or NEW-VIEW. */
+        long view;
+
+        /** The view of the durable NEW-VIEW, the checkpoint that it proves, and the batches that it carries over. */
+        long enteredView = -1;
+
+        long viewStartSeq;
+        final TreeMap<Long, Digest> carriedOver = new TreeMap<>();
+
+        /** By sequence number, the highest view of a durable prepared certificate. */
+        final TreeMap<Long, Long> preparedViews = new TreeMap<>();
+
+        /** By sequence number, the last certificate that the core submitted to the journal. */
+        final TreeMap<Long, PreparedBatch> submittedCertificates = new TreeMap<>();
+
+        Reservation reservation = Reservation.NONE;
+
+        /** The reservation at the time the process started. */
+        Reservation reservationAtStart = Reservation.NONE;
+
+        /** Whether the process is shutting down gracefully. */
+        boolean stopping;
+
+        /** The highest sequence number of a durable COMMIT. */
+        long highestCommitSeq;
+
+        /** The value of {@link #highestCommitSeq} when each read arrived. Used only for lookups. */
+        final Map<ReadId, Long> reads = new HashMap<>();
+    }
+
+    private final Findings findings;
+    private final TreeMap<Integer, DurableState> replicas = new TreeMap<>();
+
+    DurableStateCheck(Findings findings) {
+        this.findings = findings;
+    }
+
+    private DurableState stateOf(int replica) {
+        return replicas.computeIfAbsent(replica, r -> new DurableState());
+    }
+
+    /** Records that a correct replica's process started in {@code era}. */
+    void onStarted(int replica, long era) {
+        DurableState bound = stateOf(replica);
+        if (Era.of(bound.reservation.view()) < era) {
+            // Votes from an earlier era are no longer valid.
+            bound.reservation = Reservation.NONE;
+        }
+        bound.reservationAtStart = bound.reservation;
+        bound.stopping = false;
+    }
+
+    /** Records that a correct replica began a graceful shutdown, so the following writes are its last. */
+    void onStopping(int replica) {
+        stateOf(replica).stopping = true;
+    }
+
+    /** Checks an entry that became durable at a correct replica. */
+    void onDurable(int replica, JournalEntry entry) {
+        DurableState bound = stateOf(replica);
+        switch (entry.kind()) {
+            case VIEW_CHANGE ->
+                bound.view = Math.max(
+                        bound.view, decodeStatement(entry, ViewChange.class).view());
+            case NEW_VIEW -> onNewView(bound, decodeStatement(entry, NewView.class));
+            case PREPARED -> bound.preparedViews.merge(entry.seq(), entry.view(), Math::max);
+            case PREPARE -> {
+                checkVote(replica, bound, entry);
+                Digest carriedOver = entry.view() == bound.enteredView ? bound.carriedOver.get(entry.seq()) : null;
+                if (carriedOver != null) {
+                    require(
+                            decodeStatement(entry, Prepare.class).digest().equals(carriedOver),
+                            () -> "replica " + replica + " agrees to something else at " + entry.seq()
+                                    + " than what view " + entry.view() + " carries over");
+                }
+            }
+            case COMMIT -> {
+                checkVote(replica, bound, entry);
+                bound.highestCommitSeq = Math.max(bound.highestCommitSeq, entry.seq());
+            }
+            case RESERVED -> {
+                Reservation next = Reservation.decode(entry.content());
+                Reservation before = bound.stopping ? bound.reservationAtStart : bound.reservation;
+                require(
+                        next.view() > before.view() || next.covers(before.view(), before.upTo()),
+                        () -> "replica " + replica + " has " + next + " after " + before);
+                bound.reservation = next;
+            }
+            case PROPOSAL, CHECKPOINT, STABLE -> {}
+        }
+    }
+
+    private void checkVote(int replica, DurableState bound, JournalEntry entry) {
+        require(
+                entry.view() != bound.enteredView || entry.seq() > bound.viewStartSeq,
+                () -> "replica " + replica + " signs a " + entry.kind() + " at " + entry.seq() + " in view "
+                        + entry.view() + ", which begins at the checkpoint " + bound.viewStartSeq);
+    }
+
+    private static void onNewView(DurableState bound, NewView newView) {
+        bound.view = Math.max(bound.view, newView.view());
+        bound.enteredView = newView.view();
+        bound.viewStartSeq = newView.viewChanges().stream()
+                .mapToLong(change -> change.statement().stable().seq())
+                .max()
+                .orElse(0);
+        bound.carriedOver.clear();
+        for (Signed<PrePrepare> proposal : newView.proposals()) {
+            bound.carriedOver.put(
+                    proposal.statement().seq(), proposal.statement().digest());
+        }
+    }
+
+    /** Checks a correct replica's status. It is called at any time, in particular right after a start. */
+    void onReport(int replica, ReplicaReport report) {
+        long view = stateOf(replica).view;
+        require(
+                report.view() >= view,
+                () -> "replica " + replica + " is in view " + report.view() + " after view " + view);
+    }
+
+    /** Records that a correct replica's core received a read. */
+    public void onRead(int replica, int client, ReadRequest request) {
+        if (request.upToDate()) {
+            DurableState bound = stateOf(replica);
+            bound.reads.putIfAbsent(new ReadId(client, request.nonce()), bound.highestCommitSeq);
+        }
+    }
+
+    /** Checks a correct replica's request for batches. {@code stable} is its stable checkpoint. */
+    void onBatchFetch(int replica, BatchFetch fetch, long stable) {
+        DurableState bound = stateOf(replica);
+        bound.submittedCertificates.tailMap(stable, false).forEach((seq, certificate) -> {
+            Long durable = bound.preparedViews.get(seq);
+            require(
+                    durable == null
+                            || durable != certificate.view
+                            || !fetch.digests().contains(certificate.digest),
+                    () -> "replica " + replica + " asks for the batch at " + seq + ", which it has prepared in view "
+                            + certificate.view);
+        });
+    }
+
+    /** Checks an effect that a correct replica's core emitted. */
+    public void onEffect(int replica, Effect effect) {
+        if (effect instanceof Effect.RunQuery query) {
+            Long committed = stateOf(replica).reads.remove(new ReadId(query.client(), query.nonce()));
+            require(
+                    committed == null || query.seq() >= committed,
+                    () -> "replica " + replica + " answers a read of client " + query.client()
+                            + " from its state after " + query.seq() + ", though it had promised COMMIT for "
+                            + committed + " when the read came");
+        } else if (effect instanceof Effect.JournalAndSend bind) {
+            if (bind.promise() instanceof Promise.SendViewChange leave) {
+                checkViewChange(replica, leave.viewChange());
+            } else if (bind.promise() instanceof Promise.SendCommit commit) {
+                PreparedCertificate c = commit.certificate();
+                stateOf(replica).submittedCertificates.put(c.seq(), new PreparedBatch(c.view(), c.digest()));
+            }
+        }
+    }
+
+    private void checkViewChange(int replica, ViewChange change) {
+        Map<Long, Long> shown = new HashMap<>();
+        for (PreparedCertificate certificate : change.prepared()) {
+            shown.put(certificate.seq(), certificate.view());
+        }
+        stateOf(replica).preparedViews.tailMap(change.stable().seq(), false).forEach((seq, view) -> {
+            Long best = shown.get(seq);
+            require(
+                    best != null && best >= view,
+                    () -> "replica " + replica + " shows "
+                            + (best == null ? "nothing" : "the certificate of view " + best)
+                            + " for " + seq + " in its VIEW-CHANGE to " + change.view()
+                            + ", and has prepared there in view " + view);
+        });
+    }
+
+    private static <S> S decodeStatement(JournalEntry entry, Class<S> kind) {
+        return kind.cast(((Signed<?>) Codec.decode(entry.content())).statement());
+    }
+
+    private void require(boolean holds, Supplier<String> otherwise) {
+        if (!holds) {
+            findings.report(Check.PROMISES, otherwise.get());
+        }
+    }
+}

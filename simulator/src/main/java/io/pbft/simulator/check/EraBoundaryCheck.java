@@ -1,0 +1,290 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.ClusterConfig.ReplicaInfo;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.membership.Plan;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.Effect;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/**
+ * Checks era transitions with an independent model, which derives the adopted plan, the era boundary and the next
+ * membership from the log. A correct replica must cross at that boundary with a valid proof. It must vote in one era at
+ * a time, never above the boundary, and in a new era only after it has that era's initial state. Not thread-safe.
+ */
+final class EraBoundaryCheck {
+    /** The model of one era. {@code nextPlan} and {@code border} are set when a plan is adopted. */
+    private static final class EraModel {
+        final long base;
+        final ProtocolParameters parameters;
+        final List<ReplicaInfo> members;
+        final Set<Integer> ids;
+        Optional<Plan> nextPlan = Optional.empty();
+        long boundary = Long.MAX_VALUE;
+        long adoptedAt = Long.MAX_VALUE;
+
+        /** A plan that is waiting for its learners, and the learners that have reported ready. */
+        Optional<Plan> pendingPlan = Optional.empty();
+
+        final Set<ReplicaInfo> readyLearners = new HashSet<>();
+
+        /** The sequence number of the last change to the learners. Readiness reports in the same batch do not count. */
+        long pendingSince;
+
+        /** The learners after each sequence number at which they change. */
+        final TreeMap<Long, List<ReplicaInfo>> learners = new TreeMap<>();
+
+        EraModel(long base, ProtocolParameters parameters, List<ReplicaInfo> members, Set<Integer> ids) {
+            this.base = base;
+            this.parameters = parameters;
+            this.members = members;
+            this.ids = ids;
+        }
+
+        List<ReplicaInfo> newMembersIn(Plan plan) {
+            return plan.replicas().stream()
+                    .filter(one -> !ids.contains(one.id()))
+                    .toList();
+        }
+
+        boolean isCheckpoint(long seq) {
+            return (seq - base) % parameters.checkpointInterval() == 0;
+        }
+    }
+
+    private final Findings findings;
+    private final Predicate<Signed<?>> isSigned;
+
+    /** Indexed by era number. */
+    private final List<EraModel> eras = new ArrayList<>();
+
+    private record ReadId(int replica, long era, int client, long nonce) {}
+
+    /** Whether each read arrived after its replica had executed the whole era. Used only for lookups. */
+    private final Map<ReadId, Boolean> lateReads = new HashMap<>();
+
+    /** @param isSigned verifies a statement's signature with the keys of the statement's era */
+    EraBoundaryCheck(Findings findings, int replicas, ProtocolParameters parameters, Predicate<Signed<?>> isSigned) {
+        this.findings = findings;
+        this.isSigned = isSigned;
+        eras.add(new EraModel(
+                0, parameters, List.of(), Set.copyOf(Members.initial(replicas).ids())));
+    }
+
+    /** Returns whether a checkpoint follows {@code seq}. An era boundary belongs to the era that it ends. */
+    public boolean isCheckpoint(long seq) {
+        int era = eras.size() - 1;
+        while (eras.get(era).base >= seq && era > 0) {
+            era--;
+        }
+        return eras.get(era).isCheckpoint(seq);
+    }
+
+    /** Records that the plan waits for its learners from {@code seq} on. */
+    void onAwaitingLearners(long seq, Plan plan) {
+        EraModel era = eras.get(eras.size() - 1);
+        List<ReplicaInfo> learners = era.newMembersIn(plan);
+        era.pendingPlan = learners.isEmpty() ? Optional.empty() : Optional.of(plan);
+        era.readyLearners.retainAll(learners);
+        era.pendingSince = seq;
+        era.learners.put(seq, learners);
+        adoptWhenAllAreReady(seq, era);
+    }
+
+    /** Records that {@code replica} reported ready at {@code seq}, and returns whether it is a learner. */
+    boolean onLearnerReady(long seq, int replica) {
+        EraModel era = eras.get(eras.size() - 1);
+        if (eras.stream().anyMatch(each -> each.pendingSince == seq)) {
+            return false;
+        }
+        if (era.pendingPlan.isEmpty()) {
+            return learners(eras.size() - (seq > era.base ? 1 : 2), seq).stream()
+                    .anyMatch(one -> one.id() == replica);
+        }
+        era.newMembersIn(era.pendingPlan.get()).stream()
+                .filter(one -> one.id() == replica)
+                .forEach(era.readyLearners::add);
+        adoptWhenAllAreReady(seq, era);
+        return true;
+    }
+
+    private void adoptWhenAllAreReady(long seq, EraModel era) {
+        era.pendingPlan
+                .filter(plan -> era.readyLearners.containsAll(era.newMembersIn(plan)))
+                .ifPresent(plan -> onPlanAdopted(seq, plan));
+    }
+
+    /** Returns the learners as seen by a replica in {@code era} that has executed up to {@code seq}. */
+    List<ReplicaInfo> learners(long era, long seq) {
+        Map.Entry<Long, List<ReplicaInfo>> last = eras.get((int) era).learners.floorEntry(seq);
+        return last == null ? List.of() : last.getValue();
+    }
+
+    /** Returns the plan that created {@code era}, if the state after {@code seq} contains it. */
+    Optional<Plan> plan(long era, long seq) {
+        return era < 1 || era >= eras.size() || eras.get((int) era - 1).adoptedAt > seq
+                ? Optional.empty()
+                : eras.get((int) era - 1).nextPlan;
+    }
+
+    /** Records that the plan was adopted at {@code seq}. */
+    void onPlanAdopted(long seq, Plan plan) {
+        EraModel era = eras.get(eras.size() - 1);
+        require(
+                plan.era() == eras.size() && era.nextPlan.isEmpty(),
+                () -> "a plan for era " + plan.era() + " is adopted at " + seq + " in era " + (eras.size() - 1)
+                        + (era.nextPlan.isPresent() ? ", which has one" : ""));
+        long staying = era.members.isEmpty()
+                ? Long.MAX_VALUE
+                : plan.replicas().stream()
+                        .filter(one -> hasKey(era.members, one))
+                        .count();
+        require(
+                staying >= quorum(plan.replicas().size()),
+                () -> "of " + plan.replicas().size() + " members of era " + plan.era() + " only " + staying + " stay");
+        long boundary = seq + era.parameters.window();
+        while (!era.isCheckpoint(boundary)) {
+            boundary++;
+        }
+        era.nextPlan = Optional.of(plan);
+        era.boundary = boundary;
+        era.adoptedAt = seq;
+        era.pendingPlan = Optional.empty();
+        era.learners.put(seq, era.newMembersIn(plan));
+        eras.add(new EraModel(
+                boundary,
+                plan.parameters(),
+                plan.replicas(),
+                Set.copyOf(plan.members().ids())));
+    }
+
+    private static boolean hasKey(List<ReplicaInfo> members, ReplicaInfo one) {
+        return members.stream()
+                .anyMatch(known -> known.id() == one.id() && known.publicKey().equals(one.publicKey()));
+    }
+
+    /** Checks a correct replica's transition from the era of {@code config} to the next era. */
+    void onEraTransition(int replica, Config config, Link link, Optional<Digest> state) {
+        long number = config.era().number();
+        EraModel era = eras.get((int) number);
+        CheckpointCertificate boundary = link.border();
+        require(
+                boundary.seq() == era.boundary
+                        && era.nextPlan.equals(Optional.of(link.plan().plan())),
+                () -> "replica " + replica + " leaves era " + number + " at " + boundary.seq() + " by "
+                        + link.plan().plan() + ", and the order gives " + era.boundary + " and " + era.nextPlan);
+        require(
+                state.filter(known -> !known.equals(boundary.state())).isEmpty(),
+                () -> "replica " + replica + " leaves era " + number + " with the state " + boundary.state()
+                        + ", correct replicas have " + state);
+        Set<Integer> voters = new TreeSet<>();
+        for (Signed<Checkpoint> vote : boundary.proof()) {
+            Checkpoint said = vote.statement();
+            boolean equal = said.seq() == boundary.seq()
+                    && said.state().equals(boundary.state())
+                    && said.era() == number
+                    && said.boundary()
+                            .filter(named -> named.seq() == boundary.seq()
+                                    && named.planDigest()
+                                            .equals(link.plan().plan().digest()))
+                            .isPresent();
+            if (equal && config.era().members().has(said.replica()) && isSigned.test(vote)) {
+                voters.add(said.replica());
+            }
+        }
+        int needed = quorum(config.era().members().ids().size());
+        require(
+                voters.size() >= needed,
+                () -> "replica " + replica + " leaves era " + number + " with " + voters + " alone");
+    }
+
+    /** Records that a read arrived at a correct replica that has executed up to {@code executed}. */
+    void onRead(int replica, Config config, long executed, int client, ReadRequest request) {
+        long era = config.era().number();
+        lateReads.putIfAbsent(new ReadId(replica, era, client, request.nonce()), executed >= boundary(era));
+    }
+
+    /**
+     * Checks a read that a correct replica answers without ordering it. A quorum reaches the boundary before the next
+     * era decides anything. If those replicas stop answering reads, the remaining replicas are too few to return stale
+     * data.
+     */
+    void checkReadReply(int replica, Config config, Effect.RunQuery query) {
+        boolean late = lateReads.getOrDefault(
+                new ReadId(replica, config.era().number(), query.client(), query.nonce()), false);
+        require(
+                !late,
+                () -> "replica " + replica + " answers a read of client " + query.client()
+                        + " that came when it was at the" + " end of era "
+                        + config.era().number());
+    }
+
+    private long boundary(long era) {
+        return eras.get((int) Math.min(era, eras.size() - 1)).boundary;
+    }
+
+    /**
+     * Checks a message from a correct replica in the era of {@code config} that has executed up to {@code executed}.
+     */
+    void onSent(int replica, Config config, long executed, Message message) {
+        if (message instanceof Proposal proposal) {
+            checkStatement(replica, config, executed, proposal.prePrepare().statement());
+        } else if (message instanceof Signed<?> signed) {
+            checkStatement(replica, config, executed, signed.statement());
+        }
+    }
+
+    private void checkStatement(int replica, Config config, long executed, Statement statement) {
+        long said = statement instanceof Vote vote
+                ? Era.of(vote.view())
+                : statement instanceof Checkpoint checkpoint ? checkpoint.era() : Era.ANY;
+        if (said == Era.ANY || statement.signer().index() != replica) {
+            return;
+        }
+        long number = config.era().number();
+        require(
+                said == number,
+                () -> "replica " + replica + " is in era " + number + " and signs " + statement + " of era " + said);
+        require(
+                executed >= config.era().base().seq(),
+                () -> "replica " + replica + " has executed up to " + executed + " and signs " + statement
+                        + " in an era that begins after " + config.era().base().seq());
+        long boundary = boundary(number);
+        require(
+                !(statement instanceof Vote vote) || vote.seq() <= boundary,
+                () -> "replica " + replica + " signs " + statement + ", and era " + number + " ends at " + boundary);
+    }
+
+    /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */
+    private static int quorum(int replicas) {
+        return (replicas + (replicas - 1) / 3 + 2) / 2;
+    }
+
+    private void require(boolean holds, Supplier<String> otherwise) {
+        if (!holds) {
+            findings.report(Check.BORDERS, otherwise.get());
+        }
+    }
+}

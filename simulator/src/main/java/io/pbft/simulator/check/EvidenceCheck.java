@@ -1,0 +1,67 @@
+package io.pbft.simulator.check;
+
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.proof.Equivocation;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+
+/**
+ * Checks the evidence that replicas store. It must consist of two conflicting, validly signed statements from one
+ * faulty signer. No core, not even that of a Byzantine replica, may accuse a correct replica after any combination of
+ * crashes, rejoins and attacks. Likewise, a correct client must never be accused of signing two requests for one
+ * operation number.
+ */
+final class EvidenceCheck {
+    private final Findings findings;
+    private final Set<Integer> faulty;
+    private final IntPredicate isFaultyClient;
+    private final Predicate<Signed<?>> isSigned;
+    private final Consumer<String> probe;
+
+    /**
+     * Creates the checker.
+     *
+     * @param isFaultyClient whether a client is Byzantine
+     * @param isSigned verifies a signature independently of the replica
+     * @param probe notified whenever a correct replica accuses a faulty node
+     */
+    EvidenceCheck(
+            Findings findings,
+            Set<Integer> faulty,
+            IntPredicate isFaultyClient,
+            Predicate<Signed<?>> isSigned,
+            Consumer<String> probe) {
+        this.findings = findings;
+        this.faulty = Set.copyOf(faulty);
+        this.isFaultyClient = isFaultyClient;
+        this.isSigned = isSigned;
+        this.probe = probe;
+    }
+
+    void checkClientAccusation(int replica, int client) {
+        if (!isFaultyClient.test(client)) {
+            findings.report(
+                    Check.EVIDENCE, "replica " + replica + " hears less of client " + client + ", which is correct");
+        } else if (!faulty.contains(replica)) {
+            probe.accept(CoverageProbes.CLIENT_EQUIVOCATED);
+        }
+    }
+
+    void onAccusation(int replica, Signed<?> first, Signed<?> second) {
+        Statement a = first.statement();
+        Statement b = second.statement();
+        String what = "replica " + replica + " holds " + a + " and " + b;
+        if (!Equivocation.conflicts(a, b)) {
+            findings.report(Check.EVIDENCE, what + ", which do not conflict");
+        } else if (!isSigned.test(first) || !isSigned.test(second)) {
+            findings.report(Check.EVIDENCE, what + ", not signed by " + a.signer());
+        } else if (!faulty.contains(a.signer().index())) {
+            findings.report(Check.EVIDENCE, what + " against " + a.signer() + ", which is correct");
+        } else if (!faulty.contains(replica)) {
+            probe.accept(CoverageProbes.EVIDENCE_STORED);
+        }
+    }
+}

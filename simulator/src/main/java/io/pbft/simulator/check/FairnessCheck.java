@@ -1,0 +1,41 @@
+package io.pbft.simulator.check;
+
+import io.pbft.protocol.message.Batch;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Checks that no client crowds other clients out of a correct primary's proposals. Stateless. */
+final class FairnessCheck {
+    /**
+     * The maximum number of requests from one client in a shared batch. A correct client has at most half as many in
+     * flight.
+     */
+    static final int REQUESTS_MAX = 8;
+
+    private final Findings findings;
+
+    FairnessCheck(Findings findings) {
+        this.findings = findings;
+    }
+
+    void onEffect(int replica, Effect effect) {
+        if (effect instanceof Effect.JournalAndSend bind && bind.promise() instanceof Promise.SendPrePrepare propose) {
+            checkBatch(replica, propose.batch());
+        }
+    }
+
+    void checkBatch(int replica, Batch batch) {
+        Map<Integer, Integer> requests = new TreeMap<>();
+        batch.requests().forEach(request -> requests.merge(request.statement().client(), 1, Integer::sum));
+        requests.forEach((client, count) -> {
+            if (count > REQUESTS_MAX && requests.size() > 1) {
+                findings.report(
+                        Check.MEMORY,
+                        "replica " + replica + " proposes " + count + " requests of client " + client
+                                + " beside those of others; at most " + REQUESTS_MAX + " are its turn");
+            }
+        });
+    }
+}

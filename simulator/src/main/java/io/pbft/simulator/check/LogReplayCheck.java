@@ -1,0 +1,87 @@
+package io.pbft.simulator.check;
+
+import io.pbft.checkpoint.State;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.membership.AdminOperation;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ResultBudget;
+import io.pbft.simulator.workload.Call;
+import io.pbft.simulator.workload.CallSemantics;
+import io.pbft.simulator.workload.KeyModel;
+import io.pbft.simulator.workload.WorkloadVersions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.LongPredicate;
+
+/**
+ * Checks that each signed checkpoint matches the log. It replays the log on an empty state, using the specification
+ * instead of the state machine, and compares the root hashes. The core's own state (the client table and the agreed
+ * time) is copied from the first correct replica that took the checkpoint. Not thread-safe.
+ */
+final class LogReplayCheck {
+    private final Findings findings;
+
+    /** Used only for lookups, so the iteration order cannot affect a run. */
+    private final Map<Long, Map<Bytes, Optional<Bytes>>> systemChanges = new HashMap<>();
+
+    LogReplayCheck(Findings findings) {
+        this.findings = findings;
+    }
+
+    /** Records that a correct replica took a checkpoint. */
+    public void onSnapshot(Effect.TakeSnapshot snapshot) {
+        systemChanges.putIfAbsent(snapshot.seq(), snapshot.systemChanges());
+    }
+
+    /** Compares the checkpoints of correct replicas with a replay of {@code agreed}, as far as both are available. */
+    void finish(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
+        MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
+        for (Effect.Execute batch : agreed) {
+            ResultBudget.Meter room = batch.budget().meter();
+            batch.calls().forEach(call -> apply(call, store.state(), room));
+            if (isCheckpoint.test(batch.seq())) {
+                Map<Bytes, Optional<Bytes>> system = systemChanges.get(batch.seq());
+                if (system == null) {
+                    return;
+                }
+                store.checkpoint(batch.seq(), system, root -> compare(batch.seq(), root, checkpoints));
+            }
+        }
+    }
+
+    private void compare(long seq, Digest root, CheckpointCheck checkpoints) {
+        checkpoints
+                .state(seq)
+                .filter(claimed -> !claimed.equals(root))
+                .ifPresent(claimed -> findings.report(
+                        Check.CHECKPOINTS,
+                        "at " + seq + " a correct replica has the state " + claimed + ", the log up to there gives "
+                                + root));
+    }
+
+    private static void apply(Effect.OperationCall executed, State state, ResultBudget.Meter room) {
+        if (executed.client() >= Administrators.FIRST_ID) {
+            if (AdminOperation.decode(executed.operation()) instanceof AdminOperation.ActivateService serve) {
+                WorkloadVersions.activate(serve.change().change(), state);
+            }
+            return;
+        }
+        Optional<Call> call = Call.decode(executed.operation());
+        if (call.isEmpty()) {
+            return;
+        }
+        Bytes key = Bytes.utf8(call.get().key());
+        Optional<String> before = state.get(key).map(Bytes::toUtf8);
+        KeyModel.Outcome outcome = KeyModel.run(call.get(), before);
+        if (!room.tryCharge(
+                executed.client(), Bytes.utf8(outcome.response().text()).size())) {
+            return;
+        }
+        CallSemantics.write(state, key, before, outcome.value());
+    }
+}

@@ -1,0 +1,56 @@
+package io.pbft.simulator.check;
+
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.Vote;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Checks that a replica that lost its disk votes again only after its log window has passed all its earlier votes, in
+ * any era (docs/contributing/rules.md, lost disk). Such a replica counts as faulty, so no other checker sees its
+ * messages. Not thread-safe.
+ */
+final class LostDiskCheck {
+    private final Findings findings;
+
+    /** The highest sequence number that each replica has voted on. */
+    private final Map<Integer, Long> highestVoteSeq = new HashMap<>();
+
+    /** The value in {@link #highestVoteSeq} at the time the replica lost its disk. */
+    private final Map<Integer, Long> lostVoteSeq = new HashMap<>();
+
+    LostDiskCheck(Findings findings) {
+        this.findings = findings;
+    }
+
+    void onDiskLost(int replica) {
+        lostVoteSeq.put(replica, highestVoteSeq.getOrDefault(replica, 0L));
+    }
+
+    /** Checks a message from a replica whose only fault is disk loss. {@code stable} is its stable checkpoint. */
+    void onSent(int replica, long stable, Message message) {
+        if (message instanceof Proposal proposal) {
+            checkStatement(replica, stable, proposal.prePrepare().statement());
+        } else if (message instanceof Signed<?> signed) {
+            checkStatement(replica, stable, signed.statement());
+        }
+    }
+
+    private void checkStatement(int replica, long stable, Statement statement) {
+        if (!(statement instanceof Vote vote) || !vote.signer().equals(NodeId.replica(replica))) {
+            return;
+        }
+        long before = lostVoteSeq.getOrDefault(replica, 0L);
+        if (stable < before) {
+            findings.report(
+                    Check.PROMISES,
+                    "replica " + replica + " signs " + vote + " with a window that begins at " + stable
+                            + ", and had voted up to " + before + " when it lost its disk");
+        }
+        highestVoteSeq.merge(replica, vote.seq(), Math::max);
+    }
+}

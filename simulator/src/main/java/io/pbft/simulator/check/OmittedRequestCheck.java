@@ -1,0 +1,45 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.BroadcastAck;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.Promise;
+import java.util.HashSet;
+import java.util.Set;
+
+/**
+ * Checks that a correct primary omits a broadcast request from a proposal to a correct backup only if the backup has
+ * acknowledged the request. Not thread-safe.
+ */
+final class OmittedRequestCheck {
+    private record Acknowledgement(int backup, Digest request) {}
+
+    private final Findings findings;
+    private final Set<Integer> faulty;
+
+    /** Used only for lookups, so the iteration order cannot affect a run. */
+    private final Set<Acknowledgement> acknowledgements = new HashSet<>();
+
+    OmittedRequestCheck(Findings findings, Set<Integer> faulty) {
+        this.findings = findings;
+        this.faulty = faulty;
+    }
+
+    void onEffect(int replica, Effect effect) {
+        if (effect instanceof Effect.Send send && send.message() instanceof BroadcastAck held) {
+            acknowledgements.add(new Acknowledgement(replica, held.request()));
+        } else if (effect instanceof Effect.JournalAndSend bind
+                && bind.promise() instanceof Promise.SendPrePrepare propose) {
+            propose.heldByBackup()
+                    .forEach((backup, requests) -> requests.forEach(one -> checkOmission(replica, backup, one)));
+        }
+    }
+
+    private void checkOmission(int primary, int backup, Digest request) {
+        if (!faulty.contains(backup) && !acknowledgements.contains(new Acknowledgement(backup, request))) {
+            findings.report(
+                    Check.ROBUSTNESS,
+                    "replica " + primary + " leaves out a request that replica " + backup + " never said it holds");
+        }
+    }
+}

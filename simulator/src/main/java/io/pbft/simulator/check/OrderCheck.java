@@ -1,0 +1,133 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Administrators;
+import io.pbft.replica.core.Effect;
+import io.pbft.simulator.world.MessageKey;
+import io.pbft.simulator.world.Mix;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.IntPredicate;
+
+/**
+ * Records the log that correct replicas execute, and checks agreement, validity and exactly-once execution. The first
+ * correct replica to execute a sequence number defines the expected batch for its peers. Not thread-safe.
+ */
+public final class OrderCheck {
+    private final Findings findings;
+    private final IntPredicate correctClient;
+    private final List<Effect.Execute> agreedLog = new ArrayList<>();
+    private final List<Integer> firstReplica = new ArrayList<>();
+
+    /** Used only for lookups, so the iteration order cannot affect a run. */
+    private final Map<Long, Long> seqByOperation = new HashMap<>();
+
+    private final Set<Long> issuedOperations = new HashSet<>();
+    private long operationCount;
+
+    /** @param correctClient whether a client is correct; the operations that other clients signed are unknown */
+    OrderCheck(Findings findings, IntPredicate correctClient) {
+        this.findings = findings;
+        this.correctClient = correctClient;
+    }
+
+    /** Records that a correct client signed an operation. */
+    void onIssued(int client, Bytes operation) {
+        issuedOperations.add(key(client, operation));
+    }
+
+    /** Checks a batch that a correct replica executes. */
+    public void onExecuted(int replica, Effect.Execute batch) {
+        if (batch.seq() <= agreedLog.size()) {
+            compare(replica, batch, agreedLog.get((int) batch.seq() - 1));
+        } else if (batch.seq() == agreedLog.size() + 1) {
+            append(replica, batch);
+        } else {
+            findings.report(
+                    Check.AGREEMENT,
+                    "replica " + replica + " executes " + batch.seq() + ", which nobody led up to: " + agreedLog.size()
+                            + " is the last that any correct replica executed");
+        }
+    }
+
+    private void compare(int replica, Effect.Execute batch, Effect.Execute expected) {
+        if (!batch.equals(expected)) {
+            findings.report(
+                    Check.AGREEMENT,
+                    "at " + batch.seq() + " replica " + firstReplica.get((int) batch.seq() - 1) + " executed "
+                            + describe(expected) + ", replica " + replica + " executes " + describe(batch));
+        }
+    }
+
+    private void append(int replica, Effect.Execute batch) {
+        if (!agreedLog.isEmpty()
+                && batch.timeMillis() < agreedLog.get(agreedLog.size() - 1).timeMillis()) {
+            findings.report(
+                    Check.VALIDITY, "replica " + replica + " executes " + batch.seq() + " at a time that went back");
+        }
+        agreedLog.add(batch);
+        firstReplica.add(replica);
+        List<Effect.OperationCall> calls = batch.calls();
+        operationCount += calls.size();
+        for (int i = 0; i < calls.size(); i++) {
+            Effect.OperationCall call = calls.get(i);
+            if (call.client() >= Administrators.FIRST_ID || !correctClient.test(call.client())) {
+                continue;
+            }
+            long key = key(call.client(), call.operation());
+            if (!issuedOperations.contains(key)) {
+                findings.report(
+                        Check.VALIDITY,
+                        "replica " + replica + " executes at " + batch.seq() + " what client " + call.client()
+                                + " never signed: " + call.operation().toUtf8());
+            }
+            Long before = seqByOperation.put(key, batch.seq());
+            if (before != null) {
+                findings.report(
+                        Check.EXACTLY_ONCE,
+                        "an operation of client " + call.client() + " is executed at " + before + " and again at "
+                                + batch.seq() + ": " + call.operation().toUtf8());
+            }
+        }
+    }
+
+    /** Returns the sequence number of a correct client's operation, or empty if it was not executed. */
+    public Optional<Long> seqOf(int client, Bytes operation) {
+        return Optional.ofNullable(seqByOperation.get(key(client, operation)));
+    }
+
+    /** Returns the last sequence number that any correct replica executed. */
+    public long lastSeq() {
+        return agreedLog.size();
+    }
+
+    /** Returns the number of operations in the log. */
+    public long operationCount() {
+        return operationCount;
+    }
+
+    /** Returns the agreed batches, starting at sequence number 1. */
+    List<Effect.Execute> agreedLog() {
+        return List.copyOf(agreedLog);
+    }
+
+    private static long key(int client, Bytes operation) {
+        return Mix.mix(client, MessageKey.of(operation));
+    }
+
+    private static String describe(Effect.Execute batch) {
+        StringBuilder text = new StringBuilder("[time " + batch.timeMillis() + ", seed " + batch.seed());
+        for (Effect.OperationCall call : batch.calls()) {
+            text.append(", ")
+                    .append(call.client())
+                    .append(": ")
+                    .append(call.operation().toUtf8());
+        }
+        return text.append(']').toString();
+    }
+}

@@ -1,0 +1,124 @@
+package io.pbft.simulator.check;
+
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.Statement;
+import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.message.Checkpoint;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.NewView;
+import io.pbft.protocol.message.Outline;
+import io.pbft.protocol.message.Proposal;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.ViewChange;
+import io.pbft.protocol.message.Vote;
+import io.pbft.simulator.world.MessageKey;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Checks the signed messages that correct replicas send, across crashes and restarts. A replica must not sign two
+ * different votes for one (type, view, seq), or a new vote in a view that it has left. Every vote must be durable or
+ * covered by a reservation before it is sent. An agreement check alone would notice a premature vote only if a crash
+ * happened at the worst moment. Not thread-safe.
+ */
+final class PromiseCheck {
+    /** The messages that a replica cannot contradict after a crash. */
+    interface JournalLookup {
+        /**
+         * Returns whether the journal contains this entry, contained it before a stable checkpoint made it obsolete, or
+         * has a reservation that prevents a conflicting vote.
+         */
+        boolean covers(int replica, JournalEntry.Kind kind, long seq, long view);
+    }
+
+    private record VoteKey(int replica, MessageType type, long view, long seq) {}
+
+    private final Findings findings;
+    private final JournalLookup journals;
+
+    /** Used only for lookups, so the iteration order cannot affect a run. */
+    private final Map<VoteKey, Long> sentVotes = new HashMap<>();
+
+    private final Map<Integer, Long> viewChangeViews = new HashMap<>();
+
+    PromiseCheck(Findings findings, JournalLookup journals) {
+        this.findings = findings;
+        this.journals = journals;
+    }
+
+    /** Checks a message that a correct replica sends. Forwarded statements of other signers are ignored. */
+    void onSent(int replica, Message message) {
+        if (message instanceof Proposal proposal) {
+            onSent(replica, proposal.prePrepare());
+        } else if (message instanceof Outline outline) {
+            onSent(replica, outline.prePrepare());
+        } else if (message instanceof Signed<?> signed) {
+            Statement statement = signed.statement();
+            if (statement instanceof Vote vote && vote.replica() == replica) {
+                checkVote(replica, vote, MessageKey.of(signed));
+            } else if (statement instanceof Checkpoint s && s.replica() == replica) {
+                checkUniqueAndDurable(
+                        new VoteKey(replica, s.type(), 0, s.seq()),
+                        MessageKey.of(signed),
+                        JournalEntry.Kind.CHECKPOINT);
+            } else if (statement instanceof ViewChange s && s.replica() == replica) {
+                checkUniqueAndDurable(
+                        new VoteKey(replica, s.type(), s.view(), 0),
+                        MessageKey.of(signed),
+                        JournalEntry.Kind.VIEW_CHANGE);
+            } else if (statement instanceof NewView s && s.replica() == replica) {
+                checkUniqueAndDurable(
+                        new VoteKey(replica, s.type(), s.view(), 0), MessageKey.of(signed), JournalEntry.Kind.NEW_VIEW);
+                s.proposals().forEach(proposal -> checkVote(replica, proposal.statement(), MessageKey.of(proposal)));
+            }
+        }
+    }
+
+    private void checkVote(int replica, Vote vote, long content) {
+        JournalEntry.Kind kind = switch (vote.type()) {
+            case PRE_PREPARE -> JournalEntry.Kind.PROPOSAL;
+            case PREPARE -> JournalEntry.Kind.PREPARE;
+            case COMMIT -> JournalEntry.Kind.COMMIT;
+            default -> throw new IllegalStateException("not a vote: " + vote.type());
+        };
+        checkUniqueAndDurable(new VoteKey(replica, vote.type(), vote.view(), vote.seq()), content, kind);
+    }
+
+    /** Checks an entry that became durable at a correct replica. No vote in a lower view may follow a VIEW-CHANGE. */
+    void onDurable(int replica, JournalEntry entry) {
+        switch (entry.kind()) {
+            case VIEW_CHANGE -> {
+                Signed<?> signed = (Signed<?>) Codec.decode(entry.content());
+                viewChangeViews.merge(
+                        replica, signed.as(ViewChange.class).statement().view(), Math::max);
+            }
+            case PREPARE, COMMIT -> {
+                long view = viewChangeViews.getOrDefault(replica, -1L);
+                if (entry.view() < view) {
+                    findings.report(
+                            Check.PROMISES,
+                            "replica " + replica + " signs a " + entry.kind() + " in view " + entry.view() + " at "
+                                    + entry.seq() + " after its VIEW-CHANGE to " + view);
+                }
+            }
+            case PROPOSAL, PREPARED, CHECKPOINT, STABLE, NEW_VIEW, RESERVED -> {}
+        }
+    }
+
+    private void checkUniqueAndDurable(VoteKey place, long content, JournalEntry.Kind kind) {
+        Long before = sentVotes.putIfAbsent(place, content);
+        if (before != null) {
+            if (before != content) {
+                findings.report(Check.PROMISES, "two different statements of a correct replica at " + place);
+            }
+            return;
+        }
+        boolean byView = kind == JournalEntry.Kind.PROPOSAL
+                || kind == JournalEntry.Kind.PREPARE
+                || kind == JournalEntry.Kind.COMMIT;
+        if (!journals.covers(place.replica, kind, place.seq, byView ? place.view : 0)) {
+            findings.report(Check.PERSISTENCE, "not durable at the replica when it left: " + place);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Emitted;
+import io.pbft.protocol.Outcome;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.proof.EventChain;
+import io.pbft.replica.core.Input;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+
+/**
+ * Checks that subscribers receive exactly the emitted events, once each and in order. The first correct replica to
+ * execute a batch defines its events. Events of failed operations are ignored even if the replica reports them. Not
+ * thread-safe.
+ */
+public final class SubscriptionCheck {
+    private record Event(Place position, Bytes key, Bytes body) {}
+
+    private final Findings findings;
+    private final int eventBytesMax;
+    private final TreeMap<Place, Event> events = new TreeMap<>();
+
+    /** The highest sequence number that a correct replica has executed. */
+    private long executedSeq;
+
+    private long bytes;
+
+    /** Whether clients may legitimately receive events that no correct replica has executed yet. */
+    private final boolean clientsMayBeAhead;
+
+    /** The checks that are deferred until a correct replica has executed their sequence number. */
+    private final List<DeferredCheck> deferredChecks = new ArrayList<>();
+
+    private record DeferredCheck(long seq, Runnable check) {}
+
+    /**
+     * @param clientsMayBeAhead whether more than f replicas count as faulty, one of them only because it lost its disk. In that
+     *     case f + 1 matching responses may all come from faulty replicas and still be true.
+     */
+    SubscriptionCheck(Findings findings, int eventBytesMax, boolean clientsMayBeAhead) {
+        this.findings = findings;
+        this.eventBytesMax = eventBytesMax;
+        this.clientsMayBeAhead = clientsMayBeAhead;
+    }
+
+    /** Records the events of a batch that a correct replica executed. */
+    public void onExecuted(Input.Executed batch) {
+        if (eventBytesMax == 0 || batch.seq() <= executedSeq) {
+            return;
+        }
+        executedSeq = batch.seq();
+        int index = 0;
+        for (Input.Result result : batch.results()) {
+            if (result.outcome() != Outcome.EXECUTED) {
+                continue;
+            }
+            for (Input.Event event : result.events()) {
+                Place place = new Place(batch.seq(), index++);
+                events.put(place, new Event(place, event.key(), event.body()));
+                bytes += EventChain.LINK_HEADER_BYTES
+                        + 512
+                        + event.key().size()
+                        + event.body().size();
+            }
+        }
+        deferredChecks.removeIf(told -> {
+            boolean known = told.seq() <= executedSeq;
+            if (known) {
+                told.check().run();
+            }
+            return known;
+        });
+    }
+
+    private void runOnceExecuted(Place upTo, Runnable check) {
+        if (!clientsMayBeAhead || upTo.seq() <= executedSeq) {
+            check.run();
+        } else {
+            deferredChecks.add(new DeferredCheck(upTo.seq(), check));
+        }
+    }
+
+    private List<Event> expectedEvents(Bytes prefix, Place after, Place upTo) {
+        List<Event> wanted = new ArrayList<>();
+        if (after.compareTo(upTo) < 0) {
+            for (Event event : events.subMap(after, false, upTo, true).values()) {
+                if (event.key().startsWith(prefix)) {
+                    wanted.add(event);
+                }
+            }
+        }
+        return wanted;
+    }
+
+    /**
+     * Checks the events delivered to a correct client that subscribes to {@code prefix} from position {@code after}.
+     */
+    public void onDelivered(int client, Bytes prefix, Place after, List<Emitted> told) {
+        Place upTo = told.get(told.size() - 1).place();
+        List<Event> found = told.stream()
+                .map(event -> new Event(event.place(), event.key(), event.body()))
+                .toList();
+        runOnceExecuted(upTo, () -> {
+            List<Event> expected = expectedEvents(prefix, after, upTo);
+            if (!found.equals(expected)) {
+                report(client, after, "is told " + positions(found) + ", and the order has " + positions(expected));
+            }
+        });
+    }
+
+    /**
+     * Checks a report that there are no more events up to {@code upTo}. Clients have received replies up to sequence
+     * number {@code answered}.
+     */
+    public void onNoMoreEvents(int client, Bytes prefix, Place after, Place upTo, long answered) {
+        runOnceExecuted(upTo, () -> {
+            List<Event> missed = expectedEvents(prefix, after, upTo);
+            if (!missed.isEmpty()) {
+                report(
+                        client,
+                        after,
+                        "is told that nothing happened up to " + upTo + ", and misses " + positions(missed));
+            }
+        });
+        if (upTo.compareTo(Place.endOf(answered)) < 0) {
+            report(
+                    client,
+                    after,
+                    "is told that it knows everything, at " + upTo + ", and " + answered + " was answered");
+        }
+    }
+
+    /** Checks a report that the requested events were evicted from the event log. */
+    public void onEvicted(int client, Place after) {
+        if (bytes <= eventBytesMax) {
+            report(client, after, "is told that events are gone, and there never were too many");
+        }
+    }
+
+    /** Simulated subscribers resume only at positions that the cluster reported, so this is always a violation. */
+    public void onPositionAhead(int client, Place after) {
+        report(client, after, "is told that the cluster has not reached this position");
+    }
+
+    private void report(int client, Place after, String what) {
+        findings.report(Check.FOLLOWERS, "client " + client + ", which stands at " + after + ", " + what);
+    }
+
+    private static List<Place> positions(List<Event> some) {
+        return some.stream().map(Event::position).toList();
+    }
+
+    /** Returns whether a subscriber at position {@code after} has undelivered events. */
+    public boolean hasMore(Bytes prefix, Place after) {
+        return !expectedEvents(prefix, after, Place.NOW).isEmpty();
+    }
+}

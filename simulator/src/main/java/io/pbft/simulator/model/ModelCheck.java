@@ -1,0 +1,40 @@
+package io.pbft.simulator.model;
+
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.message.Batch;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Checks each step of a run against the model as it happens. It stops at the first invalid step, because later steps
+ * depend on it. Not thread-safe.
+ */
+public final class ModelCheck {
+    private final EraModels model;
+    private long steps;
+    private boolean failed;
+
+    /** @param faulty the replicas that are faulty at any time in the run, and so may send anything */
+    public ModelCheck(Quorum quorum, ProtocolParameters parameters, Set<Integer> faulty) {
+        this.model = new EraModels(
+                quorum.replicas(),
+                parameters.checkpointInterval(),
+                parameters.window(),
+                StepRecorder.batchId(Batch.NULL.digest()),
+                faulty);
+    }
+
+    /** Applies a step, and returns an error description if it is the first invalid step. */
+    public Optional<String> apply(Step step) {
+        if (failed) {
+            return Optional.empty();
+        }
+        steps++;
+        String refused = model.apply(step);
+        String wrong = refused == null ? model.violatedInvariant(step) : refused;
+        failed = wrong != null;
+        return Optional.ofNullable(wrong)
+                .map(why -> "step " + steps + ", replica " + step.by() + ": " + step + ": " + why);
+    }
+}

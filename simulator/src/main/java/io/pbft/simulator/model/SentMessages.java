@@ -1,0 +1,157 @@
+package io.pbft.simulator.model;
+
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.membership.Members;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The messages that correct replicas have sent. The set only grows. Messages of Byzantine replicas are not recorded,
+ * because these replicas may send anything and therefore count toward every quorum. Not thread-safe.
+ */
+final class SentMessages {
+    /** A sequence number in a view. */
+    record SlotId(long view, long seq) {}
+
+    /** The PREPAREs or COMMITs, as the batch that each replica voted for in each view and sequence number. */
+    static final class Votes {
+        private final Map<SlotId, Map<Integer, String>> bySlot;
+
+        Votes() {
+            this(new HashMap<>());
+        }
+
+        private Votes(Map<SlotId, Map<Integer, String>> bySlot) {
+            this.bySlot = bySlot;
+        }
+
+        @Nullable
+        String of(int replica, SlotId place) {
+            return bySlot.getOrDefault(place, Map.of()).get(replica);
+        }
+
+        void add(int replica, SlotId place, String batch) {
+            bySlot.computeIfAbsent(place, none -> new HashMap<>()).put(replica, batch);
+        }
+
+        Votes copy() {
+            Map<SlotId, Map<Integer, String>> copy = new HashMap<>();
+            bySlot.forEach((place, votes) -> copy.put(place, new HashMap<>(votes)));
+            return new Votes(copy);
+        }
+    }
+
+    private final Members members;
+    private final Quorum quorum;
+
+    /** The initial checkpoint. */
+    private final long base;
+
+    final Set<Integer> byzantine;
+    final Map<SlotId, String> proposals = new HashMap<>();
+    Votes prepares = new Votes();
+    Votes commits = new Votes();
+
+    /** Each replica's highest-view COMMIT per sequence number, which its VIEW-CHANGE must include. */
+    private final Map<Integer, TreeMap<Long, Step.Certificate>> prepared = new TreeMap<>();
+
+    final Map<Long, Set<Integer>> checkpoints = new HashMap<>();
+    final Map<Integer, TreeMap<Long, Step.ViewChangeSummary>> viewChanges = new TreeMap<>();
+    final TreeMap<Long, Step.ViewPlan> newViews = new TreeMap<>();
+
+    SentMessages(Members members, long base, Set<Integer> byzantine) {
+        this.members = members;
+        this.quorum = members.quorum();
+        this.base = base;
+        this.byzantine = new HashSet<>(byzantine);
+        this.byzantine.retainAll(members.ids());
+    }
+
+    SentMessages copy() {
+        SentMessages copy = new SentMessages(members, base, byzantine);
+        copy.proposals.putAll(proposals);
+        copy.prepares = prepares.copy();
+        copy.commits = commits.copy();
+        prepared.forEach((by, shown) -> copy.prepared.put(by, new TreeMap<>(shown)));
+        checkpoints.forEach((seq, by) -> copy.checkpoints.put(seq, new HashSet<>(by)));
+        viewChanges.forEach((by, sent) -> copy.viewChanges.put(by, new TreeMap<>(sent)));
+        copy.newViews.putAll(newViews);
+        return copy;
+    }
+
+    /** Returns a value that is equal for equal states. */
+    List<Object> stateKey() {
+        return List.of(proposals, prepares.bySlot, commits.bySlot, checkpoints, viewChanges, newViews, byzantine);
+    }
+
+    private int voterCount(Votes votes, SlotId place, String batch, int without) {
+        int count = 0;
+        Map<Integer, String> here = votes.bySlot.getOrDefault(place, Map.of());
+        for (int replica : members.ids()) {
+            if (replica != without && (byzantine.contains(replica) || batch.equals(here.get(replica)))) {
+                count++;
+            }
+        }
+        return count;
+    }
+
+    boolean isProposed(SlotId place, String batch) {
+        return byzantine.contains(members.primary(place.view())) || batch.equals(proposals.get(place));
+    }
+
+    boolean prepared(SlotId place, String batch) {
+        return isProposed(place, batch)
+                && voterCount(prepares, place, batch, members.primary(place.view())) >= quorum.prepares();
+    }
+
+    boolean isCommitted(SlotId place, String batch) {
+        return voterCount(commits, place, batch, -1) >= quorum.quorum();
+    }
+
+    void addCommit(int by, SlotId place, String batch) {
+        commits.add(by, place, batch);
+        Step.Certificate certificate = new Step.Certificate(place.seq(), place.view(), batch);
+        prepared(by).merge(place.seq(), certificate, (known, other) -> known.view() > other.view() ? known : other);
+    }
+
+    /** Returns the highest-view COMMIT of {@code replica} for each sequence number. */
+    TreeMap<Long, Step.Certificate> prepared(int replica) {
+        return prepared.computeIfAbsent(replica, none -> new TreeMap<>());
+    }
+
+    /** Returns every combination of sequence number, view and batch that has a COMMIT. */
+    Set<Step.Certificate> allCommits() {
+        Set<Step.Certificate> all = new HashSet<>();
+        commits.bySlot.forEach((place, votes) ->
+                votes.values().forEach(batch -> all.add(new Step.Certificate(place.seq(), place.view(), batch))));
+        return all;
+    }
+
+    /** Returns the position of any correct replica's vote above {@code seq}, or null. */
+    @Nullable
+    SlotId voteAbove(long seq) {
+        return Stream.of(proposals.keySet(), prepares.bySlot.keySet(), commits.bySlot.keySet())
+                .flatMap(Set::stream)
+                .filter(place -> place.seq() > seq)
+                .findAny()
+                .orElse(null);
+    }
+
+    boolean isCertified(long seq, int enough) {
+        Set<Integer> by = new HashSet<>(checkpoints.getOrDefault(seq, Set.of()));
+        by.addAll(byzantine);
+        return seq == base || by.size() >= enough;
+    }
+
+    /** Returns the VIEW-CHANGE of a correct replica for {@code view}, or null. */
+    Step.@Nullable ViewChangeSummary viewChange(int by, long view) {
+        TreeMap<Long, Step.ViewChangeSummary> sent = viewChanges.get(by);
+        return sent == null ? null : sent.get(view);
+    }
+}

@@ -1,0 +1,88 @@
+package io.pbft.simulator.node;
+
+import io.pbft.client.core.Effect;
+import io.pbft.client.core.Input;
+import io.pbft.crypto.Bytes;
+import io.pbft.protocol.Place;
+import io.pbft.protocol.message.client.Events;
+import io.pbft.protocol.proof.EventChain;
+import io.pbft.simulator.check.SubscriptionCheck;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * The event subscription of a client. After a restart it resumes from the last event received, like an application that
+ * persists its position. Not thread-safe.
+ */
+final class EventSubscriber {
+    private final World world;
+    private final int client;
+    private final Bytes prefix;
+    private final SubscriptionCheck checks;
+    private final Consumer<Input> core;
+
+    /** For each horizon query, the highest sequence number in any reply at the time of the query. */
+    private final TreeMap<Long, Long> replySeqByQuery = new TreeMap<>();
+
+    private long ticket = Long.MIN_VALUE;
+    private Place lastPosition = Place.START;
+
+    /** @param core passes inputs to the client's current process */
+    EventSubscriber(World world, int client, SubscriptionCheck checks, Consumer<Input> core) {
+        this.world = world;
+        this.client = client;
+        // Some clients subscribe to all events, and the rest to a single key.
+        this.prefix = client % 2 == 0 ? Bytes.EMPTY : Bytes.utf8("k" + client % 3);
+        this.checks = checks;
+        this.core = core;
+    }
+
+    /** Subscribes after a client process has started. */
+    void subscribe() {
+        ticket++;
+        replySeqByQuery.clear();
+        core.accept(new Input.Subscribe(ticket, prefix, Bytes.EMPTY, lastPosition));
+    }
+
+    /** Returns whether the client has received all matching events. */
+    boolean isDone() {
+        return !checks.hasMore(prefix, lastPosition);
+    }
+
+    /** @param highest the highest sequence number in any reply that a client has received */
+    void onEffect(Effect effect, long highest) {
+        if (effect instanceof Effect.DeliverEvents tell) {
+            checks.onDelivered(client, prefix, lastPosition, tell.events());
+            lastPosition = tell.events().get(tell.events().size() - 1).place();
+            world.trace()
+                    .event(
+                            "told",
+                            "c" + client,
+                            lastPosition.seq(),
+                            tell.events().size(),
+                            "");
+            core.accept(new Input.EventsConsumed(ticket, EventChain.bytes(tell.events())));
+        } else if (effect instanceof Effect.HorizonQueryStarted asks) {
+            replySeqByQuery.put(asks.queryNumber(), highest);
+        } else if (effect instanceof Effect.ReportProgress quiet) {
+            checks.onNoMoreEvents(
+                    client,
+                    prefix,
+                    lastPosition,
+                    quiet.position(),
+                    replySeqByQuery.getOrDefault(quiet.queryNumber(), 0L));
+            replySeqByQuery.headMap(quiet.queryNumber()).clear();
+        } else if (effect instanceof Effect.EndSubscription end) {
+            world.probe("events " + end.reason());
+            if (end.reason() == Events.Availability.GONE) {
+                checks.onEvicted(client, lastPosition);
+                lastPosition = end.position();
+            }
+            subscribe();
+        } else if (effect instanceof Effect.SubscriptionAhead) {
+            checks.onPositionAhead(client, lastPosition);
+        } else if (effect instanceof Effect.ReportForgedEvents) {
+            world.probe("wrong events");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package io.pbft.simulator.node;
+
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.AdminResult;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.ExecutionParameters;
+import io.pbft.simulator.SimOptions;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The configuration and key that a replica reads at startup, corresponding to {@code cluster.json} and {@code key.pem}
+ * in its directory. Both can change at an era boundary. Not thread-safe.
+ */
+final class StartupFiles {
+    private final World world;
+    private final int index;
+
+    /** The initial configuration. */
+    private Config initialConfig;
+
+    private Config config;
+    private Sealer sealer;
+
+    /** The key for the next era, if administrators are rotating it. */
+    private Optional<NodeKey> nextKey = Optional.empty();
+
+    StartupFiles(World world, int index, Sealer sealer) {
+        this.world = world;
+        this.index = index;
+        this.sealer = sealer;
+        this.config = firstEraConfig(world, index);
+        this.initialConfig = config;
+    }
+
+    private static Config firstEraConfig(World world, int index) {
+        SimOptions options = world.options();
+        if (!world.hasReplicatedRegistry()) {
+            return new Config(index, options.quorum(), options.clients(), options.parameters());
+        }
+        ExecutionParameters inState = ExecutionParameters.of(options.administratorsAfter(), 0, options.parameters());
+        List<ExecutionParameters> terms = inState.afterSeq() == 0
+                ? List.of(inState)
+                : List.of(ExecutionParameters.of(0, options.clients(), options.parameters()), inState);
+        return new Config(index, options.quorum(), options.clients(), options.parameters(), terms, world.genesis());
+    }
+
+    Config config() {
+        return config;
+    }
+
+    void configure(Config next) {
+        config = next;
+    }
+
+    /** Returns the replica's sealer for its current era. */
+    Sealer sealer() {
+        return sealer.in(config.era());
+    }
+
+    /** Installs the key that administrators are about to assign to this replica. */
+    void nextKey(NodeKey key) {
+        nextKey = Optional.of(key);
+    }
+
+    /** Switches to the era that the link leads to. */
+    void enterEra(Link link) {
+        config = world.eras().nextConfig(config, link);
+        PublicKey key = link.plan().plan().replicas().stream()
+                .filter(replica -> replica.id() == index)
+                .findFirst()
+                .orElseThrow()
+                .publicKey();
+        nextKey.filter(next -> next.publicKey().equals(key)).ifPresent(next -> sealer = next.sealer());
+    }
+
+    /** Configures a new replica to start in the current era, as a member or a learner. */
+    void join(AdminResult.EraStatus now) {
+        if (now.number() > 0) {
+            config = world.eras().joinConfig(index, config, now);
+        }
+        initialConfig = config;
+    }
+
+    /** Replaces all files, as a recovery agent does. */
+    void reinstall(NodeKey key, AdminResult.EraStatus now) {
+        sealer = key.sealer();
+        join(now);
+    }
+
+    /** Returns whether an older configuration exists that still lists the replica's key. */
+    boolean hasOlderConfig() {
+        return config.era().number() > initialConfig.era().number() && nextKey.isEmpty();
+    }
+
+    /** Restores the initial configuration. */
+    void restoreInitialConfig() {
+        config = initialConfig;
+    }
+}

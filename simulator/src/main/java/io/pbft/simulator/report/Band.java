@@ -1,4 +1,0 @@
-package io.pbft.simulator.report;
-
-/** A replica's status between two events. */
-record Band(int lane, int from, int to, long view, String status) {}

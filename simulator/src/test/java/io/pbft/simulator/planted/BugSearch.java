@@ -1,0 +1,62 @@
+package io.pbft.simulator.planted;
+
+import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.SimResult;
+import io.pbft.simulator.Simulation;
+import io.pbft.simulator.Swarm;
+import io.pbft.simulator.check.Findings;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongFunction;
+import java.util.regex.Pattern;
+
+/**
+ * Runs seeds with the default fault mix. {@link MutatedClassLoader} loads this class separately for each bug, so its
+ * interface uses only JDK types. It maps a seed to the first violation, as {@code CHECK: TEXT}, or to an empty string
+ * if the run passed.
+ */
+public final class BugSearch implements LongFunction<String> {
+    private static final String EXACTLY = "exactly";
+
+    private final SimOptions base;
+    private final List<String> words;
+    private final boolean exactly;
+    private final Pattern aim;
+
+    /**
+     * Creates a seed runner.
+     *
+     * @param options the command-line options that all runs share. If they include the word {@code exactly},
+     *     no faults or parameters are generated
+     * @param aim a regular expression; runs whose command line does not match it are skipped
+     */
+    public BugSearch(String options, String aim) {
+        this.aim = Pattern.compile(aim, Pattern.CASE_INSENSITIVE);
+        words = new ArrayList<>(List.of(options.split(" ")));
+        exactly = words.remove(EXACTLY);
+        base = SimOptions.parse(words);
+    }
+
+    private List<String> withSeed(long seed) {
+        List<String> all = new ArrayList<>(words);
+        all.addAll(List.of("--seed", Long.toString(seed)));
+        return all;
+    }
+
+    @Override
+    public String apply(long seed) {
+        SimOptions options = exactly ? SimOptions.parse(withSeed(seed)) : Swarm.generateMoreThanF(seed, base);
+        // A bug's options add Byzantine replicas to the generated faults. Skip runs that then exceed f.
+        boolean tooMany = !base.byzantine().isEmpty()
+                && options.faultyReplicas().size() > options.quorum().faulty();
+        if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
+            return "";
+        }
+        SimResult result = Simulation.run(options, false);
+        if (result.verdict() == SimResult.Verdict.OK) {
+            return "";
+        }
+        Findings.Violation first = result.violations().get(0);
+        return first.check().label() + ": " + first.text();
+    }
+}
