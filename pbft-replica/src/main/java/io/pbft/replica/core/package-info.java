@@ -10,8 +10,7 @@
  *
  * <p>Comments use the notation of Castro and Liskov's papers (OSDI'99 and TOCS'02): f is the number of tolerated
  * faults, h the last stable checkpoint, K the checkpoint interval and L the window size. A "rule" refers to an entry in
- * {@code docs/contributing/rules.md}. In identifiers, "border" is the last sequence number of an era, "link" is an era
- * transition proof, and to "vouch" is to sign a CHECKPOINT or to accept a proposed timestamp.
+ * {@code docs/contributing/rules.md}. O and V are the PRE-PREPAREs and the VIEW-CHANGEs in a NEW-VIEW.
  */
 @NullMarked
 package io.pbft.replica.core;
