@@ -30,7 +30,7 @@ Weak == 2
 Faulty == liars \cup lost
 Max(x, y) == IF x > y THEN x ELSE y
 
-(* The reconfiguration was adopted at sequence number 1, and the window size is 2. [core.Plans.adopt] *)
+(* The reconfiguration was adopted at sequence number 1, and the window size is 2. [ReconfigurationState.adopt] *)
 Adopted == 1
 Window == 2
 Border == IF Mistake = "border-at-the-next-checkpoint" THEN Adopted ELSE Adopted + Window
@@ -42,7 +42,7 @@ Checkpoints == {0, Border - 1, Border}
 Batches == {a, b}
 
 ---------------------------------------------------------------------------
-(* A quorum of one era's members. Their signatures cover the era ID. [protocol.Era.scope] *)
+(* A quorum of one era's members. Their signatures cover the era ID. [Era.scope] *)
 Decided(e, n, d) ==
     LET mixed == e = 1 /\ Mistake = "eras-not-told-apart"
         said(r) == \E v \in votes : v.by = r /\ v.seq = n /\ v.batch = d /\ (v.era = e \/ mixed)
@@ -92,8 +92,8 @@ Install(r, n) ==
     /\ step' = <<r, "installs the state at", n>>
     /\ UNCHANGED <<liars, lost, era, votes, damaged>>
 
-(* After this step, the replica never votes in the old era, even after a restart. [Checkpoints.crossBorder, .onLink, *)
-(* EraStore] *)
+(* After this step, the replica never votes in the old era, even after a restart. *)
+(* [EraBoundary.endEraIfReached, .onTransitionProof, EraStore] *)
 Cross(r) ==
     /\ r \in Members(1) \ liars /\ era[r] = 0 /\ Linked
     /\ r \in lost => Mistake = "border-gives-votes-back"
@@ -185,7 +185,7 @@ AnsweredStays ==
 
 (* An unordered read needs a quorum of matching replies. Once the new era has made a decision, the old era cannot *)
 (* form such a quorum, because a replica does not answer at the boundary or before it has executed its own votes. *)
-(* [Execution.answerRead, ReplicaState.isAtEraBoundary] *)
+(* [ReadHandler.onRead, ReplicaState.isAtEraBoundary] *)
 Answers(r) ==
     /\ r \notin lost /\ era[r] = 0
     /\ executed[r] < Border \/ Mistake = "reads-at-the-border"

@@ -121,7 +121,7 @@ Plans(w) ==
     IN  UNION {{PlanOf(V) : V \in Vs(Q, w)} : Q \in {G \in SUBSET ready : Cardinality(G) = Quorum}}
 
 (* The possible contents of a NEW-VIEW for `w'. Backups recompute O from V, so a Byzantine primary can only choose V. *)
-(* [ViewChanger.proposes] *)
+(* [ViewChanger.matchesPlan] *)
 AnyPlan == {[stable |-> 0, batches |-> <<d>>] : d \in Batches \cup {Null}}
 NewViewsFor(w) ==
     IF Primary(w) \notin liars THEN {[stable |-> m.stable, batches |-> m.batches] : m \in {x \in newViews : x.view = w}}
@@ -151,7 +151,7 @@ Spent(r, n, known) ==
 (* The normal case *)
 
 (* Sends a PRE-PREPARE for a new batch. Concurrent proposals may be sent out of order. *)
-(* [Agreement.sendPrePrepare, Promise.Propose] *)
+(* [Agreement.sendPrePrepare, Promise.SendPrePrepare] *)
 Propose(r, n, d) ==
     /\ status[r] = "normal" /\ Primary(view[r]) = r
     /\ n > begun[r].stable + Len(begun[r].batches)
@@ -199,7 +199,7 @@ Execute(r) ==
 ---------------------------------------------------------------------------
 (* Checkpoints *)
 
-(* Sends a CHECKPOINT once the state at `n' is durable. [Checkpoints.vouch, Promise.Vouch] *)
+(* Sends a CHECKPOINT once the state at `n' is durable. [Checkpoints.signCheckpoint, Promise.SendCheckpoint] *)
 Vouch(r, n) ==
     /\ status[r] /= "rejoining"
     /\ n \in Checkpoints \ {0} /\ n <= executed[r]
@@ -231,20 +231,21 @@ Install(r, n) ==
 (* View changes *)
 
 (* A timeout leads only to the next view. A replica skips views only to join f + 1 peers, or after an invalid *)
-(* NEW-VIEW whose V shows that a quorum has reached that view. [ViewChanger.leaveView, .joinOthers] *)
+(* NEW-VIEW whose V shows that a quorum has reached that view. [ViewChanger.leaveView, .joinLaterView] *)
 Wanting(r, w) == {o \in Replicas \ {r} : o \in liars \/ \E c \in changes : c.by = o /\ c.view >= w}
 MayLeaveFor(r, w) ==
     \/ w = view[r] + 1
     \/ w > view[r] /\ (Cardinality(Wanting(r, w)) >= Weak \/ Cardinality(Wanting(r, w - 1)) >= Quorum - 1)
 
-(* The certificate of the highest view for each sequence number above `s' that r has prepared. [ViewChanger.leaving] *)
+(* The certificate of the highest view for each sequence number above `s' that r has prepared. *)
+(* [ViewChanger.buildViewChange] *)
 Shown(r, s) ==
     LET own == {c \in commits : c.by = r /\ c.seq > s /\ c.seq > awaited[r]}
     IN  IF Mistake = "prepared-forgotten" /\ restarts > 0 THEN {}
         ELSE {[seq |-> c.seq, view |-> c.view, batch |-> c.batch] :
                     c \in {x \in own : \A y \in own : y.seq = x.seq => y.view <= x.view}}
 
-(* Sends a VIEW-CHANGE. The replica no longer votes in lower views. [Promise.LeaveView] *)
+(* Sends a VIEW-CHANGE. The replica no longer votes in lower views. [Promise.SendViewChange] *)
 LeaveView(r, w) ==
     /\ status[r] /= "rejoining"
     /\ w \in Views /\ MayLeaveFor(r, w)
@@ -261,7 +262,8 @@ Enter(r, w, plan) ==
     /\ begun' = [begun EXCEPT ![r] = [view |-> w, stable |-> plan.stable, batches |-> plan.batches]]
     /\ stable' = [stable EXCEPT ![r] = Max({@, plan.stable})]
 
-(* Sends a NEW-VIEW with the PRE-PREPAREs of O and enters the view. [ViewChanger.lead, Promise.LeadView] *)
+(* Sends a NEW-VIEW with the PRE-PREPAREs of O and enters the view. *)
+(* [ViewChanger.trySendNewView, Promise.SendNewView] *)
 LeadView(r, plan) ==
     LET w == view[r]
     IN  /\ status[r] = "changing" /\ Primary(w) = r
@@ -334,7 +336,7 @@ LoseDisk(r, others) ==
     /\ step' = <<r, "loses its disk">>
     /\ UNCHANGED <<liars, said, restarts>>
 
-(* [Replica.rejoin, ViewChanger.voteAgain] *)
+(* [Replica.finishRejoinIfReady, ViewChanger.resumeVoting] *)
 VoteAgain(r) ==
     /\ status[r] = "rejoining"
     /\ (stable[r] >= awaited[r] /\ executed[r] >= awaited[r]) \/ Mistake = "rejoins-at-once"

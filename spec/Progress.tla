@@ -25,7 +25,7 @@ Learn(r) ==
     /\ UNCHANGED <<liars, view, status, begun, stable, reserved, awaited, said, restarts>>
 
 (* Joins a view change if f + 1 replicas request a later view or the primary leaves its view. *)
-(* [ViewChanger.joinOthers, .followPrimary] *)
+(* [ViewChanger.joinLaterView, .followResigningPrimary] *)
 Follows(r, w, wanting) ==
     \/ w > view[r] /\ Cardinality(wanting) >= Weak
     \/ /\ w = view[r] + 1 /\ status[r] = "normal" /\ Primary(view[r]) /= r
