@@ -1,7 +1,5 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.FullDisk;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.SplitTransaction;
@@ -21,8 +19,6 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Writes checkpoints. It appends the changed nodes to the log, and then commits the key index and the new root in one
@@ -31,8 +27,6 @@ import org.slf4j.LoggerFactory;
  * the writer thread.
  */
 final class CheckpointWriter {
-    private static final Logger LOG = LoggerFactory.getLogger(CheckpointWriter.class);
-
     /** LMDB buffers a transaction in native memory, so a large checkpoint commits its blocks in parts. */
     private static final PartSize PART_SIZE = new PartSize(8 << 20, () -> {});
 
@@ -92,6 +86,7 @@ final class CheckpointWriter {
         private final long firstRetained;
         private final Consumer<CorruptRecord> onCorrupt;
         private final long changedBytes;
+        private int attempts;
 
         // The results of the last attempt to append.
         private final List<IndexChange> indexChanges = new ArrayList<>();
@@ -111,20 +106,21 @@ final class CheckpointWriter {
         Digest run() {
             long indexBytes =
                     Math.min(env.read(tables::indexBytes), (long) changes.size() * SplitTransaction.PAGE_BYTES);
-            try {
-                reclaimer.reclaimIfNearlyFull(firstRetained, changedBytes + indexBytes);
-                append(reclaimer.spareBytes() > CLEANING_FACTOR * changedBytes + indexBytes);
-            } catch (StorageFailure failure) {
-                if (!FullDisk.isCauseOf(failure)) {
-                    throw failure;
-                }
-                LOG.warn("{}: the disk is full. Reclaiming space for checkpoint {}", env.dataFile(), seq);
-                reclaimer.recoverFromFullDisk(firstRetained, changedBytes + indexBytes, liveBytesAdded);
-                append(false);
-            }
+            Digest root = reclaimer.withSpace(
+                    firstRetained,
+                    changedBytes + indexBytes,
+                    () -> env.read(tables::versions).shrinks(liveBytesAdded),
+                    () -> attempt(indexBytes));
+            reclaimer.growReserve(changedBytes);
+            return root;
+        }
+
+        private Digest attempt(long indexBytes) {
+            attempts++;
+            append(attempts == 1 && reclaimer.spareBytes() > CLEANING_FACTOR * changedBytes + indexBytes);
             StoredCheckpoints versions = Objects.requireNonNull(nextVersions);
             if (!keysFitOneTransaction()) {
-                // A failed switch cannot be repeated while the replica runs.
+                // After its first commit, a failed switch cannot be repeated while the replica runs.
                 reclaimer.useReserveIfShrinking(liveBytesAdded);
                 installs.switchWhileReading(parts -> {
                     tables.putSwitchTarget(parts.txn(), versions);
@@ -136,7 +132,6 @@ final class CheckpointWriter {
                     tables.deleteSwitchTarget(parts.txn());
                 });
             }
-            reclaimer.growReserve(changedBytes);
             return versions.current().root().digest();
         }
 

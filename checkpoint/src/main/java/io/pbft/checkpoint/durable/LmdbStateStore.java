@@ -34,6 +34,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.LmdbException;
@@ -381,7 +382,9 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public boolean hasCheckpoint(long seq) {
-        return retained.contains(seq);
+        // A full disk can discard a checkpoint earlier than the retention policy does.
+        return retained.contains(seq)
+                && currentReader.read(view -> view.versions().findBySeq(seq, null) != null);
     }
 
     @Override
@@ -425,6 +428,7 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public void release(long seq, Set<Long> served) {
         retained.release(seq, served);
+        reclaimer.setStableSeq(seq);
         if (hasQuarantinedStates) {
             firstStable = firstStable < 0 ? seq : firstStable;
             long first = firstStable;
@@ -496,9 +500,20 @@ public final class LmdbStateStore implements StateStore {
 
     /** Runs on the writer thread. */
     private void stage(Map<Bytes, Bytes> nodes) {
-        env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::growMap);
+        transferStep(StagingArea.GROUP_BYTES, () -> {
+            env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::growMap);
+            return true;
+        });
         // LMDB reuses freed pages only once no reader sees them, so a transfer would otherwise keep growing the file.
         currentReader.refresh();
+    }
+
+    /** A transfer may use the reserve, because it is how a lagging replica receives the deletions of its peers. */
+    private boolean transferStep(long bytes, BooleanSupplier step) {
+        return reclaimer.withSpace(0, bytes, () -> true, () -> {
+            reclaimer.discardSweep();
+            return step.getAsBoolean();
+        });
     }
 
     private final class InstallTarget implements TreeInstall.Target {
@@ -581,7 +596,9 @@ public final class LmdbStateStore implements StateStore {
                 CheckpointId target = new CheckpointId(complete.seq(), complete.root());
                 reclaimer.discardSweep();
                 long liveBefore = env.read(writerTables::versions).liveBytes();
-                boolean installed = goesBack ? installer.rollBack(target) : installer.installStaged(target);
+                boolean installed = goesBack
+                        ? installer.rollBack(target)
+                        : transferStep(env.read(writerTables::stagingBytes), () -> installer.installStaged(target));
                 long workBytes = installer.bytesImported()
                         + Math.max(
                                 0, liveBefore - env.read(writerTables::versions).liveBytes());

@@ -12,15 +12,21 @@ import io.pbft.checkpoint.nodelog.StoredTree;
 import io.pbft.checkpoint.nodelog.TreeMove;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.lmdbjava.Txn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Reclaims space in the node log. It deletes unused blocks first, because that needs neither copying nor free space.
  * The work follows that of a checkpoint or install, unless the disk is nearly full. Confined to the writer thread.
  */
 final class SpaceReclaimer {
+    private static final Logger LOG = LoggerFactory.getLogger(SpaceReclaimer.class);
+
     /** The free space that is left to the journal, which is two of its segments. */
     private static final long JOURNAL_BYTES = 32L << 20;
 
@@ -57,6 +63,8 @@ final class SpaceReclaimer {
     /** The garbage that the last rewrite of the whole log could not reclaim. */
     private long garbageLeft;
 
+    private volatile long stableSeq;
+
     /**
      * @param growMap enlarges the map while no read transaction is open
      * @param refreshReader moves the long-lived read transaction to the last commit
@@ -67,6 +75,11 @@ final class SpaceReclaimer {
         this.reserve = new SpaceReserve(env.directory());
         this.growMap = growMap;
         this.refreshReader = refreshReader;
+    }
+
+    /** Records the last stable checkpoint. Any thread may call this, so that it also affects a write in progress. */
+    void setStableSeq(long seq) {
+        stableSeq = seq;
     }
 
     /** Must precede every repair and install; see {@link BlockSweep}. */
@@ -152,8 +165,8 @@ final class SpaceReclaimer {
         return env.read(txn -> tables.log().bytes(txn) - tables.versions(txn).liveBytes());
     }
 
-    /** Reclaims space ahead of a checkpoint that writes about {@code bytes}, if the disk is nearly full. */
-    void reclaimIfNearlyFull(long firstKept, long bytes) {
+    /** Reclaims space ahead of a write of about {@code bytes}, if the disk is nearly full. */
+    private void reclaimIfNearlyFull(long firstKept, long bytes) {
         long headroom = headroomBytes();
         if (spareBytes() >= bytes + headroom) {
             return;
@@ -174,17 +187,44 @@ final class SpaceReclaimer {
     }
 
     /**
-     * Reclaims space after a checkpoint has failed on a full disk. Only a shrinking state may use the reserve.
+     * Runs {@code write}. If the disk is full, reclaims space and repeats it once, and again whenever more checkpoints
+     * can be discarded. It cannot be repeated after it has committed a part of the key index.
      *
-     * @param liveBytesAdded the growth of the state in the failed attempt
+     * @param bytes an estimate of the space that it needs
+     * @param isUrgent whether a failed attempt justifies releasing the reserve and discarding all checkpoints before
+     *     the stable one
      */
-    void recoverFromFullDisk(long firstKept, long bytes, long liveBytesAdded) {
-        if (env.read(tables::versions).shrinks(liveBytesAdded)) {
-            reserve.release();
+    <T> T withSpace(long firstRetained, long bytes, BooleanSupplier isUrgent, Supplier<T> write) {
+        for (boolean isFirst = true; ; isFirst = false) {
+            try {
+                if (isFirst) {
+                    reclaimIfNearlyFull(firstRetained, bytes);
+                }
+                return write.get();
+            } catch (StorageFailure failure) {
+                if (!FullDisk.isCauseOf(failure)
+                        || env.read(tables::switchTarget).isPresent()) {
+                    throw failure;
+                }
+                StoredCheckpoints stored = env.read(tables::versions);
+                StoredCheckpoints retained = stored.retainFrom(firstRetained);
+                if (isUrgent.getAsBoolean()) {
+                    reserve.release();
+                    retained = retained.retainFrom(
+                            Math.min(stableSeq, stored.current().seq()));
+                }
+                if (!isFirst && retained.equals(stored)) {
+                    throw failure;
+                }
+                LOG.warn("{}: the disk is full. Reclaiming space", env.dataFile());
+                recoverFromFullDisk(retained, bytes);
+            }
         }
+    }
+
+    private void recoverFromFullDisk(StoredCheckpoints retained, long bytes) {
         discardSweep();
         commitAndFreePages(txn -> {
-            StoredCheckpoints retained = tables.versions(txn).retainFrom(firstKept);
             tables.putVersions(txn, retained);
             tables.log().dropAfter(txn, retained.lastAddress());
         });

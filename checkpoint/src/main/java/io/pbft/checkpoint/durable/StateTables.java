@@ -97,7 +97,11 @@ final class StateTables {
 
     /** Returns the size of the pages in use, apart from a few for the metadata and LMDB's free list. */
     long bytes(Txn<ByteBuffer> txn) {
-        return log.bytes(txn) + indexBytes(txn) + LmdbEnvironment.bytes(txn, databases.staging());
+        return log.bytes(txn) + indexBytes(txn) + stagingBytes(txn);
+    }
+
+    long stagingBytes(Txn<ByteBuffer> txn) {
+        return LmdbEnvironment.bytes(txn, databases.staging());
     }
 
     long indexBytes(Txn<ByteBuffer> txn) {

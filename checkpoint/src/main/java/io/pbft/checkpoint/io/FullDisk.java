@@ -10,9 +10,9 @@ import java.util.regex.Pattern;
 
 /** Distinguishes a full disk from a failing one by writing a probe file. LMDB reports both as an I/O error. */
 public final class FullDisk {
-    /** The messages of ENOSPC and EDQUOT. */
+    /** The messages of ENOSPC, EDQUOT and EFBIG. */
     private static final Pattern NO_SPACE_PATTERN =
-            Pattern.compile("No space left on device|quota exceeded", Pattern.CASE_INSENSITIVE);
+            Pattern.compile("No space left on device|quota exceeded|File too large", Pattern.CASE_INSENSITIVE);
 
     /** About the size of one LMDB transaction, because a little space may have been freed since the failure. */
     private static final int PROBE_BYTES = 32 << 20;
@@ -27,7 +27,12 @@ public final class FullDisk {
      * @param folder the directory that could not be written or read
      */
     public static String advice(Path folder, String reason) {
-        return detect(folder, reason)
+        return advice(folder, 0, reason);
+    }
+
+    /** Formats a failure to write a file of {@code fileBytes}, which may have reached the limit on file sizes. */
+    public static String advice(Path folder, long fileBytes, String reason) {
+        return detect(folder, fileBytes, reason)
                 .map(words -> "(" + words + "): its disk is full, or its quota used up. Make room there, or enlarge it,"
                         + " then start again")
                 .orElse("(" + reason + "); check free space, permissions and health of the disk, then start again");
@@ -38,17 +43,20 @@ public final class FullDisk {
         return NO_SPACE_PATTERN.matcher(String.valueOf(failure.getMessage())).find();
     }
 
-    private static Optional<String> detect(Path folder, String reason) {
-        return NO_SPACE_PATTERN.matcher(reason).find() ? Optional.of(reason) : probe(folder.resolve("probe"));
+    private static Optional<String> detect(Path folder, long fileBytes, String reason) {
+        return NO_SPACE_PATTERN.matcher(reason).find()
+                ? Optional.of(reason)
+                : probe(folder.resolve("probe"), fileBytes);
     }
 
-    private static Optional<String> probe(Path file) {
+    /** The file is sparse up to {@code offset}. */
+    private static Optional<String> probe(Path file, long offset) {
         try {
             try (UninterruptibleFile probe =
                     UninterruptibleFile.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 ByteBuffer piece = ByteBuffer.allocateDirect(CHUNK_BYTES);
                 for (int at = 0; at < PROBE_BYTES; at += CHUNK_BYTES) {
-                    probe.write(piece.clear(), at);
+                    probe.write(piece.clear(), offset + at);
                 }
             } finally {
                 Files.deleteIfExists(file);

@@ -373,7 +373,8 @@ public final class LmdbEnvironment implements AutoCloseable {
     private static StorageFailure failure(String problem, String what, Path folder, Exception cause) {
         return new StorageFailure(
                 what + " " + folder.toAbsolutePath() + " " + problem + " "
-                        + FullDisk.advice(folder, String.valueOf(cause.getMessage()))
+                        + FullDisk.advice(
+                                folder, folder.resolve(DATA_FILE).toFile().length(), String.valueOf(cause.getMessage()))
                         + ". Data that was already durable is not affected",
                 cause);
     }

@@ -95,6 +95,7 @@ public interface StateStore extends AutoCloseable {
      * Records that the checkpoint at {@code seq} is stable. Earlier checkpoints may be discarded, except for the last
      * two and those in {@code served}. Their number is bounded, and the oldest is discarded first. A discarded
      * checkpoint is deleted from disk with the next checkpoint, so it may reappear if the replica restarts before then.
+     * If its disk is full, a store may discard all earlier checkpoints.
      */
     void release(long seq, Set<Long> served);
 

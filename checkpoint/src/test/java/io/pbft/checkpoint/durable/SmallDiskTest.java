@@ -5,10 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.checkpoint.StorageFailure;
+import io.pbft.checkpoint.store.MemoryStateStore;
+import io.pbft.checkpoint.store.StateStoreContract;
+import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -202,24 +206,65 @@ class SmallDiskTest {
         assertThat(StateCompaction.run(disk).entries()).isEqualTo(1);
     }
 
-    /** The failed checkpoint leaves free pages that are too scattered for the blocks of a large move. */
+    /** Each checkpoint needs most of the reserve, so the previous one must expire as soon as it is obsolete. */
     @Test
-    void smallDeletesSucceedAfterALargeOneDidNotFit() {
+    void largeDeletesSucceedAfterTheStateHasFilledTheDisk() {
         addUntilTheStoreHalts(200);
         restart();
         add(200);
+        for (int key = 0; key < keys; key += 15_000) {
+            long stable = store.seq();
+            deleteInOneCheckpoint(key, 15_000);
+            assertThat(Trees.contents(store, stable)).isNotEmpty();
+            assertThat(store.hasCheckpoint(stable - 1))
+                    .isEqualTo(store.node(stable - 1, Bytes.EMPTY).isPresent());
+        }
+        restart();
+        assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
+    }
+
+    /** Peers may still need the stable checkpoint, so a replica halts rather than discard it. */
+    @Test
+    void fullDiskDoesNotDiscardTheStableCheckpoint() {
+        addUntilTheStoreHalts(200);
+        restart();
+        add(200);
+        long stable = store.seq();
         assertThatThrownBy(() -> {
-                    for (int key = 0; key < keys; key += 15_000) {
-                        deleteInOneCheckpoint(key, 15_000);
+                    for (int key = 0; key < keys; key++) {
+                        store.state().delete(BulkLoad.key(key));
+                        if (key % 15_000 == 14_999) {
+                            BulkLoad.checkpoint(store, callbacks);
+                        }
                     }
                 })
                 .hasMessageContaining("its disk is full");
         restart();
-        // The deleted data expires with these checkpoints.
-        for (int i = 1; i <= 3; i++) {
-            deleteInOneCheckpoint(keys - i, 1);
+        assertThat(Trees.contents(store, stable)).isNotEmpty();
+        // The replayed checkpoint fits once its predecessor is stable.
+        store.release(store.seq(), Set.of());
+        deleteInOneCheckpoint(15_000, 15_000);
+    }
+
+    /** The peers have deleted most of the data and changed the rest while this replica was down. */
+    @Test
+    void stateTransferSucceedsOnAFullDisk() throws Exception {
+        int valueBytes = 3_000;
+        while (store.fileBytes() < DISK_BYTES / 2) {
+            add(valueBytes);
         }
-        deleteInOneCheckpoint(keys / 2, 1_000);
+        fillDisk();
+        MemoryStateStore peer = new MemoryStateStore(new MemoryStateStore.Disk());
+        for (int key = 0; key < keys; key += 7) {
+            peer.state().put(BulkLoad.key(key), value(key + 1, valueBytes));
+        }
+        peer.checkpoint(store.seq() + 10, Map.of(), root -> {});
+        StateInstall install = store.install(peer.seq(), peer.root());
+        StateStoreContract.fetch(peer, install);
+        install.commit(installed -> {});
+        callbacks.take().run();
+        restart();
+        assertThat(store.root()).isEqualTo(peer.root());
     }
 
     private void deleteInOneCheckpoint(int first, int count) {

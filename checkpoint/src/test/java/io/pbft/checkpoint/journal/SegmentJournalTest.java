@@ -761,7 +761,7 @@ class SegmentJournalTest {
         assertThat(said.otherLines().get(0))
                 .contains("StorageFailure")
                 .contains(folder.resolve("journal").toString())
-                .contains("check free space");
+                .contains("(File too large): its disk is full");
         long next = checkJournal(said.last());
         long killAt = next + 3_000;
         assertThat(ChildProcess.run("true", JournalChild.class, killAt, folder, next)
