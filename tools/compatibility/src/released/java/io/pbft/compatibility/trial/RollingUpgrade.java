@@ -21,8 +21,8 @@ import java.util.spi.ToolProvider;
 
 /**
  * Upgrades a cluster of real processes from a release to the current build, one replica at a time, and then activates the newest
- * protocol version. A client of each build keeps working throughout. The trial fails if an operation is rejected, lost or
- * executed twice.
+ * protocol and service versions. A client of each build keeps working throughout. The trial fails if an operation is
+ * rejected, lost or executed twice.
  *
  * <p>Run it from the root of a clone that has the released commits in its history:
  *
@@ -43,6 +43,7 @@ final class RollingUpgrade {
 
     private static final Path LOAD =
             Path.of("tools/compatibility/src/released/java/io/pbft/compatibility/trial/Load.java");
+    private static final List<String> NEWEST_SERVICES = List.of("etcd=3", "guest=3", "zookeeper=2");
     private static final int REPLICAS = 4;
     private static final int BASE_PORT = 23_400;
     private static final int ROUNDS_A_STEP = 100;
@@ -201,6 +202,12 @@ final class RollingUpgrade {
             step("replica " + id + " replaced");
         }
         activate();
+        for (String version : NEWEST_SERVICES) {
+            String dir = cluster.toString();
+            System.out.println(command(today, "upgrade", "activate", "--dir", dir, "--service", version));
+        }
+        System.out.println(command(today, "limit", "--dir", cluster.toString(), "1GiB"));
+        step("newest services and a size limit activated");
         System.out.println("new client: " + command(today, "client", "add", "--dir", cluster.toString()));
         end();
     }
