@@ -94,7 +94,7 @@ Install(r, n) ==
 
 (* After this step, the replica never votes in the old era, even after a restart. *)
 (* [EraBoundary.endEraIfReached, .onTransitionProof, EraStore] *)
-Cross(r) ==
+EnterEra(r) ==
     /\ r \in Members(1) \ liars /\ era[r] = 0 /\ Linked
     /\ r \in lost => Mistake = "border-gives-votes-back"
     /\ era' = [era EXCEPT ![r] = 1]
@@ -152,7 +152,7 @@ BorderInit ==
 BorderNext == \E r \in Replicas :
     \/ \E n \in Seqs, d \in Batches : Vote(r, n, d)
     \/ \E n \in Checkpoints \ {0} : Execute(r, n) \/ Install(r, n)
-    \/ Cross(r) \/ Corrupt(r) \/ LoseDisk(r) \/ DamageState(r)
+    \/ EnterEra(r) \/ Corrupt(r) \/ LoseDisk(r) \/ DamageState(r)
 
 Symmetry == Permutations({r0, r1, r2}) \cup Permutations({a, b})
 State == vars

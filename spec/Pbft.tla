@@ -200,7 +200,7 @@ Execute(r) ==
 (* Checkpoints *)
 
 (* Sends a CHECKPOINT once the state at `n' is durable. [Checkpoints.signCheckpoint, Promise.SendCheckpoint] *)
-Vouch(r, n) ==
+SendCheckpoint(r, n) ==
     /\ status[r] /= "rejoining"
     /\ n \in Checkpoints \ {0} /\ n <= executed[r]
     /\ [by |-> r, seq |-> n] \notin checkpoints
@@ -264,7 +264,7 @@ Enter(r, w, plan) ==
 
 (* Sends a NEW-VIEW with the PRE-PREPAREs of O and enters the view. *)
 (* [ViewChanger.trySendNewView, Promise.SendNewView] *)
-LeadView(r, plan) ==
+SendNewView(r, plan) ==
     LET w == view[r]
     IN  /\ status[r] = "changing" /\ Primary(w) = r
         /\ ~\E m \in newViews : m.view = w
@@ -374,11 +374,11 @@ Init(faulty) ==
 Agree(r) == \E n \in Seqs :
     \/ \E d \in Batches : Propose(r, n, d)
     \/ \E d \in Batches \cup Carried(r, n) : Prepare(r, n, d) \/ Commit(r, n, d)
-Keep(r) == Execute(r) \/ \E n \in Checkpoints : Vouch(r, n) \/ Stabilize(r, n) \/ Install(r, n)
+Keep(r) == Execute(r) \/ \E n \in Checkpoints : SendCheckpoint(r, n) \/ Stabilize(r, n) \/ Install(r, n)
 Change(r) ==
     \/ \E w \in Views : LeaveView(r, w)
     \/ \E w \in Views : \E plan \in NewViewsFor(w) : EnterView(r, w, plan)
-    \/ status[r] = "changing" /\ Primary(view[r]) = r /\ \E plan \in Plans(view[r]) : LeadView(r, plan)
+    \/ status[r] = "changing" /\ Primary(view[r]) = r /\ \E plan \in Plans(view[r]) : SendNewView(r, plan)
 Fail(r) ==
     \/ \E e, s \in Checkpoints :
             Restart(r, e, s, Found(r), Own(r)) \/ Restart(r, e, s, Max({Found(r)} \cup Own(r)), {})

@@ -57,7 +57,7 @@ ProgressInit == LiarLeadsFirst /\ unproven = [r \in Replicas |-> 0]
 ProgressNext == \E r \in Correct :
     \/ /\ \/ Agree(r) \/ Execute(r) \/ Learn(r)
           \/ \E w \in Views : \E plan \in NewViewsFor(w) : EnterView(r, w, plan)
-          \/ status[r] = "changing" /\ Primary(view[r]) = r /\ \E plan \in Plans(view[r]) : LeadView(r, plan)
+          \/ status[r] = "changing" /\ Primary(view[r]) = r /\ \E plan \in Plans(view[r]) : SendNewView(r, plan)
           \/ \E w \in Views : Follows(r, w, Wanting(r, w)) /\ LeaveView(r, w)
           \/ TimerRuns(r, Wanting(r, view[r])) /\ Quiet /\ LeaveView(r, view[r] + 1)
        /\ UNCHANGED unproven

@@ -162,18 +162,18 @@ public final class Bytes implements Comparable<Bytes> {
     }
 
     /** Returns an array with exactly these bytes. It may be the backing array and must not be modified. */
-    byte[] unsafe() {
+    byte[] unsafeArray() {
         return size == bytes.length ? bytes : toByteArray();
     }
 
     /** Returns whether {@code part} occurs at {@code index}. The range must be within bounds. */
-    boolean hasAt(int index, byte[] part) {
+    boolean regionMatches(int index, byte[] part) {
         int from = start + Objects.checkFromIndexSize(index, part.length, size);
         return Arrays.equals(bytes, from, from + part.length, part, 0, part.length);
     }
 
     /** Returns the size of the backing array. */
-    int allocated() {
+    int backingArraySize() {
         return bytes.length;
     }
 

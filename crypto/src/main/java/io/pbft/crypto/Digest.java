@@ -91,7 +91,7 @@ public final class Digest implements Comparable<Digest> {
 
     /** Returns whether {@code source} contains this digest at {@code offset}. The range must be within bounds. */
     public boolean isAt(Bytes source, int offset) {
-        return source.hasAt(offset, bytes);
+        return source.regionMatches(offset, bytes);
     }
 
     public Bytes toBytes() {

@@ -62,12 +62,12 @@ public final class Ed25519 implements SignatureScheme {
      * {@code off} to disable it.
      */
     public static Ed25519 accelerated() {
-        return new Ed25519(NativeEd25519.find().orElse(null));
+        return new Ed25519(NativeEd25519.tryLoad().orElse(null));
     }
 
     /** Returns the name and version of the native library in use, or empty for pure Java. */
     public Optional<String> accelerator() {
-        return Optional.ofNullable(accelerator).map(NativeEd25519::name);
+        return Optional.ofNullable(accelerator).map(NativeEd25519::providerName);
     }
 
     /** Generates a private key. */
@@ -115,21 +115,21 @@ public final class Ed25519 implements SignatureScheme {
             return false;
         }
         java.security.PublicKey translated = signatory.nativeKey();
-        if (accelerator != null && translated != null && accelerator.accepts(translated, payload, signature)) {
+        if (accelerator != null && translated != null && accelerator.acceptsSignature(translated, payload, signature)) {
             return true;
         }
         return org.bouncycastle.math.ec.rfc8032.Ed25519.verify(
-                signature.unsafe(), 0, signatory.point(), payload, 0, payload.length);
+                signature.unsafeArray(), 0, signatory.point(), payload, 0, payload.length);
     }
 
     /** Returns the decoded key, or null if it fails full validation. Invalid keys are never cached. */
     private @Nullable DecodedKey decodeKey(PublicKey key) {
-        DecodedKey kept = keyCache.get(key);
-        if (kept != null) {
-            return kept;
+        DecodedKey cached = keyCache.get(key);
+        if (cached != null) {
+            return cached;
         }
         PublicPoint point = org.bouncycastle.math.ec.rfc8032.Ed25519.validatePublicKeyFullExport(
-                key.encoded().unsafe(), 0);
+                key.encoded().unsafeArray(), 0);
         if (point == null) {
             return null;
         }
@@ -164,7 +164,7 @@ public final class Ed25519 implements SignatureScheme {
         public Signature sign(byte[] payload) {
             byte[] signature = new byte[Signature.SIZE];
             org.bouncycastle.math.ec.rfc8032.Ed25519.sign(
-                    seed, 0, publicKey.encoded().unsafe(), 0, payload, 0, payload.length, signature, 0);
+                    seed, 0, publicKey.encoded().unsafeArray(), 0, payload, 0, payload.length, signature, 0);
             return Signature.copyOf(signature, 0, Signature.SIZE);
         }
 

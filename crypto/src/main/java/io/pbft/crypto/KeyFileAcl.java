@@ -18,7 +18,7 @@ import java.util.Set;
 /** Checks who has access to a private key file on Windows, which has access control lists instead of modes. */
 final class KeyFileAcl {
     /** Like root on Linux, these accounts can read any file regardless of its permissions. */
-    private static final List<String> PRIVILEGED = List.of("NT AUTHORITY\\SYSTEM", "BUILTIN\\Administrators");
+    private static final List<String> PRIVILEGED_ACCOUNTS = List.of("NT AUTHORITY\\SYSTEM", "BUILTIN\\Administrators");
 
     private KeyFileAcl() {}
 
@@ -34,11 +34,12 @@ final class KeyFileAcl {
         if (entries.isEmpty()) {
             // Java also returns an empty list if the file has no access control at all, as on a FAT volume.
             throw new KeyFileException("Cannot use the private key file " + file
-                    + " because it has no access control list. Move it to an NTFS volume and run: " + restrict(file));
+                    + " because it has no access control list. Move it to an NTFS volume and run: "
+                    + icaclsCommand(file));
         }
         Set<UserPrincipal> trusted = new HashSet<>(Set.of(view.getOwner()));
         addAccount(trusted, file, System.getProperty("user.name"));
-        for (String name : PRIVILEGED) {
+        for (String name : PRIVILEGED_ACCOUNTS) {
             addAccount(trusted, file, name);
         }
         List<String> others = entries.stream()
@@ -51,7 +52,7 @@ final class KeyFileAcl {
                 .toList();
         if (!others.isEmpty()) {
             throw new KeyFileException("Cannot use the private key file " + file + " because other accounts have access"
-                    + " to it: " + String.join(", ", others) + ". In cmd.exe, run: " + restrict(file));
+                    + " to it: " + String.join(", ", others) + ". In cmd.exe, run: " + icaclsCommand(file));
         }
     }
 
@@ -63,7 +64,7 @@ final class KeyFileAcl {
         }
     }
 
-    private static String restrict(Path file) {
+    private static String icaclsCommand(Path file) {
         String icacls = "icacls \"" + file + "\"";
         return icacls + " /reset && " + icacls + " /inheritance:r /grant:r \"%USERNAME%:F\"";
     }

@@ -155,19 +155,20 @@ public final class KeyFiles {
                         + " bytes, this one has " + seed.length);
             }
             Bytes privateKey = Bytes.wrap(seed);
-            requireSamePublicKey(info, privateKey, where);
+            requireMatchingPublicKey(info, privateKey, where);
             return privateKey;
         } catch (IOException | IllegalArgumentException | IllegalStateException e) {
             throw malformed(where, "its content is not a PKCS#8 private key", e);
         }
     }
 
-    private static void requireSamePublicKey(PrivateKeyInfo info, Bytes privateKey, String where) {
+    private static void requireMatchingPublicKey(PrivateKeyInfo info, Bytes privateKey, String where) {
         if (info.getPublicKeyData() == null) {
             return;
         }
-        PublicKey own = new Ed25519().signer(privateKey).publicKey();
-        if (!Arrays.equals(own.encoded().unsafe(), info.getPublicKeyData().getOctets())) {
+        PublicKey derivedKey = new Ed25519().signer(privateKey).publicKey();
+        if (!Arrays.equals(
+                derivedKey.encoded().unsafeArray(), info.getPublicKeyData().getOctets())) {
             throw new KeyFileException(where + ": the public key in this file does not match the private key");
         }
     }
@@ -218,9 +219,9 @@ public final class KeyFiles {
         }
     }
 
-    private static KeyFileException malformed(String where, String why, @Nullable Throwable cause) {
+    private static KeyFileException malformed(String where, String reason, @Nullable Throwable cause) {
         return new KeyFileException(
-                where + ": " + why + "; restore the file from its backup or create a new key", cause);
+                where + ": " + reason + "; restore the file from its backup or create a new key", cause);
     }
 
     private static void requireOwnerOnly(Path file) {
@@ -243,12 +244,12 @@ public final class KeyFiles {
         others.removeIf(permission -> permission.name().startsWith("OWNER_"));
         others.retainAll(mode);
         if (!others.isEmpty()) {
-            throw new KeyFileException("the private key file " + file + " has mode " + octal(mode)
+            throw new KeyFileException("the private key file " + file + " has mode " + octalMode(mode)
                     + ", which gives other users access to it; run: chmod 600 " + file);
         }
     }
 
-    private static String octal(Set<PosixFilePermission> mode) {
+    private static String octalMode(Set<PosixFilePermission> mode) {
         int bits = 0;
         for (char right : PosixFilePermissions.toString(mode).toCharArray()) {
             bits = bits << 1 | (right == '-' ? 0 : 1);
@@ -263,7 +264,7 @@ public final class KeyFiles {
                 throw new KeyFileException("the " + kind + " key file " + file + " is larger than " + FILE_BYTES_MAX
                         + " bytes, so it cannot be a key");
             }
-            return text(content);
+            return decodeText(content);
         } catch (NoSuchFileException e) {
             throw new KeyFileException("the " + kind + " key file " + file + " does not exist", e);
         } catch (IOException e) {
@@ -272,7 +273,7 @@ public final class KeyFiles {
     }
 
     /** Decodes ASCII or UTF-16. PEM is ASCII, but a PowerShell redirect writes it as UTF-16. */
-    private static String text(byte[] content) {
+    private static String decodeText(byte[] content) {
         int first = content.length < 2 ? -1 : ((content[0] & 0xff) << 8) | (content[1] & 0xff);
         if (first == 0xfffe || (first > 0 && (first & 0xff) == 0)) {
             return new String(content, StandardCharsets.UTF_16LE);

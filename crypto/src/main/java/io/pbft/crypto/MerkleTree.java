@@ -42,7 +42,7 @@ public final class MerkleTree {
         Digest[] level = leafHashes.toArray(new Digest[0]);
         while (level.length > 1) {
             levels.add(level);
-            level = parents(level);
+            level = parentLevel(level);
         }
         if (level.length == 1) {
             levels.add(level);
@@ -50,7 +50,7 @@ public final class MerkleTree {
         return new MerkleTree(levels);
     }
 
-    private static Digest[] parents(Digest[] level) {
+    private static Digest[] parentLevel(Digest[] level) {
         Digest[] parents = new Digest[(level.length + 1) / 2];
         for (int i = 0; i < level.length / 2; i++) {
             parents[i] = Digest.ofNode(NODE_TAG, level[2 * i], level[2 * i + 1]);
@@ -107,7 +107,7 @@ public final class MerkleTree {
      * compare the result with a trusted root.
      */
     public static Optional<Digest> rootOf(Digest leafHash, int index, int size, List<Digest> path) {
-        return new MerklePaths().rootOf(leafHash, index, size, path);
+        return new MerklePathCache().rootOf(leafHash, index, size, path);
     }
 
     /** Returns whether {@code path} proves that the tree with this root and size contains the leaf at {@code index}. */

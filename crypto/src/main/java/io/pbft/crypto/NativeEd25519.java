@@ -35,8 +35,8 @@ final class NativeEd25519 {
     }
 
     /** Returns empty if the library is unavailable or lacks Ed25519. */
-    static Optional<NativeEd25519> find() {
-        return NativeLibrary.find().flatMap(NativeEd25519::of);
+    static Optional<NativeEd25519> tryLoad() {
+        return NativeLibrary.tryLoad().flatMap(NativeEd25519::of);
     }
 
     private static Optional<NativeEd25519> of(Provider provider) {
@@ -47,26 +47,26 @@ final class NativeEd25519 {
         }
     }
 
-    String name() {
+    String providerName() {
         return provider.getName() + " " + provider.getVersionStr();
     }
 
     /** Converts a validated key to the library's format, or returns null if the library rejects it. */
     java.security.@Nullable PublicKey toNativeKey(PublicKey key) {
         try {
-            return keyFactory.generatePublic(new X509EncodedKeySpec(der(PUBLIC_PREFIX, key.encoded())));
+            return keyFactory.generatePublic(new X509EncodedKeySpec(encodeDer(PUBLIC_PREFIX, key.encoded())));
         } catch (GeneralSecurityException | RuntimeException e) {
             return null;
         }
     }
 
     /** Returns whether the library accepts the signature. False, which includes library errors, is inconclusive. */
-    boolean accepts(java.security.PublicKey key, byte[] payload, Signature signature) {
+    boolean acceptsSignature(java.security.PublicKey key, byte[] payload, Signature signature) {
         try {
             java.security.Signature engine = engines.get();
             engine.initVerify(key);
             engine.update(payload);
-            return engine.verify(signature.unsafe());
+            return engine.verify(signature.unsafeArray());
         } catch (GeneralSecurityException | RuntimeException e) {
             return false;
         }
@@ -75,7 +75,7 @@ final class NativeEd25519 {
     /** Returns a native signer for the key, or {@code pure} if a trial signature fails or differs between the two. */
     Signer signer(Bytes privateKey, Signer pure) {
         try {
-            PrivateKey key = keyFactory.generatePrivate(new PKCS8EncodedKeySpec(der(PRIVATE_PREFIX, privateKey)));
+            PrivateKey key = keyFactory.generatePrivate(new PKCS8EncodedKeySpec(encodeDer(PRIVATE_PREFIX, privateKey)));
             byte[] trial = pure.publicKey().encoded().toByteArray();
             Signer signer = new NativeSigner(key, pure);
             return signer.sign(trial).equals(pure.sign(trial)) ? signer : pure;
@@ -84,9 +84,9 @@ final class NativeEd25519 {
         }
     }
 
-    private static byte[] der(Bytes prefix, Bytes key) {
+    private static byte[] encodeDer(Bytes prefix, Bytes key) {
         byte[] encoded = Arrays.copyOf(prefix.toByteArray(), prefix.size() + key.size());
-        System.arraycopy(key.unsafe(), 0, encoded, prefix.size(), key.size());
+        System.arraycopy(key.unsafeArray(), 0, encoded, prefix.size(), key.size());
         return encoded;
     }
 

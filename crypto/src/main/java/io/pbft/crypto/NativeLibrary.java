@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /** Locates the optional Amazon Corretto Crypto Provider (AWS-LC). */
 final class NativeLibrary {
-    private static final String PROVIDER = "com.amazon.corretto.crypto.provider.AmazonCorrettoCryptoProvider";
+    private static final String PROVIDER_CLASS = "com.amazon.corretto.crypto.provider.AmazonCorrettoCryptoProvider";
 
     /** Without this property, the provider accepts only the JDK's key classes and converts them on every use. */
     private static final String KEY_FACTORY_PROPERTY = "com.amazon.corretto.crypto.provider.registerEdKeyFactory";
@@ -15,7 +15,7 @@ final class NativeLibrary {
     /**
      * Loads the library. Returns empty if it is absent, disabled, built for a different platform or fails its tests.
      */
-    static Optional<Provider> find() {
+    static Optional<Provider> tryLoad() {
         if ("off".equals(System.getProperty(Ed25519.ACCELERATOR))) {
             return Optional.empty();
         }
@@ -23,7 +23,7 @@ final class NativeLibrary {
             if (System.getProperty(KEY_FACTORY_PROPERTY) == null) {
                 System.setProperty(KEY_FACTORY_PROPERTY, "true");
             }
-            Class<?> type = Class.forName(PROVIDER);
+            Class<?> type = Class.forName(PROVIDER_CLASS);
             Provider provider = (Provider) type.getField("INSTANCE").get(null);
             boolean works = type.getMethod("getLoadingError").invoke(provider) == null;
             return works ? Optional.of(provider) : Optional.empty();
@@ -34,6 +34,6 @@ final class NativeLibrary {
 
     /** Returns whether {@code provider} is the native library, without loading the library. */
     static boolean isNativeProvider(Provider provider) {
-        return provider.getClass().getName().equals(PROVIDER);
+        return provider.getClass().getName().equals(PROVIDER_CLASS);
     }
 }

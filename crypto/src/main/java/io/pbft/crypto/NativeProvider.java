@@ -57,7 +57,7 @@ public final class NativeProvider extends Provider {
      * @return whether the process now uses the provider
      */
     public static boolean register() {
-        Optional<Provider> library = NativeLibrary.find();
+        Optional<Provider> library = NativeLibrary.tryLoad();
         library.ifPresent(found -> {
             Security.insertProviderAt(new NativeProvider(found), 1);
             if (System.getProperty(NAMED_GROUPS_PROPERTY) == null) {
@@ -68,7 +68,7 @@ public final class NativeProvider extends Provider {
     }
 
     /** Returns whether the JCA selected {@code provider} because of {@link #register}. */
-    static boolean isSelectedByRegister(Provider provider) {
+    static boolean isRegisteredNative(Provider provider) {
         // The order matters, because looking up a missing provider loads all installed providers.
         return NativeLibrary.isNativeProvider(provider) && Security.getProvider(NAME) != null;
     }

@@ -10,7 +10,7 @@ import java.security.Security;
  * of hashing a tree node, and each operation needs about six such hashes. Short inputs therefore use the JDK.
  */
 final class Sha256 {
-    static final int SHORT_BYTES_MAX = 256;
+    static final int SHORT_INPUT_BYTES_MAX = 256;
 
     private static final String ALGORITHM = "SHA-256";
     private static final ThreadLocal<Sha256> PER_THREAD = ThreadLocal.withInitial(Sha256::new);
@@ -22,11 +22,11 @@ final class Sha256 {
         try {
             longInputEngine = MessageDigest.getInstance(ALGORITHM);
             // If the application installed its own provider, use that for all sizes.
-            Provider platform = NativeProvider.isSelectedByRegister(longInputEngine.getProvider())
+            Provider platform = NativeProvider.isRegisteredNative(longInputEngine.getProvider())
                     ? Security.getProvider("SUN")
                     : null;
-            boolean hasOne = platform != null && platform.getService("MessageDigest", ALGORITHM) != null;
-            shortInputEngine = hasOne ? MessageDigest.getInstance(ALGORITHM, platform) : longInputEngine;
+            boolean hasSha256 = platform != null && platform.getService("MessageDigest", ALGORITHM) != null;
+            shortInputEngine = hasSha256 ? MessageDigest.getInstance(ALGORITHM, platform) : longInputEngine;
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java platform has SHA-256", e);
         }
@@ -35,6 +35,6 @@ final class Sha256 {
     /** Returns this thread's engine for an input of about this size. Finish the digest before calling this again. */
     static MessageDigest engineFor(long bytes) {
         Sha256 engines = PER_THREAD.get();
-        return bytes <= SHORT_BYTES_MAX ? engines.shortInputEngine : engines.longInputEngine;
+        return bytes <= SHORT_INPUT_BYTES_MAX ? engines.shortInputEngine : engines.longInputEngine;
     }
 }

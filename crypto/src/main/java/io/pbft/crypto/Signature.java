@@ -40,7 +40,7 @@ public final class Signature {
     }
 
     /** Returns the backing array, which must not be modified. */
-    byte[] unsafe() {
+    byte[] unsafeArray() {
         return bytes;
     }
 

@@ -78,7 +78,7 @@ class BytesTest {
                     assertThat(Digest.ofTagged((byte) 1, same)).isEqualTo(Digest.ofTagged((byte) 1, part));
                     assertThat(same.concat(same)).isEqualTo(copy.concat(copy));
                     assertThat(whole.startsWith(same)).isEqualTo(from == 0 || from == to);
-                    assertThat(same.unsafe()).isEqualTo(part);
+                    assertThat(same.unsafeArray()).isEqualTo(part);
                 }
             }
         }
@@ -146,11 +146,11 @@ class BytesTest {
     @Test
     void sliceRetainsAtMostAThirdMoreMemory() {
         Bytes whole = Bytes.wrap(new byte[1000]);
-        assertThat(whole.slice(0, 750).allocated()).isEqualTo(1000);
-        assertThat(whole.slice(251, 1000).allocated()).isEqualTo(749);
-        assertThat(whole.view(0, 800).slice(0, 700).allocated()).isEqualTo(700);
-        assertThat(whole.view(0, 10).allocated()).isEqualTo(1000);
-        assertThat(whole.view(0, 10).compact().allocated()).isEqualTo(10);
+        assertThat(whole.slice(0, 750).backingArraySize()).isEqualTo(1000);
+        assertThat(whole.slice(251, 1000).backingArraySize()).isEqualTo(749);
+        assertThat(whole.view(0, 800).slice(0, 700).backingArraySize()).isEqualTo(700);
+        assertThat(whole.view(0, 10).backingArraySize()).isEqualTo(1000);
+        assertThat(whole.view(0, 10).compact().backingArraySize()).isEqualTo(10);
     }
 
     @Test

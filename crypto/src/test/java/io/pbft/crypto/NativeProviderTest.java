@@ -62,8 +62,8 @@ class NativeProviderTest {
     @Test
     void shortInputsAreHashedByTheJdk() throws Exception {
         FutureTask<List<String>> providers = new FutureTask<>(() -> List.of(
-                Sha256.engineFor(Sha256.SHORT_BYTES_MAX).getProvider().getName(),
-                Sha256.engineFor(Sha256.SHORT_BYTES_MAX + 1).getProvider().getName()));
+                Sha256.engineFor(Sha256.SHORT_INPUT_BYTES_MAX).getProvider().getName(),
+                Sha256.engineFor(Sha256.SHORT_INPUT_BYTES_MAX + 1).getProvider().getName()));
         // Use a new thread, because each thread caches its engines.
         new Thread(providers).start();
         assertThat(providers.get()).containsExactly(PLATFORM_DIGESTS, "AmazonCorrettoCryptoProvider");

@@ -4,14 +4,14 @@ import io.pbft.cli.cluster.PackCommand;
 import io.pbft.cli.cluster.ProvisionCommand;
 import io.pbft.cli.diagnose.DoctorCommand;
 import io.pbft.cli.guest.GuestCommand;
-import io.pbft.cli.support.Environment;
+import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.StandardOutput;
 import io.pbft.cli.text.ArgumentBytes;
-import io.pbft.cli.text.ExactWriter;
+import io.pbft.cli.text.ArgumentBytesWriter;
+import io.pbft.cli.text.RawArguments;
 import io.pbft.cli.text.TerminalText;
-import io.pbft.cli.text.TypedArguments;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -28,7 +28,7 @@ public final class Main {
     public static void main(String[] args) {
         String[] typed;
         try {
-            typed = TypedArguments.exactly(args);
+            typed = RawArguments.recover(args);
         } catch (IllegalArgumentException e) {
             System.err.println("pbft: " + e.getMessage());
             System.exit(Exit.USAGE);
@@ -50,18 +50,19 @@ public final class Main {
 
     /** Runs one command and returns its {@linkplain Exit exit code}. */
     public static int run(String... args) {
-        ExactWriter err = new ExactWriter(System.err);
+        ArgumentBytesWriter err = new ArgumentBytesWriter(System.err);
         err.escapeControlCharacters();
         return run(new StandardOutput(StandardOutput.stream()), new PrintWriter(err, true), args);
     }
 
     public static int run(PrintWriter out, PrintWriter err, String... args) {
-        int exit = commandLine().setOut(out).setErr(err).execute(TypedArguments.withoutClusters(args));
-        Optional<IOException> failure = StandardOutput.failure(out).filter(e -> !StandardOutput.isClosedPipe(e));
-        if (failure.isEmpty() || exit > Exit.DOES_NOT_HOLD) {
+        int exit = commandLine().setOut(out).setErr(err).execute(RawArguments.escapeDataDashes(args));
+        Optional<IOException> failure =
+                StandardOutput.firstWriteError(out).filter(e -> !StandardOutput.isClosedPipe(e));
+        if (failure.isEmpty() || exit > Exit.NEGATIVE_RESULT) {
             return exit;
         }
-        err.println("pbft: " + StandardOutput.message(failure.get())
+        err.println("pbft: " + StandardOutput.writeErrorMessage(failure.get())
                 + ". Any changes that the command made remain in effect");
         return Exit.USAGE;
     }
@@ -84,15 +85,15 @@ public final class Main {
         command.addSubcommand(new PackCommand());
         command.addSubcommand(new ProvisionCommand());
         command.addSubcommand(new GuestCommand());
-        command.setDefaultValueProvider(new Environment(System::getenv));
+        command.setDefaultValueProvider(new EnvironmentDefaults(System::getenv));
         // The simulator parses its own options.
         Objects.requireNonNull(command.getSubcommands().get("sim")).setUnmatchedArgumentsAllowed(true);
         return command.setCaseInsensitiveEnumValuesAllowed(true)
-                .registerConverter(Path.class, word -> Path.of(ArgumentBytes.shown(word)))
+                .registerConverter(Path.class, word -> Path.of(ArgumentBytes.unescapeDash(word)))
                 // Keys and values may start with @, which picocli would otherwise treat as an argument file.
                 .setExpandAtFiles(false)
                 .setExecutionStrategy(parsed -> {
-                    root.setUpLog(parsed);
+                    root.setUpLogging(parsed);
                     protectTerminal(parsed);
                     return new RunLast().execute(parsed);
                 })

@@ -4,10 +4,10 @@ import ch.qos.logback.classic.Level;
 import io.pbft.cli.admin.ClientCommand;
 import io.pbft.cli.admin.ConfigCommand;
 import io.pbft.cli.admin.KeyCommand;
-import io.pbft.cli.admin.LimitCommand;
 import io.pbft.cli.admin.MemberCommand;
 import io.pbft.cli.admin.ParamsCommand;
 import io.pbft.cli.admin.ServiceCommand;
+import io.pbft.cli.admin.StateLimitCommand;
 import io.pbft.cli.admin.TimerCommand;
 import io.pbft.cli.admin.UpgradeCommand;
 import io.pbft.cli.backup.BackupCommand;
@@ -38,7 +38,7 @@ import io.pbft.cli.run.ZookeeperCommand;
 import io.pbft.cli.sim.SimCommand;
 import io.pbft.cli.sim.TraceCommand;
 import io.pbft.cli.support.CommandRunner;
-import io.pbft.cli.support.Log;
+import io.pbft.cli.support.LogSetup;
 import io.pbft.cli.support.Version;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
@@ -73,7 +73,7 @@ import picocli.CommandLine.Spec;
             ParamsCommand.class,
             ClientCommand.class,
             TimerCommand.class,
-            LimitCommand.class,
+            StateLimitCommand.class,
             ServiceCommand.class,
             MemberCommand.class,
             KeyCommand.class,
@@ -134,16 +134,16 @@ public final class PbftCommand implements Runnable, CommandRunner {
     /**
      * Configures logging before the command runs. Servers log at INFO; all other commands log only warnings and errors.
      */
-    void setUpLog(ParseResult parsed) {
+    void setUpLogging(ParseResult parsed) {
         ParseResult last = parsed;
         while (last.hasSubcommand()) {
             last = last.subcommand();
         }
         Object command = last.commandSpec().userObject();
         if (command instanceof ReplicaCommand replica) {
-            Log.setUp(Level.INFO, verbose, replica.logFormat());
+            LogSetup.setUp(Level.INFO, verbose, replica.logFormat());
         } else {
-            Log.setUp(
+            LogSetup.setUp(
                     command instanceof EtcdCommand
                                     || command instanceof ZookeeperCommand
                                     || command instanceof RecoverCommand.Run

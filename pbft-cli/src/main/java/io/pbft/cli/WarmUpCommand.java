@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(name = "warm-up", hidden = true, description = "Load classes for the launcher's class-data sharing archive.")
 final class WarmUpCommand implements Callable<Integer> {
-    private static final Duration DEADLINE = Duration.ofSeconds(20);
+    private static final Duration OPERATION_TIMEOUT = Duration.ofSeconds(20);
 
     /** Limits the user's wait. On a slow disk, the archive omits the classes that only a checkpoint loads. */
     private static final Duration WRITE_TIME_MAX = Duration.ofSeconds(8);
@@ -47,31 +47,35 @@ final class WarmUpCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintWriter sink = new PrintWriter(new StringWriter());
-        usage(spec.root().commandLine(), sink);
+        renderAllHelp(spec.root().commandLine(), sink);
         if (!helpOnly) {
             runCluster(sink);
         }
         return Exit.OK;
     }
 
-    private static void usage(CommandLine command, PrintWriter out) {
+    private static void renderAllHelp(CommandLine command, PrintWriter out) {
         command.usage(out);
-        command.getSubcommands().values().forEach(subcommand -> usage(subcommand, out));
+        command.getSubcommands().values().forEach(subcommand -> renderAllHelp(subcommand, out));
     }
 
     private static void runCluster(PrintWriter sink) {
         List<ReplicaServer> servers = new ArrayList<>();
         try (DemoCluster cluster = DemoCluster.temporary(Limits.REPLICAS_MIN, 1, List.of())) {
             try {
-                ClusterDirectory folder = cluster.clusterDirectory();
-                ClusterConfig config = folder.read();
+                ClusterDirectory directory = cluster.clusterDirectory();
+                ClusterConfig config = directory.readNewestConfig();
                 for (int id : config.era().members().ids()) {
                     servers.add(ReplicaServer.start(
-                            config, id, folder.replica(id), BuiltInServices.of(config), ServerOptions.DEFAULT));
+                            config,
+                            id,
+                            directory.replicaDirectory(id),
+                            BuiltInServices.of(config),
+                            ServerOptions.DEFAULT));
                 }
                 ClientConfig identity = ClientConfig.of(
-                                config, 0, folder.client(0).resolve("key.pem"))
-                        .withDeadline(DEADLINE);
+                                config, 0, directory.clientDirectory(0).resolve("key.pem"))
+                        .withDeadline(OPERATION_TIMEOUT);
                 try (PbftClient client = PbftClient.connect(identity)) {
                     Bytes put = new KvOperation.Put(Bytes.utf8("key"), Bytes.utf8("value")).encode();
                     long enough = System.nanoTime() + WRITE_TIME_MAX.toNanos();

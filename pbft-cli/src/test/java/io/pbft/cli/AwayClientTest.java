@@ -40,10 +40,10 @@ class AwayClientTest {
 
     private ClusterConfig start(ClusterDirectory folder, int clients) {
         ClusterConfig first =
-                folder.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
+                folder.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
         for (int id = 0; id < 4; id++) {
-            servers.add(
-                    ReplicaServer.start(first, id, folder.replica(id), new KvStateMachine(), ServerOptions.DEFAULT));
+            servers.add(ReplicaServer.start(
+                    first, id, folder.replicaDirectory(id), new KvStateMachine(), ServerOptions.DEFAULT));
         }
         return first;
     }
@@ -66,7 +66,8 @@ class AwayClientTest {
         assertThat(given.administrators().keys())
                 .isNotEqualTo(old.administrators().keys());
         servers.add(ReplicaServer.fromDirectory(dir, 4, new KvStateMachine()));
-        try (PbftClient client = PbftClient.connect(given, 0, folder.client(0).resolve(ClientConfig.KEY_FILE))) {
+        try (PbftClient client =
+                PbftClient.connect(given, 0, folder.clientDirectory(0).resolve(ClientConfig.KEY_FILE))) {
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
             while (client.cluster().era().number() == 0) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
@@ -82,8 +83,8 @@ class AwayClientTest {
         Path dir = temp.resolve("cluster");
         ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig old = start(folder, 2);
-        Path key0 = folder.client(0).resolve(ClientConfig.KEY_FILE);
-        Path key1 = folder.client(1).resolve(ClientConfig.KEY_FILE);
+        Path key0 = folder.clientDirectory(0).resolve(ClientConfig.KEY_FILE);
+        Path key1 = folder.clientDirectory(1).resolve(ClientConfig.KEY_FILE);
         try (PbftClient there = PbftClient.connect(old, 0, key0)) {
             KvClient kv = new KvClient(there);
             for (int id = 1; id < 4; id++) {
@@ -94,15 +95,17 @@ class AwayClientTest {
             }
             // The client discovers the latest era from a reply of that era.
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-            while (!there.cluster().era().equals(folder.read().era())) {
+            while (!there.cluster().era().equals(folder.readNewestConfig().era())) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
                 KvClient.await(kv.getAsync(KEY, ReadMode.ORDERED));
             }
-            assertThat(there.cluster().replicas()).isEqualTo(folder.read().replicas());
+            assertThat(there.cluster().replicas())
+                    .isEqualTo(folder.readNewestConfig().replicas());
         }
         try (PbftClient away = PbftClient.connect(old, 1, key1)) {
             assertThat(new KvClient(away).increment(KEY, 1)).isEqualTo(4);
-            assertThat(away.cluster().replicas()).isEqualTo(folder.read().replicas());
+            assertThat(away.cluster().replicas())
+                    .isEqualTo(folder.readNewestConfig().replicas());
             assertThat(away.cluster().administrators().keys())
                     .as("the signers of the last reconfiguration")
                     .doesNotContainAnyElementsOf(old.administrators().keys());

@@ -123,7 +123,8 @@ class BadInputTest {
 
     @Test
     void reportsAPortInUse() throws Exception {
-        int port = new ClusterDirectory(dir).read().replicas().get(0).port();
+        int port =
+                new ClusterDirectory(dir).readNewestConfig().replicas().get(0).port();
         try (ServerSocket other = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
             refused(
                     CommandRun.of("replica", "--dir", dir, "--id", 0),

@@ -15,7 +15,7 @@ public final class ClusterFixture {
     /** Creates a cluster of four replicas on free ports, which need not be consecutive. */
     public static ClusterConfig create(Path dir, int clients) {
         return new ClusterDirectory(dir)
-                .create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
+                .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), clients));
     }
 
     /** Starts {@code pbft up} and waits until its replicas are serving. */

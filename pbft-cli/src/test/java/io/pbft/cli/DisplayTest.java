@@ -31,7 +31,7 @@ class DisplayTest {
     @Test
     void replicaAddressCanBePassedBackAsAnOption() {
         String shown = new ClusterDirectory(dir)
-                .create(new ClusterDirectory.Plan("::1", List.of(7000, 7001, 7002, 7003), 1))
+                .create(new ClusterDirectory.Layout("::1", List.of(7000, 7001, 7002, 7003), 1))
                 .replicas()
                 .get(0)
                 .address();

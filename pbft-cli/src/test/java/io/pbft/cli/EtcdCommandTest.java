@@ -23,7 +23,7 @@ class EtcdCommandTest {
     @BeforeAll
     static void createCluster() throws IOException {
         new ClusterDirectory(temp.resolve("cluster"))
-                .create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
+                .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
     }
 
     /** The directory has no cluster, so the command cannot listen even if a check is missing. */

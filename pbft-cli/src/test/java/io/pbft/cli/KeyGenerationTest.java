@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.cluster.GeneratedKeys;
 import io.pbft.cli.cluster.ReplicaPack;
+import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,17 +26,17 @@ class KeyGenerationTest {
         String key = generate("m0", "--out", pem);
         assertThat(init(pem, generate("m1"), generate("m2"), generate("m3")).exit())
                 .isZero();
-        Path pack = folder("operator").publicPack(0);
+        Path pack = folder("operator").publicPackFile(0);
         assertThat(Files.readString(pack)).doesNotContain("PRIVATE");
-        assertThat(folder("operator").replica(0)).doesNotExist();
+        assertThat(folder("operator").replicaDirectory(0)).doesNotExist();
 
         assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(pack, folder("m1")))
                 .hasMessageContaining("was not generated in");
-        assertThat(folder("m1").replica(0)).doesNotExist();
+        assertThat(folder("m1").replicaDirectory(0)).doesNotExist();
 
         assertThat(ReplicaPack.unpackIfAbsent(pack, folder("m0"))).isZero();
-        Path replica = folder("m0").replica(0);
-        assertThat(GeneratedKeys.publicKeyOf(replica.resolve("key.pem"))).hasToString(key);
+        Path replica = folder("m0").replicaDirectory(0);
+        assertThat(UnassignedKeyStore.publicKeyOf(replica.resolve("key.pem"))).hasToString(key);
         assertThat(replica.resolve("cluster.first.json")).exists();
         assertThat(temp.resolve("m0/new-keys")).isEmptyDirectory();
 
@@ -73,7 +73,7 @@ class KeyGenerationTest {
         assertThat(init().exit()).isZero();
         String key = generate("operator");
         CommandRun install = CommandRun.of("key", "install", "--dir", temp.resolve("operator"));
-        assertThat(install.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(install.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(temp.resolve("operator/new-keys/" + key + ".pem")).exists();
     }
 

@@ -105,8 +105,9 @@ class LauncherTest {
     /** A standalone replica needs the same JIT settings as a replica started by {@code up}. */
     @Test
     void standaloneReplicaUsesTheSameJitSettingsAsUp() throws Exception {
-        List<String> settings =
-                JavaCommand.COMPILER.stream().map(option -> "[" + option + "]").toList();
+        List<String> settings = JavaCommand.JIT_OPTIONS.stream()
+                .map(option -> "[" + option + "]")
+                .toList();
         assertThat(run(root.resolve("pbft"), "replica", "--id", "0").out().lines())
                 .containsSubsequence(settings)
                 .endsWith("[replica]", "[--id]", "[0]");

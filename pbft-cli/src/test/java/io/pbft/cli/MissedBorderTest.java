@@ -30,7 +30,11 @@ class MissedBorderTest {
 
     private ReplicaServer start(ClusterConfig cluster, int id) {
         ReplicaServer server = ReplicaServer.start(
-                cluster, id, new ClusterDirectory(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
+                cluster,
+                id,
+                new ClusterDirectory(dir).replicaDirectory(id),
+                new KvStateMachine(),
+                ServerOptions.DEFAULT);
         servers.add(server);
         return server;
     }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.ReplicaPack;
-import io.pbft.cli.support.Environment;
+import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.HostPort;
 import io.pbft.crypto.Ed25519;
 import io.pbft.protocol.ClusterConfig;
@@ -44,7 +44,7 @@ class PackTest {
 
     @Test
     void eachReplicaHasItsOwnAddress() {
-        assertThat(cluster().read().replicas())
+        assertThat(cluster().readNewestConfig().replicas())
                 .extracting(replica -> replica.host() + " " + replica.port())
                 .containsExactly("a 1", "b 7000", "fd00::3 3", "d 4");
         assertThat(CommandRun.of("init", "--dir", temp.resolve("x"), "--replica", "a")
@@ -66,15 +66,15 @@ class PackTest {
                 .isEqualTo("rw-------");
         ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
         assertThat(ReplicaPack.unpackIfAbsent(file, host)).isEqualTo(2);
-        assertThat(host.read()).isEqualTo(all.read());
-        assertThat(host.replica(2).resolve("key.pem"))
-                .hasSameTextualContentAs(all.replica(2).resolve("key.pem"));
-        assertThat(host.replica(2).resolve("never-started")).exists();
+        assertThat(host.readNewestConfig()).isEqualTo(all.readNewestConfig());
+        assertThat(host.replicaDirectory(2).resolve("key.pem"))
+                .hasSameTextualContentAs(all.replicaDirectory(2).resolve("key.pem"));
+        assertThat(host.replicaDirectory(2).resolve("never-started")).exists();
         assertThat(ReplicaPack.unpackIfAbsent(file, host)).isEqualTo(2);
 
         ClusterDirectory newDisk = new ClusterDirectory(temp.resolve("new-disk"));
         assertThat(ReplicaPack.unpackIfAbsent(file, newDisk)).isEqualTo(2);
-        assertThat(newDisk.replica(2).resolve("never-started")).doesNotExist();
+        assertThat(newDisk.replicaDirectory(2).resolve("never-started")).doesNotExist();
         CommandRun start = CommandRun.of("replica", "--dir", newDisk.path(), "--pack", file);
         assertThat(start.exit()).isEqualTo(2);
         assertThat(start.err()).contains("replica 2 is not marked as new", "--rejoin");
@@ -110,11 +110,11 @@ class PackTest {
         ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
         for (int id : List.of(0, 1)) {
             assertThat(ReplicaPack.unpackIfAbsent(pack(all, id), host)).isEqualTo(id);
-            assertThat(host.replica(id).resolve("key.pem"))
-                    .hasSameTextualContentAs(all.replica(id).resolve("key.pem"));
-            assertThat(host.replica(id).resolve("never-started")).exists();
+            assertThat(host.replicaDirectory(id).resolve("key.pem"))
+                    .hasSameTextualContentAs(all.replicaDirectory(id).resolve("key.pem"));
+            assertThat(host.replicaDirectory(id).resolve("never-started")).exists();
         }
-        assertThat(host.read()).isEqualTo(all.read());
+        assertThat(host.readNewestConfig()).isEqualTo(all.readNewestConfig());
     }
 
     @Test
@@ -125,17 +125,17 @@ class PackTest {
         assertThat(CommandRun.of("init", "--dir", other.path()).exit()).isZero();
         Path foreign = pack(other, 1);
         assertThatThrownBy(() -> ReplicaPack.unpackIfAbsent(foreign, host)).hasMessageContaining("a different cluster");
-        assertThat(host.replica(1)).doesNotExist();
+        assertThat(host.replicaDirectory(1)).doesNotExist();
 
         ClusterDirectory separate = new ClusterDirectory(temp.resolve("separate"));
         ReplicaPack.unpackIfAbsent(foreign, separate);
-        assertThat(separate.replica(1).resolve("never-started")).exists();
+        assertThat(separate.replicaDirectory(1).resolve("never-started")).exists();
     }
 
     @Test
     void packCreatedAfterAChangeIncludesTheInitialConfiguration() {
         ClusterDirectory all = cluster();
-        ClusterConfig made = all.read();
+        ClusterConfig made = all.readNewestConfig();
         ClusterConfig since = new ClusterConfig(
                 made.clusterId(),
                 made.replicas(),
@@ -155,8 +155,8 @@ class PackTest {
                 .isZero();
         ClusterDirectory host = new ClusterDirectory(temp.resolve("host"));
         ReplicaPack.unpackIfAbsent(file, host);
-        assertThat(host.read()).isEqualTo(since);
-        assertThat(ClusterConfig.read(host.replica(3).resolve("cluster.first.json"), new Ed25519()))
+        assertThat(host.readNewestConfig()).isEqualTo(since);
+        assertThat(ClusterConfig.read(host.replicaDirectory(3).resolve("cluster.first.json"), new Ed25519()))
                 .isEqualTo(made);
     }
 
@@ -174,7 +174,8 @@ class PackTest {
     @Test
     void environmentSuppliesOptionDefaults() {
         picocli.CommandLine command = Main.commandLine()
-                .setDefaultValueProvider(new Environment(name -> name.equals("PBFT_DIR") ? "/from/environment" : null));
+                .setDefaultValueProvider(
+                        new EnvironmentDefaults(name -> name.equals("PBFT_DIR") ? "/from/environment" : null));
         java.io.StringWriter err = new java.io.StringWriter();
         command.setErr(new java.io.PrintWriter(err, true));
         assertThat(command.execute("get", "k")).isEqualTo(2);

@@ -56,7 +56,7 @@ class PendingChangesTest {
         operator = temp.resolve("operator");
         ports = FreePorts.reserveOn("127.0.0.1", 7);
         ClusterDirectory folder = new ClusterDirectory(operator);
-        folder.create(new ClusterDirectory.Plan("127.0.0.1", ports.subList(0, 5), 1));
+        folder.create(new ClusterDirectory.Layout("127.0.0.1", ports.subList(0, 5), 1));
         for (int id = 0; id < 5; id++) {
             Path pack = temp.resolve(id + ".pack");
             run(operator, "pack", "--id", id, "--file", pack);
@@ -66,7 +66,7 @@ class PendingChangesTest {
         }
         run(operator, "put", "ready", "yes");
         // No command below may depend on a client's key.
-        Files.delete(folder.client(0).resolve("key.pem"));
+        Files.delete(folder.clientDirectory(0).resolve("key.pem"));
     }
 
     @AfterAll
@@ -117,7 +117,7 @@ class PendingChangesTest {
 
         CommandRun rotation = attempt(operator, "key", "rotate", "admin-0", "--keep-pending", reviewed);
 
-        assertThat(rotation.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(rotation.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(rotation.err()).contains("no pending membership change has the ID");
     }
 
@@ -172,8 +172,8 @@ class PendingChangesTest {
     private static void rotateWithoutReview() {
         ClusterDirectory folder = new ClusterDirectory(operator);
         try (AdminSession session = AdminOptions.connect(folder, List.of())) {
-            RegistrySnapshot now = session.configuration();
-            new KeyRotation(folder.admin(0).resolve("key.pem"), () -> session)
+            RegistrySnapshot now = session.readRegistry();
+            new KeyRotation(folder.adminDirectory(0).resolve("key.pem"), () -> session)
                     .rotate(session, now, now.registrations().get(now.clients().size()));
         }
     }

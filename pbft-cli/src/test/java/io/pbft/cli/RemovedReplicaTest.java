@@ -42,7 +42,11 @@ class RemovedReplicaTest {
 
     private ReplicaServer start(ClusterConfig cluster, int id) {
         ReplicaServer server = ReplicaServer.start(
-                cluster, id, new ClusterDirectory(dir).replica(id), new KvStateMachine(), ServerOptions.DEFAULT);
+                cluster,
+                id,
+                new ClusterDirectory(dir).replicaDirectory(id),
+                new KvStateMachine(),
+                ServerOptions.DEFAULT);
         servers.add(server);
         return server;
     }
@@ -82,7 +86,7 @@ class RemovedReplicaTest {
     @Test
     void replicasRemovedOnlineAndOfflineReportTheirRemovalInsteadOfAnOutage() throws IOException {
         ClusterConfig first = new ClusterDirectory(dir)
-                .create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 6), 1));
+                .create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 6), 1));
         for (int id = 0; id < 6; id++) {
             start(first, id);
         }

@@ -144,14 +144,14 @@ class RunningClientTest {
                 .contains("\ttrimmed/")
                 .doesNotContain("trimmed/0\t");
         CommandRun explicit = CommandRun.of("watch", "--dir", dir, "--after", 1, "--limit", 1, "--timeout", 60);
-        assertThat(explicit.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(explicit.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(explicit.err()).contains("no longer retained");
     }
 
     @Test
     void watchFromAPositionThatTheClusterHasNotReachedFails() {
         CommandRun ahead = CommandRun.of("watch", "--dir", dir, "--after", 1_000_000, "--timeout", 60);
-        assertThat(ahead.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(ahead.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(ahead.err()).contains("Cannot follow events after 1000000: the cluster has only reached");
     }
 
@@ -181,7 +181,7 @@ class RunningClientTest {
             }
         }
         CommandRun resumed = CommandRun.of("watch", "--dir", restored, "--after", lost, "--limit", 1, "--timeout", 60);
-        assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(resumed.exit()).as(resumed.out()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(resumed.err()).contains("restored from a backup");
     }
 
@@ -211,7 +211,7 @@ class RunningClientTest {
         assertThat(run("timer", "cancel", "--dir", dir, "--dry-run", 3)).contains("Would cancel 2 timers");
         assertThat(run("timer", "cancel", "--dir", dir, 3, "rent")).contains("Cancelled 1 timer ");
         assertThat(CommandRun.of("timer", "cancel", "--dir", dir, 3, "rent").exit())
-                .isEqualTo(Exit.DOES_NOT_HOLD);
+                .isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(CommandRun.of("timer", "cancel", "--dir", dir, 3, "").exit()).isEqualTo(Exit.USAGE);
         run("client", "revoke", "--dir", dir, 3);
         assertThat(run("timer", "list", "--dir", dir, "--owner", 3)).isEmpty();

@@ -105,7 +105,7 @@ class ServiceAdministrationTest {
         run("params", "set", "--dir", dir, "resultBytesMax=1024");
         assertThat(CommandRun.of("config", "--dir", dir).err()).contains("pbft params set", "resultBytesMax=");
         run("params", "set", "--dir", dir, "resultBytesMax=67108864");
-        assertThat(new ClusterDirectory(dir).read().parameters().resultBytesMax())
+        assertThat(new ClusterDirectory(dir).readNewestConfig().parameters().resultBytesMax())
                 .isEqualTo(67_108_864);
         run("config", "--dir", dir);
     }

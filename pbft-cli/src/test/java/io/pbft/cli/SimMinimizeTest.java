@@ -16,7 +16,7 @@ class SimMinimizeTest {
     @Test
     void failingRunIsMinimizedAndReproducible() {
         CommandRun run = CommandRun.of(TWO_BYZANTINE);
-        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(run.err()).contains("runs: still");
         assertThat(run.out()).contains("The smallest run found that fails in the same way");
         String[] lines = run.out().strip().split("\n");
@@ -24,7 +24,7 @@ class SimMinimizeTest {
         assertThat(again).startsWith("Again with: ./pbft sim --seed 3").doesNotContain("--minimize");
         Object[] words =
                 again.replace("Again with: ./pbft ", "").replace("'", "").split(" ");
-        assertThat(CommandRun.of(words).exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(CommandRun.of(words).exit()).isEqualTo(Exit.NEGATIVE_RESULT);
     }
 
     @Test

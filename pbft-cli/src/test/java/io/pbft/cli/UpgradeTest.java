@@ -77,8 +77,9 @@ class UpgradeTest {
 
     private ReplicaServer start(Path where, int id, ServerOptions options) {
         ClusterDirectory folder = new ClusterDirectory(where);
-        ClusterConfig cluster = folder.read();
-        ReplicaServer server = ReplicaServer.start(cluster, id, folder.replica(id), new KvStateMachine(), options);
+        ClusterConfig cluster = folder.readNewestConfig();
+        ReplicaServer server =
+                ReplicaServer.start(cluster, id, folder.replicaDirectory(id), new KvStateMachine(), options);
         servers.add(server);
         return server;
     }

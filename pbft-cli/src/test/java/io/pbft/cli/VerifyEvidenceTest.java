@@ -46,7 +46,7 @@ class VerifyEvidenceTest {
 
     private Path cluster(String name) {
         Path dir = temp.resolve(name);
-        new ClusterDirectory(dir).create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir).create(new ClusterDirectory.Layout("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
         return dir.resolve("cluster.json");
     }
 
@@ -99,7 +99,7 @@ class VerifyEvidenceTest {
                 .as("replica directories also retain the first configuration")
                 .isZero();
         Path alone = Files.copy(config, temp.resolve("cluster.json"));
-        assertThat(verify(alone, file(proof)).exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(verify(alone, file(proof)).exit()).isEqualTo(Exit.NEGATIVE_RESULT);
     }
 
     private static PublicKey otherKey() {

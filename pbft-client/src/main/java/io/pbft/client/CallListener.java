@@ -37,9 +37,9 @@ public interface CallListener {
         /**
          * Reports that the call failed.
          *
-         * @param why a {@link PbftException}, or a cancellation exception if the future was cancelled
+         * @param cause a {@link PbftException}, or a cancellation exception if the future was cancelled
          */
-        default void failed(Throwable why) {}
+        default void failed(Throwable cause) {}
     }
 
     /** Reports a new call on the calling thread, before anything is sent. Exceptions propagate to the caller. */

@@ -2,7 +2,7 @@ package io.pbft.client;
 
 import io.pbft.client.core.AgreedRead;
 import io.pbft.client.core.AgreedReply;
-import io.pbft.client.core.Failure;
+import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Input;
 import io.pbft.client.runtime.OutstandingLimit;
 import io.pbft.crypto.Bytes;
@@ -32,32 +32,32 @@ final class CallTracker {
                     + " was rotated, or it was never registered. Ask an administrator for a current key";
 
     private final ClientConfig config;
-    private final OutstandingLimit outstanding;
+    private final OutstandingLimit outstandingLimit;
 
     /** Whether a quorum of replicas currently rejects this client's key. */
     private final BooleanSupplier keyRejected;
 
     /** Open calls by ticket. */
-    private final Map<Long, Call> openCalls = new HashMap<>();
+    private final Map<Long, PendingCall> openCalls = new HashMap<>();
 
-    private final TreeSet<Call> deadlines = new TreeSet<>(
-            Comparator.<Call>comparingLong(call -> call.deadlineNanos).thenComparingLong(call -> call.ticket));
+    private final TreeSet<PendingCall> callsByDeadline = new TreeSet<>(
+            Comparator.<PendingCall>comparingLong(call -> call.deadlineNanos).thenComparingLong(call -> call.ticket));
 
     /** Abandoned operations whose outcome may still become known, by ticket. */
     private final Map<Long, AbandonedOperation> abandonedOperations = new HashMap<>();
 
     private record AbandonedOperation(Bytes operation, CompletableFuture<Reply> future) {}
 
-    /** The number of completions handed to the callback executor since {@link #takeDispatchedCount} last ran. */
-    private int dispatchedCount;
+    /** The number of completions handed to the callback executor since {@link #takeCallbackCount} last ran. */
+    private int callbackCount;
 
     private boolean closing;
     private int unknownOutcomeCount;
 
-    CallTracker(ClientConfig config, OutstandingLimit outstanding, BooleanSupplier keyRejected) {
+    CallTracker(ClientConfig config, OutstandingLimit outstandingLimit, BooleanSupplier keyRejected) {
         this.keyRejected = keyRejected;
         this.config = config;
-        this.outstanding = outstanding;
+        this.outstandingLimit = outstandingLimit;
     }
 
     /** Returns whether there are neither open calls nor abandoned operations. */
@@ -77,10 +77,10 @@ final class CallTracker {
         return List.copyOf(openCalls.keySet());
     }
 
-    int takeDispatchedCount() {
-        int given = dispatchedCount;
-        dispatchedCount = 0;
-        return given;
+    int takeCallbackCount() {
+        int dispatched = callbackCount;
+        callbackCount = 0;
+        return dispatched;
     }
 
     /** Attributes all further abandoned calls to the closing of the client instead of a deadline. */
@@ -89,14 +89,14 @@ final class CallTracker {
     }
 
     /** Registers an admitted call and returns the input for the core, or empty if the call is already cancelled. */
-    Optional<Input> begin(Call call, long ticket) {
+    Optional<Input> register(PendingCall call, long ticket) {
         call.ticket = ticket;
         if (call.isDone()) {
-            outstanding.release(call.operation.size());
+            outstandingLimit.release(call.operation.size());
             return Optional.empty();
         }
         openCalls.put(ticket, call);
-        deadlines.add(call);
+        callsByDeadline.add(call);
         return Optional.of(
                 switch (call.kind) {
                     case OPERATION -> new Input.Submit(ticket, call.operation);
@@ -107,33 +107,35 @@ final class CallTracker {
 
     /** Removes and returns the next expired call, which the core must abandon, or null if there is none. */
     @Nullable
-    Call pollExpired(long nowNanos) {
-        return deadlines.isEmpty() || deadlines.first().deadlineNanos - nowNanos > 0 ? null : deadlines.pollFirst();
+    PendingCall pollExpired(long nowNanos) {
+        return callsByDeadline.isEmpty() || callsByDeadline.first().deadlineNanos - nowNanos > 0
+                ? null
+                : callsByDeadline.pollFirst();
     }
 
-    void complete(long ticket, AgreedReply answer) {
-        Call call = remove(ticket);
+    void complete(long ticket, AgreedReply agreed) {
+        PendingCall call = remove(ticket);
         if (call != null) {
-            complete(call, call.operation, answer);
+            complete(call, call.operation, agreed);
             return;
         }
         AbandonedOperation operation = abandonedOperations.remove(ticket);
         if (operation != null) {
-            complete(operation.future(), operation.operation(), answer);
+            complete(operation.future(), operation.operation(), agreed);
         }
     }
 
-    private void complete(CompletableFuture<Reply> future, Bytes operation, AgreedReply answer) {
-        Receipt receipt = Receipt.of(config.cluster().clusterId(), operation, answer);
+    private void complete(CompletableFuture<Reply> future, Bytes operation, AgreedReply agreed) {
+        Receipt receipt = Receipt.of(config.cluster().clusterId(), operation, agreed);
         Optional<Receipt> proof = Optional.of(receipt);
-        var leaf = answer.leaf();
+        var leaf = agreed.leaf();
         switch (leaf.outcome()) {
             case EXECUTED ->
-                dispatch(
+                dispatchCompletion(
                         future,
-                        () -> future.complete(new Reply(answer.result(), leaf.seq(), leaf.timeMillis(), proof)));
+                        () -> future.complete(new Reply(agreed.result(), leaf.seq(), leaf.timeMillis(), proof)));
             case FAILED ->
-                fail(future, new OperationFailedException(answer.result().toUtf8(), proof));
+                fail(future, new OperationFailedException(agreed.result().toUtf8(), proof));
             case SESSION_EXPIRED ->
                 fail(
                         future,
@@ -169,26 +171,26 @@ final class CallTracker {
     }
 
     private static RejectedException rejectedException(
-            RejectedException.Reason reason, String why, Optional<Receipt> proof) {
-        return new RejectedException(reason, "the replicas rejected the operation (" + reason + "): " + why, proof);
+            RejectedException.Reason reason, String error, Optional<Receipt> proof) {
+        return new RejectedException(reason, "the replicas rejected the operation (" + reason + "): " + error, proof);
     }
 
-    void completeRead(long ticket, AgreedRead answer) {
-        Call call = remove(ticket);
+    void completeRead(long ticket, AgreedRead agreed) {
+        PendingCall call = remove(ticket);
         if (call == null) {
             return;
         }
-        if (answer.outcome() == Outcome.EXECUTED) {
-            Reply reply = new Reply(answer.result(), answer.seq(), answer.timeMillis(), Optional.empty());
-            dispatch(call, () -> call.complete(reply));
+        if (agreed.outcome() == Outcome.EXECUTED) {
+            Reply reply = new Reply(agreed.result(), agreed.seq(), agreed.timeMillis(), Optional.empty());
+            dispatchCompletion(call, () -> call.complete(reply));
         } else {
-            fail(call, new OperationFailedException(answer.result().toUtf8(), Optional.empty()));
+            fail(call, new OperationFailedException(agreed.result().toUtf8(), Optional.empty()));
         }
     }
 
-    void fail(long ticket, Failure failure) {
-        if (failure == Failure.GIVEN_UP
-                || (failure == Failure.SESSION_LOST && abandonedOperations.containsKey(ticket))) {
+    void fail(long ticket, CallFailure failure) {
+        if (failure == CallFailure.GIVEN_UP
+                || (failure == CallFailure.SESSION_LOST && abandonedOperations.containsKey(ticket))) {
             AbandonedOperation operation = abandonedOperations.remove(ticket);
             if (operation != null) {
                 fail(
@@ -197,7 +199,7 @@ final class CallTracker {
             }
             return;
         }
-        Call call = remove(ticket);
+        PendingCall call = remove(ticket);
         if (call == null) {
             return;
         }
@@ -240,33 +242,33 @@ final class CallTracker {
         return new NotSentException("the deadline passed before the operation could be sent: " + cause);
     }
 
-    private static OutcomeUnknownException outcomeUnknownException(String why, CompletableFuture<Reply> later) {
+    private static OutcomeUnknownException outcomeUnknownException(String error, CompletableFuture<Reply> later) {
         return new OutcomeUnknownException(
-                "the operation was sent, and then " + why + ". Its outcome is unknown; it executes at most once",
+                "the operation was sent, and then " + error + ". Its outcome is unknown; it executes at most once",
                 later);
     }
 
-    private @Nullable Call remove(long ticket) {
-        Call call = openCalls.remove(ticket);
+    private @Nullable PendingCall remove(long ticket) {
+        PendingCall call = openCalls.remove(ticket);
         if (call != null) {
-            deadlines.remove(call);
-            outstanding.release(call.operation.size());
+            callsByDeadline.remove(call);
+            outstandingLimit.release(call.operation.size());
         }
         return call;
     }
 
-    void fail(CompletableFuture<Reply> future, PbftException why) {
-        dispatch(future, () -> future.completeExceptionally(why));
+    void fail(CompletableFuture<Reply> future, PbftException error) {
+        dispatchCompletion(future, () -> future.completeExceptionally(error));
     }
 
-    private void dispatch(CompletableFuture<Reply> future, Runnable completion) {
-        if (future instanceof Call call && call.synchronous) {
+    private void dispatchCompletion(CompletableFuture<Reply> future, Runnable completion) {
+        if (future instanceof PendingCall call && call.hasBlockedCaller) {
             completion.run();
             return;
         }
         try {
             config.callbacks().execute(completion);
-            dispatchedCount++;
+            callbackCount++;
         } catch (RejectedExecutionException e) {
             // The application shut down its executor before closing the client. The future must still complete.
             completion.run();
@@ -280,7 +282,7 @@ final class CallTracker {
      * @return the number of operations that ended with an unknown outcome since closing began
      */
     int failAll(@Nullable Throwable cause) {
-        for (Call call : List.copyOf(openCalls.values())) {
+        for (PendingCall call : List.copyOf(openCalls.values())) {
             if (remove(call.ticket) == call) {
                 unknownOutcomeCount += call.isDone() ? 0 : 1;
                 fail(call, outcomeUnknownException("the client stopped: " + cause, call));

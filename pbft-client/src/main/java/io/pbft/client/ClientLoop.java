@@ -1,8 +1,8 @@
 package io.pbft.client;
 
 import io.pbft.client.core.ClientCore;
+import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.client.core.ClientReport;
-import io.pbft.client.core.Config;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
 import io.pbft.client.core.Input;
@@ -19,8 +19,8 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Place;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
@@ -55,7 +55,7 @@ import org.slf4j.LoggerFactory;
  * <p>The loop works in passes. Adding an event schedules a pass unless one is already scheduled. Events that arrive
  * together are therefore handled together, and clients on the same thread alternate. An idle client has no ticks.
  */
-final class ClientLoop implements Network.Listener, Following.Loop {
+final class ClientLoop implements Network.Listener, Following.SubscriptionControl {
     /** The maximum number of inbox events in one pass. */
     private static final int EVENTS_PER_PASS_MAX = 1_024;
 
@@ -68,15 +68,15 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private static final Logger LOG = LoggerFactory.getLogger(ClientLoop.class);
 
     private sealed interface Event {
-        record NewCall(Call call) implements Event {}
+        record NewCall(PendingCall call) implements Event {}
 
-        record Cancel(Call call) implements Event {}
+        record Cancel(PendingCall call) implements Event {}
 
-        record Frame(int replica, Bytes frame) implements Event {}
+        record FrameReceived(int replica, Bytes frame) implements Event {}
 
-        record Connection(int replica, boolean up) implements Event {}
+        record ConnectionChanged(int replica, boolean up) implements Event {}
 
-        record Report(CompletableFuture<ClientReport> report) implements Event {}
+        record ReportRequest(CompletableFuture<ClientReport> future) implements Event {}
 
         record Close(long deadlineNanos) implements Event {}
 
@@ -89,7 +89,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     private final ClientConfig config;
     private final Network network;
-    private final OutstandingLimit outstanding;
+    private final OutstandingLimit outstandingLimit;
     private final SessionEpochs epochs;
     private final ClientCore core;
     private final Sealer sealer;
@@ -99,9 +99,9 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     private final ConcurrentLinkedQueue<Event> inbox = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean passScheduled = new AtomicBoolean();
-    private final List<FrameBacklog> backlogs = new ArrayList<>();
-    private final CompletableFuture<Integer> closed = new CompletableFuture<>();
-    private volatile boolean ended;
+    private final List<FrameBacklog> frameBacklogs = new ArrayList<>();
+    private final CompletableFuture<Integer> closeFuture = new CompletableFuture<>();
+    private volatile boolean stopped;
 
     // The remaining fields are confined to the loop thread.
     private final Effects effects = new Effects();
@@ -110,7 +110,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     /** Calls that have not been passed to the core yet. See {@link #shouldBufferCalls}. */
     private final List<Input> bufferedCalls = new ArrayList<>();
 
-    private final SubscriptionDispatcher subscriptions = new SubscriptionDispatcher(this::step);
+    private final SubscriptionDispatcher subscriptions = new SubscriptionDispatcher(this::stepCore);
 
     /** The number of {@link Event.CallbacksFinished} markers that are still in the callback executor. */
     private int pendingCallbackMarkers;
@@ -121,7 +121,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private long invalidFrameCount;
     private final DeferredReplies laterEraReplies = new DeferredReplies();
 
-    /** Frames that arrived before {@link ClusterConfigTracker#isConfirmed}. */
+    /** Frames that arrived before {@link ClusterConfigTracker#isEraConfirmed}. */
     private final DeferredReplies unconfirmedEraReplies = new DeferredReplies();
 
     private long rejectedSessionCount;
@@ -132,15 +132,15 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             ClientConfig config,
             Network network,
             Function<ClusterConfig, Verifier> verifierFactory,
-            OutstandingLimit outstanding) {
+            OutstandingLimit outstandingLimit) {
         this.config = config;
         this.network = network;
-        this.outstanding = outstanding;
+        this.outstandingLimit = outstandingLimit;
         this.epochs = new SessionEpochs();
-        this.calls = new CallTracker(config, outstanding, this::isKeyRejected);
+        this.calls = new CallTracker(config, outstandingLimit, this::isKeyRejected);
         var cluster = config.cluster();
         NodeId self = NodeId.client(config.clientId());
-        Config limits = Config.of(
+        ClientCoreConfig limits = ClientCoreConfig.of(
                 config.clientId(),
                 cluster.era().members(),
                 cluster.era().number(),
@@ -152,36 +152,36 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         this.verifierFactory = verifierFactory;
         this.verifier = verifierFactory.apply(cluster);
         for (int i = 0; i < Limits.REPLICAS_MAX; i++) {
-            backlogs.add(new FrameBacklog(network, i));
+            frameBacklogs.add(new FrameBacklog(network, i));
         }
     }
 
     void start() {
         for (int i = 0; i < config.cluster().era().members().idLimit(); i++) {
-            core.step(new Input.Connection(i, false), effects);
+            core.step(new Input.ConnectionChanged(i, false), effects);
         }
         core.step(new Input.SessionStarted(epochs.next(), true), effects);
         network.start(this);
     }
 
     /** Enqueues a call that {@link OutstandingLimit} has admitted. */
-    void begin(Call call) {
+    void begin(PendingCall call) {
         enqueue(new Event.NewCall(call));
     }
 
-    void cancel(Call call) {
+    void cancel(PendingCall call) {
         enqueue(new Event.Cancel(call));
     }
 
     void subscribe(Following following) {
         enqueue(new Event.LoopTask(
-                () -> subscriptions.begin(following, ++lastTicket),
-                () -> following.end(new ClosedException("the client is closed"))));
+                () -> subscriptions.subscribe(following, ++lastTicket),
+                () -> following.deliverEnd(new ClosedException("the client is closed"))));
     }
 
     @Override
-    public void acknowledge(Following following, long bytes) {
-        enqueue(new Event.LoopTask(() -> subscriptions.acknowledge(following, bytes), () -> {}));
+    public void acknowledgeBytes(Following following, long bytes) {
+        enqueue(new Event.LoopTask(() -> subscriptions.acknowledgeBytes(following, bytes), () -> {}));
     }
 
     @Override
@@ -193,19 +193,19 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     @Override
     public void unsubscribe(Following following) {
-        enqueue(new Event.LoopTask(() -> subscriptions.end(following), () -> {}));
+        enqueue(new Event.LoopTask(() -> subscriptions.unsubscribe(following), () -> {}));
     }
 
     CompletableFuture<ClientReport> report() {
         CompletableFuture<ClientReport> report = new CompletableFuture<>();
-        enqueue(new Event.Report(report));
+        enqueue(new Event.ReportRequest(report));
         return report;
     }
 
     /** Ends the loop when no call is open or the deadline passes. The future yields the number of unknown outcomes. */
     CompletableFuture<Integer> close(long deadlineNanos) {
         enqueue(new Event.Close(deadlineNanos));
-        return closed;
+        return closeFuture;
     }
 
     boolean isOnLoopThread() {
@@ -214,13 +214,13 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     @Override
     public void onFrame(int replica, Bytes frame) {
-        backlogs.get(replica).add(frame);
-        enqueue(new Event.Frame(replica, frame));
+        frameBacklogs.get(replica).add(frame);
+        enqueue(new Event.FrameReceived(replica, frame));
     }
 
     @Override
     public void onConnection(int replica, boolean up) {
-        enqueue(new Event.Connection(replica, up));
+        enqueue(new Event.ConnectionChanged(replica, up));
     }
 
     @Override
@@ -231,27 +231,27 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     @Override
     public void onKeyRejected(int replica) {
-        enqueue(new Event.LoopTask(() -> step(new Input.KeyRejected(replica)), () -> {}));
+        enqueue(new Event.LoopTask(() -> stepCore(new Input.KeyRejected(replica)), () -> {}));
     }
 
     @Override
-    public void onDiscovered(ClusterConfig proven) {
+    public void onConfigDiscovered(ClusterConfig proven) {
         enqueue(new Event.LoopTask(
                 () -> clusterTracker.adoptIfNewer(proven).ifPresent(this::switchMembership), () -> {}));
     }
 
     private void enqueue(Event event) {
         inbox.add(event);
-        schedulePass();
-        if (ended && inbox.remove(event)) {
-            discard(event);
+        scheduleInboxPass();
+        if (stopped && inbox.remove(event)) {
+            rejectAfterStop(event);
         }
     }
 
-    private void schedulePass() {
+    private void scheduleInboxPass() {
         if (passScheduled.compareAndSet(false, true)) {
             try {
-                network.executor().execute(() -> runGuarded(this::runPass));
+                network.executor().execute(() -> runGuarded(this::processInbox));
             } catch (RejectedExecutionException e) {
                 // The executor shuts down only after the loop has ended, so put() discards the event.
                 LOG.debug("{}: no more passes, the client is closed", config);
@@ -263,7 +263,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     /** Runs work so that a bug stops only this client, because other clients may share the thread. */
     private void runGuarded(Runnable work) {
-        if (ended) {
+        if (stopped) {
             return;
         }
         boolean wasBusy = !calls.isIdle();
@@ -273,17 +273,17 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 idleSinceNanos = System.nanoTime();
             }
             if (isReadyToClose()) {
-                end(null);
+                stop(null);
             } else {
                 scheduleTick();
             }
         } catch (RuntimeException | Error e) {
             LOG.error("{}: stopping the client after an internal error", config, e);
-            end(e);
+            stop(e);
         }
     }
 
-    private void runPass() {
+    private void processInbox() {
         // Clear the flag first, so that any event added from now on schedules a new pass.
         passScheduled.set(false);
         List<Event> events = new ArrayList<>();
@@ -294,7 +294,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
         handleEvents(events);
         if (!inbox.isEmpty()) {
-            schedulePass();
+            scheduleInboxPass();
         }
     }
 
@@ -314,12 +314,12 @@ final class ClientLoop implements Network.Listener, Following.Loop {
 
     private void tick() {
         tickScheduled = false;
-        if (clusterTracker.followsEras()) {
-            network.discover(clusterTracker.discoveryStart());
+        if (clusterTracker.followsEraChanges()) {
+            network.discoverLaterEra(clusterTracker.discoveryBaseConfig());
         }
         begin();
-        step(new Input.Tick());
-        expireDeadlines(System.nanoTime());
+        stepCore(new Input.Tick());
+        abandonExpiredCalls(System.nanoTime());
     }
 
     /** Handles the new calls first and together, so that they share a signature. */
@@ -327,7 +327,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         boolean wasIdle = calls.isIdle();
         for (Event event : events) {
             if (event instanceof Event.NewCall begin) {
-                calls.begin(begin.call(), ++lastTicket).ifPresent(bufferedCalls::add);
+                calls.register(begin.call(), ++lastTicket).ifPresent(bufferedCalls::add);
             } else if (event instanceof Event.CallbacksFinished) {
                 pendingCallbackMarkers--;
             }
@@ -353,7 +353,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     }
 
     private void enqueueCallbackMarker() {
-        if (calls.takeDispatchedCount() > 1) {
+        if (calls.takeCallbackCount() > 1) {
             try {
                 config.callbacks().execute(() -> enqueue(new Event.CallbacksFinished()));
                 pendingCallbackMarkers++;
@@ -381,30 +381,30 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             // clock was set back.
             long aheadMillisMax = 2L * cluster().parameters().clockSkewMillis();
             boolean fits = epoch >>> Input.SessionStarted.RANDOM_BITS <= core.agreedMillis() + aheadMillisMax;
-            step(new Input.SessionStarted(epoch, !fits || epochs.hasClockStepped()));
+            stepCore(new Input.SessionStarted(epoch, !fits || epochs.hasClockStepped()));
         }
     }
 
     private void onEvent(Event event) {
-        if (event instanceof Event.Frame frame) {
-            backlogs.get(frame.replica()).release(frame.frame());
+        if (event instanceof Event.FrameReceived frame) {
+            frameBacklogs.get(frame.replica()).release(frame.frame());
             processFrame(frame.replica(), frame.frame());
-        } else if (event instanceof Event.Connection connection) {
+        } else if (event instanceof Event.ConnectionChanged connection) {
             LOG.debug("{}: replica {} is {}", config, connection.replica(), connection.up() ? "up" : "down");
-            step(new Input.Connection(connection.replica(), connection.up()));
+            stepCore(new Input.ConnectionChanged(connection.replica(), connection.up()));
             if (connection.up()) {
-                replayIfConfirmed();
+                replayIfEraConfirmed();
                 clusterTracker
                         .proofRequest(connection.replica())
-                        .ifPresent(question -> network.send(connection.replica(), question));
+                        .ifPresent(query -> network.send(connection.replica(), query));
             }
         } else if (event instanceof Event.Cancel cancel) {
             begin();
             if (calls.isOpen(cancel.call().ticket)) {
-                step(new Input.Abandon(cancel.call().ticket));
+                stepCore(new Input.AbandonCall(cancel.call().ticket));
             }
-        } else if (event instanceof Event.Report report) {
-            report.report().complete(core.report());
+        } else if (event instanceof Event.ReportRequest report) {
+            report.future().complete(core.report());
         } else if (event instanceof Event.LoopTask work) {
             work.action().run();
         } else if (event instanceof Event.Close close) {
@@ -418,9 +418,9 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private void processFrame(int replica, Bytes frame) {
         if (EraProofChain.isResponse(frame)) {
             ClusterConfigTracker.ProofOutcome learned = clusterTracker.onProofResponse(replica, frame);
-            learned.followUpRequest().ifPresent(question -> network.send(replica, question));
+            learned.followUpRequest().ifPresent(query -> network.send(replica, query));
             learned.newConfig().ifPresent(this::switchMembership);
-            replayIfConfirmed();
+            replayIfEraConfirmed();
             return;
         }
         if (!cluster().has(NodeId.replica(replica))) {
@@ -434,7 +434,7 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             logInvalidFrame(replica, String.valueOf(e.getMessage()));
             return;
         }
-        clusterTracker.proofRequestAfter(replica, message).ifPresent(question -> network.send(replica, question));
+        clusterTracker.proofRequestIfNewEra(replica, message).ifPresent(query -> network.send(replica, query));
         if (message instanceof io.pbft.protocol.message.client.Reply reply && !core.needsReply(reply)) {
             return;
         }
@@ -446,14 +446,14 @@ final class ClientLoop implements Network.Listener, Following.Loop {
             }
             return;
         }
-        if (!clusterTracker.isConfirmed() && !(message instanceof ReadReply)) {
+        if (!clusterTracker.isEraConfirmed() && !(message instanceof ReadReply)) {
             // Fast reads need a quorum anyway, and stale reads must work without one.
             unconfirmedEraReplies.add(replica, frame);
             return;
         }
-        Verdict verdict = verifier.verify(NodeId.replica(replica), message);
-        if (verdict instanceof Verdict.Accepted accepted) {
-            step(new Input.Received(accepted.message()));
+        VerifierResult verdict = verifier.verify(NodeId.replica(replica), message);
+        if (verdict instanceof VerifierResult.Accepted accepted) {
+            stepCore(new Input.Received(accepted.message()));
         } else if (clusterTracker.isFromLaterEra(message)) {
             laterEraReplies.add(replica, frame);
         } else {
@@ -461,18 +461,18 @@ final class ClientLoop implements Network.Listener, Following.Loop {
         }
     }
 
-    private void replayIfConfirmed() {
-        if (clusterTracker.isConfirmed()) {
-            unconfirmedEraReplies.drain().forEach(kept -> processFrame(kept.replica(), kept.frame()));
+    private void replayIfEraConfirmed() {
+        if (clusterTracker.isEraConfirmed()) {
+            unconfirmedEraReplies.drain().forEach(deferred -> processFrame(deferred.replica(), deferred.frame()));
         }
     }
 
     /** Switches to a new membership. Outstanding operations continue with the same requests. */
     private void switchMembership(ClusterConfig next) {
         verifier = verifierFactory.apply(next);
-        step(new Input.MembershipChanged(next.era().members(), next.era().number(), next.parameters()));
+        stepCore(new Input.MembershipChanged(next.era().members(), next.era().number(), next.parameters()));
         network.switchMembership(next);
-        laterEraReplies.drain().forEach(kept -> processFrame(kept.replica(), kept.frame()));
+        laterEraReplies.drain().forEach(deferred -> processFrame(deferred.replica(), deferred.frame()));
     }
 
     private boolean isKeyRejected() {
@@ -485,20 +485,25 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     }
 
     /** Logs an invalid frame, but only at powers of two, so that a faulty replica cannot flood the log. */
-    private void logInvalidFrame(int replica, String why) {
+    private void logInvalidFrame(int replica, String reason) {
         invalidFrameCount++;
         if (Long.bitCount(invalidFrameCount) == 1) {
-            LOG.warn("{}: replica {} sent an invalid message ({} so far): {}", config, replica, invalidFrameCount, why);
+            LOG.warn(
+                    "{}: replica {} sent an invalid message ({} so far): {}",
+                    config,
+                    replica,
+                    invalidFrameCount,
+                    reason);
         }
     }
 
-    private void expireDeadlines(long nowNanos) {
-        for (Call call = calls.pollExpired(nowNanos); call != null; call = calls.pollExpired(nowNanos)) {
-            step(new Input.Abandon(call.ticket));
+    private void abandonExpiredCalls(long nowNanos) {
+        for (PendingCall call = calls.pollExpired(nowNanos); call != null; call = calls.pollExpired(nowNanos)) {
+            stepCore(new Input.AbandonCall(call.ticket));
         }
     }
 
-    private void step(Input input) {
+    private void stepCore(Input input) {
         core.step(input, effects);
         executeEffects();
     }
@@ -518,19 +523,19 @@ final class ClientLoop implements Network.Listener, Following.Loop {
     private void executeEffects(Effect effect) {
         if (effect instanceof Effect.SendRequest send) {
             send(send.to(), signRequest(send.request()));
-        } else if (effect instanceof Effect.BroadcastLargeRequest spread) {
-            send(spread.to(), new BroadcastRequest(signRequest(spread.request())));
-        } else if (effect instanceof Effect.Send send) {
+        } else if (effect instanceof Effect.BroadcastLargeRequest broadcast) {
+            send(broadcast.to(), new BroadcastRequest(signRequest(broadcast.request())));
+        } else if (effect instanceof Effect.SendUnsigned send) {
             network.send(send.to(), Bytes.wrap(Codec.encode(send.message())));
-        } else if (effect instanceof Effect.ReleaseRequest forget) {
-            signedRequests.remove(forget.first());
-        } else if (effect instanceof Effect.Complete complete) {
+        } else if (effect instanceof Effect.DiscardSignedRequest forget) {
+            signedRequests.remove(forget.firstNumber());
+        } else if (effect instanceof Effect.CompleteOperation complete) {
             calls.complete(complete.ticket(), complete.reply());
         } else if (effect instanceof Effect.CompleteRead complete) {
             calls.completeRead(complete.ticket(), complete.reply());
-        } else if (effect instanceof Effect.Fail fail) {
+        } else if (effect instanceof Effect.FailCall fail) {
             calls.fail(fail.ticket(), fail.failure());
-        } else if (effect instanceof Effect.BeginSession begin) {
+        } else if (effect instanceof Effect.RequestNewSession begin) {
             rejectedSessionCount++;
             if (Long.bitCount(rejectedSessionCount) == 1) {
                 LOG.warn(
@@ -540,14 +545,14 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                         begin.reason(),
                         rejectedSessionCount);
             }
-            core.step(new Input.SessionStarted(epochs.nextAt(begin.millis())), effects);
+            core.step(new Input.SessionStarted(epochs.nextAt(begin.timestampMillis())), effects);
         } else {
             subscriptions.executeEffect(effect);
         }
     }
 
     private void send(List<Integer> replicas, Message message) {
-        Bytes frame = Codec.frame(message);
+        Bytes frame = Codec.encodeShared(message);
         replicas.forEach(replica -> network.send(replica, frame));
     }
 
@@ -563,34 +568,34 @@ final class ClientLoop implements Network.Listener, Following.Loop {
                 && (calls.hasNoOpenCalls() || System.nanoTime() - closeDeadlineNanos.get() >= 0);
     }
 
-    private void end(@Nullable Throwable cause) {
+    private void stop(@Nullable Throwable cause) {
         network.close();
-        outstanding.close();
+        outstandingLimit.close();
         if (cause == null) {
             for (long ticket : calls.openTickets()) {
-                step(new Input.Abandon(ticket));
+                stepCore(new Input.AbandonCall(ticket));
             }
         }
         closeDeadlineNanos = Optional.of(System.nanoTime());
         int unknown = calls.failAll(cause);
         subscriptions.failAll(
                 new ClosedException(cause == null ? "the client was closed" : "the client stopped: " + cause));
-        closed.complete(unknown);
-        ended = true;
+        closeFuture.complete(unknown);
+        stopped = true;
         for (Event event = inbox.poll(); event != null; event = inbox.poll()) {
-            discard(event);
+            rejectAfterStop(event);
         }
     }
 
     /** Rejects an event that arrived after the loop ended. Runs on the thread that removed it from the inbox. */
-    private void discard(Event event) {
+    private void rejectAfterStop(Event event) {
         if (event instanceof Event.NewCall begin) {
-            outstanding.release(begin.call().operation.size());
+            outstandingLimit.release(begin.call().operation.size());
             calls.fail(begin.call(), new ClosedException("the client is closed"));
         } else if (event instanceof Event.LoopTask work) {
             work.ifClosed().run();
-        } else if (event instanceof Event.Report report) {
-            report.report().completeExceptionally(new ClosedException("the client is closed"));
+        } else if (event instanceof Event.ReportRequest report) {
+            report.future().completeExceptionally(new ClosedException("the client is closed"));
         }
     }
 }

@@ -29,7 +29,7 @@ public final class ClientThreads implements AutoCloseable {
     /** The capacity of each cluster's cache of verified signatures. An entry uses about 250 bytes. */
     private static final int SIGNATURE_CACHE_ENTRIES = 16_384;
 
-    private final TransportThreads transport;
+    private final TransportThreads transportThreads;
     private final Set<PbftClient> clients = ConcurrentHashMap.newKeySet();
     private final List<ClusterVerifier> clusterVerifiers = new ArrayList<>();
     private boolean closed;
@@ -37,7 +37,7 @@ public final class ClientThreads implements AutoCloseable {
     private record ClusterVerifier(ClusterConfig cluster, Verifier verifier) {}
 
     private ClientThreads(int threads) {
-        this.transport = new TransportThreads("pbft-clients", threads);
+        this.transportThreads = new TransportThreads("pbft-clients", threads);
     }
 
     /**
@@ -52,11 +52,11 @@ public final class ClientThreads implements AutoCloseable {
         return new ClientThreads(threads);
     }
 
-    TransportThreads transport() {
-        return transport;
+    TransportThreads transportThreads() {
+        return transportThreads;
     }
 
-    synchronized Verifier verifier(ClientConfig config, ClusterConfig cluster) {
+    synchronized Verifier sharedVerifier(ClientConfig config, ClusterConfig cluster) {
         NodeId self = NodeId.client(config.clientId());
         for (ClusterVerifier known : clusterVerifiers) {
             if (known.cluster().equals(cluster)) {
@@ -92,6 +92,6 @@ public final class ClientThreads implements AutoCloseable {
         List<PbftClient> left = List.copyOf(clients);
         left.forEach(PbftClient::startClosing);
         left.forEach(PbftClient::close);
-        transport.close();
+        transportThreads.close();
     }
 }

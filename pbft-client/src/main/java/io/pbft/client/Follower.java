@@ -32,7 +32,7 @@ public interface Follower<E> {
     /**
      * Reports that the subscription has ended. This method is not called after {@link Following#close}.
      *
-     * @param why an {@link EventsEndedException}, which has the position to resume from, or a {@link ClosedException}
+     * @param cause an {@link EventsEndedException}, which has the position to resume from, or a {@link ClosedException}
      */
-    void onEnd(PbftException why);
+    void onEnd(PbftException cause);
 }

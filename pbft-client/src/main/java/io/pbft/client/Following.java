@@ -23,8 +23,8 @@ public final class Following implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Following.class);
 
     /** The operations of the client loop that a subscription uses. None of them blocks. */
-    interface Loop {
-        void acknowledge(Following following, long bytes);
+    interface SubscriptionControl {
+        void acknowledgeBytes(Following following, long bytes);
 
         void sync(Following following, CompletableFuture<Place> seen);
 
@@ -41,25 +41,25 @@ public final class Following implements AutoCloseable {
     }
 
     /** A queued call to the subscriber, or the queued completion of a {@link #sync}. */
-    private record QueuedCallback(CallbackKind kind, Runnable call) {}
+    private record QueuedCallback(CallbackKind kind, Runnable action) {}
 
     final SubscriptionRange range;
     private final Follower<Emitted> follower;
     private final Executor callbacks;
-    private final Loop loop;
+    private final SubscriptionControl loop;
 
     @GuardedBy("queue")
     private final ArrayDeque<QueuedCallback> queue = new ArrayDeque<>();
 
     @GuardedBy("queue")
-    private boolean running;
+    private boolean callbacksRunning;
 
     private volatile boolean closed;
 
     /** Accessed only from subscriber callbacks, which run one at a time. */
     private long unacknowledgedBytes;
 
-    Following(SubscriptionRange range, Follower<Emitted> follower, Executor callbacks, Loop loop) {
+    Following(SubscriptionRange range, Follower<Emitted> follower, Executor callbacks, SubscriptionControl loop) {
         this.range = range;
         this.follower = follower;
         this.callbacks = callbacks;
@@ -91,9 +91,9 @@ public final class Following implements AutoCloseable {
     void deliverEvents(List<Emitted> events) {
         enqueueCallback(CallbackKind.EVENTS, () -> {
             follower.onEvents(events);
-            unacknowledgedBytes += EventChain.bytes(events);
+            unacknowledgedBytes += EventChain.encodedSize(events);
             if (unacknowledgedBytes >= ACK_THRESHOLD_BYTES) {
-                loop.acknowledge(this, unacknowledgedBytes);
+                loop.acknowledgeBytes(this, unacknowledgedBytes);
                 unacknowledgedBytes = 0;
             }
         });
@@ -113,10 +113,10 @@ public final class Following implements AutoCloseable {
         });
     }
 
-    void end(PbftException why) {
+    void deliverEnd(PbftException cause) {
         enqueueCallback(CallbackKind.EVENTS, () -> {
             closed = true;
-            follower.onEnd(why);
+            follower.onEnd(cause);
         });
     }
 
@@ -128,10 +128,10 @@ public final class Following implements AutoCloseable {
                 queue.removeLast();
             }
             queue.add(new QueuedCallback(kind, call));
-            if (running) {
+            if (callbacksRunning) {
                 return;
             }
-            running = true;
+            callbacksRunning = true;
         }
         try {
             callbacks.execute(this::runCallbacks);
@@ -148,7 +148,7 @@ public final class Following implements AutoCloseable {
                 continue;
             }
             try {
-                next.call().run();
+                next.action().run();
             } catch (PbftException e) {
                 close();
                 follower.onEnd(e);
@@ -162,7 +162,7 @@ public final class Following implements AutoCloseable {
     private @Nullable QueuedCallback pollCallback() {
         synchronized (queue) {
             QueuedCallback next = queue.poll();
-            running = next != null;
+            callbacksRunning = next != null;
             return next;
         }
     }

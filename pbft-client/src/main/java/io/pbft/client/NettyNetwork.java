@@ -7,7 +7,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The production {@link Network}, backed by a {@link Transport} that dials every replica. Thread-safe. */
 final class NettyNetwork implements Network, FrameHandler {
-    private static final long CHECK_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long DISCOVERY_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long DISCOVERY_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ClientConfig config;
@@ -32,7 +32,7 @@ final class NettyNetwork implements Network, FrameHandler {
     private final Transport transport;
 
     /** The connection that delivered each replica's most recent frame. */
-    private final AtomicReferenceArray<@Nullable Inbound> latestConnections =
+    private final AtomicReferenceArray<@Nullable InboundConnection> latestConnections =
             new AtomicReferenceArray<>(Limits.REPLICAS_MAX);
 
     private volatile Listener listener = new NoOpListener();
@@ -49,8 +49,8 @@ final class NettyNetwork implements Network, FrameHandler {
         this.config = config;
         TransportConfig wanted = transportConfig(config.cluster());
         this.ownsThreads = shared.isEmpty();
-        this.threads = shared.map(ClientThreads::transport)
-                .orElseGet(() -> new TransportThreads("pbft-" + wanted.self(), wanted.threads()));
+        this.threads = shared.map(ClientThreads::transportThreads)
+                .orElseGet(() -> new TransportThreads("pbft-" + wanted.self(), wanted.eventLoopCount()));
         this.transport = new Transport(wanted, this, threads);
     }
 
@@ -64,13 +64,13 @@ final class NettyNetwork implements Network, FrameHandler {
     }
 
     @Override
-    public void onFrame(Inbound from, Bytes frame) {
+    public void onFrame(InboundConnection from, Bytes frame) {
         latestConnections.lazySet(from.peer().index(), from);
         listener.onFrame(from.peer().index(), frame);
     }
 
     @Override
-    public void onPeer(NodeId peer, boolean up) {
+    public void onPeerConnection(NodeId peer, boolean up) {
         listener.onConnection(peer.index(), up);
     }
 
@@ -98,11 +98,11 @@ final class NettyNetwork implements Network, FrameHandler {
     }
 
     @Override
-    public void discover(ClusterConfig known) {
+    public void discoverLaterEra(ClusterConfig known) {
         if (discovering || System.nanoTime() - nextDiscoveryNanos < 0) {
             return;
         }
-        nextDiscoveryNanos = System.nanoTime() + CHECK_PAUSE_NANOS;
+        nextDiscoveryNanos = System.nanoTime() + DISCOVERY_CHECK_NANOS;
         TransportStats stats = transport.stats();
         // A connected quorum reports later eras by itself, so faulty replicas cannot cause these extra handshakes.
         if (stats.count(Incident.REFUSED_KEY) == unknownKeyCount
@@ -113,7 +113,8 @@ final class NettyNetwork implements Network, FrameHandler {
         Thread thread = new Thread(
                 () -> {
                     try {
-                        listener.onDiscovered(EraDiscovery.newestConfig(known, config.clientId(), config.privateKey()));
+                        listener.onConfigDiscovered(
+                                EraDiscovery.newestConfig(known, config.clientId(), config.privateKey()));
                     } finally {
                         unknownKeyCount = transport.stats().count(Incident.REFUSED_KEY);
                         nextDiscoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
@@ -132,16 +133,16 @@ final class NettyNetwork implements Network, FrameHandler {
     }
 
     @Override
-    public void pause(int replica) {
-        Inbound connection = latestConnections.get(replica);
+    public void pauseReading(int replica) {
+        InboundConnection connection = latestConnections.get(replica);
         if (connection != null) {
             connection.pauseReading();
         }
     }
 
     @Override
-    public void resume(int replica) {
-        Inbound connection = latestConnections.get(replica);
+    public void resumeReading(int replica) {
+        InboundConnection connection = latestConnections.get(replica);
         if (connection != null) {
             connection.resumeReading();
         }

@@ -64,7 +64,7 @@ public final class PbftClient implements AutoCloseable {
     private static final String INTERRUPTED_MESSAGE = "interrupted while waiting for the outcome";
 
     private final ClientConfig config;
-    private final OutstandingLimit outstanding;
+    private final OutstandingLimit outstandingLimit;
     private final Network network;
     private final Optional<ClientThreads> sharedThreads;
     private final ClientLoop loop;
@@ -77,8 +77,8 @@ public final class PbftClient implements AutoCloseable {
         this.config = config;
         this.network = network;
         this.sharedThreads = sharedThreads;
-        this.outstanding = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
-        this.loop = new ClientLoop(config, network, verifiers, outstanding);
+        this.outstandingLimit = new OutstandingLimit(config.outstandingMax(), config.outstandingBytesMax());
+        this.loop = new ClientLoop(config, network, verifiers, outstandingLimit);
         sharedThreads.ifPresent(threads -> threads.register(this));
         loop.start();
     }
@@ -102,7 +102,7 @@ public final class PbftClient implements AutoCloseable {
     public static PbftClient connect(ClientConfig config, ClientThreads threads) {
         Optional<ClientThreads> shared = Optional.of(threads);
         return new PbftClient(
-                config, new NettyNetwork(config, shared), cluster -> threads.verifier(config, cluster), shared);
+                config, new NettyNetwork(config, shared), cluster -> threads.sharedVerifier(config, cluster), shared);
     }
 
     /**
@@ -142,7 +142,7 @@ public final class PbftClient implements AutoCloseable {
      * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */
     public CompletableFuture<Reply> submit(Bytes operation, Duration deadline) {
-        return startCall(operation, Call.Kind.OPERATION, deadline, false);
+        return startCall(operation, PendingCall.Kind.OPERATION, deadline, false);
     }
 
     /** Submits a read with the default {@link ClientConfig#deadline()}. */
@@ -157,14 +157,14 @@ public final class PbftClient implements AutoCloseable {
      * @throws IllegalArgumentException if the operation is too large or the deadline is not positive
      */
     public CompletableFuture<Reply> read(Bytes operation, ReadMode mode, Duration deadline) {
-        return startCall(operation, kind(mode), deadline, false);
+        return startCall(operation, toCallKind(mode), deadline, false);
     }
 
-    private static Call.Kind kind(ReadMode mode) {
+    private static PendingCall.Kind toCallKind(ReadMode mode) {
         return switch (mode) {
-            case ORDERED -> Call.Kind.OPERATION;
-            case FAST -> Call.Kind.FAST_READ;
-            case STALE -> Call.Kind.STALE_READ;
+            case ORDERED -> PendingCall.Kind.OPERATION;
+            case FAST -> PendingCall.Kind.FAST_READ;
+            case STALE -> PendingCall.Kind.STALE_READ;
         };
     }
 
@@ -174,7 +174,7 @@ public final class PbftClient implements AutoCloseable {
      * @throws PbftException if the operation fails, or {@link OutcomeUnknownException} if the thread is interrupted
      */
     public Reply call(Bytes operation) {
-        return callAndWait(operation, Call.Kind.OPERATION);
+        return callAndWait(operation, PendingCall.Kind.OPERATION);
     }
 
     /**
@@ -183,10 +183,10 @@ public final class PbftClient implements AutoCloseable {
      * @throws PbftException if the read fails, or {@link OutcomeUnknownException} if the thread is interrupted
      */
     public Reply query(Bytes operation, ReadMode mode) {
-        return callAndWait(operation, kind(mode));
+        return callAndWait(operation, toCallKind(mode));
     }
 
-    private Reply callAndWait(Bytes operation, Call.Kind kind) {
+    private Reply callAndWait(Bytes operation, PendingCall.Kind kind) {
         requireNotOnLoopThread();
         CompletableFuture<Reply> future = startCall(operation, kind, config.deadline(), true);
         try {
@@ -224,12 +224,13 @@ public final class PbftClient implements AutoCloseable {
     }
 
     private static RuntimeException unwrapCause(ExecutionException e) {
-        return e.getCause() instanceof RuntimeException why
-                ? why
+        return e.getCause() instanceof RuntimeException cause
+                ? cause
                 : new IllegalStateException("the operation's future failed", e);
     }
 
-    private CompletableFuture<Reply> startCall(Bytes operation, Call.Kind kind, Duration deadline, boolean waitedFor) {
+    private CompletableFuture<Reply> startCall(
+            Bytes operation, PendingCall.Kind kind, Duration deadline, boolean waitedFor) {
         if (operation.size() > Limits.OPERATION_BYTES_MAX) {
             throw new IllegalArgumentException(
                     "an operation may have at most " + Limits.OPERATION_BYTES_MAX + " bytes, not " + operation.size());
@@ -238,16 +239,16 @@ public final class PbftClient implements AutoCloseable {
             throw new IllegalArgumentException("the deadline must be positive, but is " + deadline);
         }
         if (config.listener() == CallListener.NONE) {
-            return admit(operation, kind, deadline, waitedFor);
+            return admitAndEnqueue(operation, kind, deadline, waitedFor);
         }
         CallListener.Ongoing ongoing =
-                config.listener().begins(new CallListener.Asked(config.clientId(), mode(kind), operation.size()));
-        CompletableFuture<Reply> future = admit(ongoing.sent(operation), kind, deadline, waitedFor);
-        CompletableFuture<Reply> heard =
+                config.listener().begins(new CallListener.Asked(config.clientId(), toReadMode(kind), operation.size()));
+        CompletableFuture<Reply> future = admitAndEnqueue(ongoing.sent(operation), kind, deadline, waitedFor);
+        CompletableFuture<Reply> observed =
                 future.whenComplete((reply, failure) -> notifyListener(ongoing, reply, failure));
         // Blocking calls return only after the listener has run. Asynchronous callers get the original future, because
         // cancelling a dependent stage would not cancel the call.
-        return waitedFor ? heard : future;
+        return waitedFor ? observed : future;
     }
 
     private static void notifyListener(
@@ -264,7 +265,7 @@ public final class PbftClient implements AutoCloseable {
         }
     }
 
-    private static ReadMode mode(Call.Kind kind) {
+    private static ReadMode toReadMode(PendingCall.Kind kind) {
         return switch (kind) {
             case OPERATION -> ReadMode.ORDERED;
             case FAST_READ -> ReadMode.FAST;
@@ -272,13 +273,14 @@ public final class PbftClient implements AutoCloseable {
         };
     }
 
-    private CompletableFuture<Reply> admit(Bytes operation, Call.Kind kind, Duration deadline, boolean waitedFor) {
+    private CompletableFuture<Reply> admitAndEnqueue(
+            Bytes operation, PendingCall.Kind kind, Duration deadline, boolean waitedFor) {
         long now = System.nanoTime();
         long waitNanos = toCappedNanos(deadline);
-        boolean waits = config.whenFull() == ClientConfig.WhenFull.WAIT && !loop.isOnLoopThread();
-        return switch (outstanding.acquire(operation.size(), waits ? waitNanos : 0)) {
+        boolean shouldWait = config.whenFull() == ClientConfig.WhenFull.WAIT && !loop.isOnLoopThread();
+        return switch (outstandingLimit.acquire(operation.size(), shouldWait ? waitNanos : 0)) {
             case ADMITTED -> {
-                Call call = new Call(operation, kind, now + waitNanos, waitedFor, loop::cancel);
+                PendingCall call = new PendingCall(operation, kind, now + waitNanos, waitedFor, loop::cancel);
                 loop.begin(call);
                 yield call;
             }
@@ -390,7 +392,7 @@ public final class PbftClient implements AutoCloseable {
     }
 
     private CompletableFuture<Integer> startClosing(Duration timeout) {
-        outstanding.close();
+        outstandingLimit.close();
         return loop.close(System.nanoTime() + toCappedNanos(timeout));
     }
 }

@@ -70,32 +70,36 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         trees = List.copyOf(trees);
     }
 
-    static Receipt of(Digest clusterId, Bytes operation, AgreedReply answer) {
+    static Receipt of(Digest clusterId, Bytes operation, AgreedReply agreed) {
         List<Tree> trees = new ArrayList<>();
-        for (AgreedReply.Attestation attestation : answer.attestations()) {
+        for (AgreedReply.Attestation attestation : agreed.attestations()) {
             Signed<ReplyRoot> root = attestation.root();
             Signatory signatory =
                     new Signatory(attestation.replica(), root.statement().view(), root.signature());
-            mergeTree(
+            addOrMergeTree(
                     trees,
-                    new Tree(root.statement().leaves(), attestation.index(), attestation.path(), List.of(signatory)));
+                    new Tree(
+                            root.statement().leaves(),
+                            attestation.leafIndex(),
+                            attestation.merklePath(),
+                            List.of(signatory)));
         }
-        return new Receipt(clusterId, answer.leaf(), operation, answer.result(), trees);
+        return new Receipt(clusterId, agreed.leaf(), operation, agreed.result(), trees);
     }
 
-    private static void mergeTree(List<Tree> trees, Tree one) {
+    private static void addOrMergeTree(List<Tree> trees, Tree candidate) {
         for (int i = 0; i < trees.size(); i++) {
             Tree tree = trees.get(i);
-            if (tree.leaves() == one.leaves()
-                    && tree.index() == one.index()
-                    && tree.path().equals(one.path())) {
+            if (tree.leaves() == candidate.leaves()
+                    && tree.index() == candidate.index()
+                    && tree.path().equals(candidate.path())) {
                 List<Signatory> signatories = new ArrayList<>(tree.signatories());
-                signatories.addAll(one.signatories());
+                signatories.addAll(candidate.signatories());
                 trees.set(i, new Tree(tree.leaves(), tree.index(), tree.path(), signatories));
                 return;
             }
         }
-        trees.add(one);
+        trees.add(candidate);
     }
 
     /** Returns the era in which the receipt was signed. Verification needs the replica keys of that era. */
@@ -109,7 +113,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
 
     /** Encodes the receipt in its portable format. */
     public Bytes encode() {
-        byte[] leafBytes = Codec.leafBytes(leaf);
+        byte[] leafBytes = Codec.encodeLeaf(leaf);
         int size = MAGIC.length + 1 + Digest.SIZE + leafBytes.length + 8 + operation.size() + result.size() + 1;
         for (Tree tree : trees) {
             size += 10 + tree.path().size() * Digest.SIZE + tree.signatories().size() * (9 + Signature.SIZE);
@@ -139,7 +143,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
      */
     public static Receipt decode(Bytes encoding) {
         try {
-            return new Reader(encoding.asReadOnlyBuffer()).receipt();
+            return new Reader(encoding.asReadOnlyBuffer()).readReceipt();
         } catch (BufferUnderflowException e) {
             throw new MalformedReceipt("the receipt ends early: it has only " + encoding.size() + " bytes");
         }
@@ -173,7 +177,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
         if (!Digest.of(result).equals(leaf.result())) {
             return Verdict.invalid("the result's bytes do not have the digest in the leaf");
         }
-        Digest leafHash = MerkleTree.leafHash(Codec.leafBytes(leaf));
+        Digest leafHash = MerkleTree.leafHash(Codec.encodeLeaf(leaf));
         boolean[] signed = new boolean[config.era().members().idLimit()];
         int signatures = 0;
         for (Tree tree : trees) {
@@ -219,7 +223,7 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
 
     /** Parses the portable format. Every length is validated before memory is allocated for it. */
     private record Reader(ByteBuffer in) {
-        private Receipt receipt() {
+        private Receipt readReceipt() {
             byte[] magic = readRawBytes(MAGIC.length);
             if (!Arrays.equals(magic, MAGIC)) {
                 throw new MalformedReceipt("not a receipt: it does not begin with PBFTRCPT");
@@ -229,14 +233,14 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
                 throw new MalformedReceipt(
                         "version " + version + " is not known; this program reads version " + VERSION);
             }
-            Digest cluster = digest();
-            ReplyLeaf leaf = leaf();
-            Bytes operation = bytes("operation", Limits.OPERATION_BYTES_MAX);
-            Bytes result = bytes("result", Limits.RESULT_BYTES_MAX);
+            Digest cluster = readDigest();
+            ReplyLeaf leaf = readLeaf();
+            Bytes operation = readSizedBytes("operation", Limits.OPERATION_BYTES_MAX);
+            Bytes result = readSizedBytes("result", Limits.RESULT_BYTES_MAX);
             int count = readCount("trees", Limits.REPLICAS_MAX);
             List<Tree> trees = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
-                trees.add(tree());
+                trees.add(readTree());
             }
             if (in.hasRemaining()) {
                 throw new MalformedReceipt(in.remaining() + " bytes follow after the receipt's end");
@@ -244,29 +248,29 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
             return new Receipt(cluster, leaf, operation, result, trees);
         }
 
-        private ReplyLeaf leaf() {
+        private ReplyLeaf readLeaf() {
             int client = readBoundedInt("client", 0, Administrators.LAST_ID);
             long epoch = in.getLong();
             long number = in.getLong();
             long seq = in.getLong();
             long timeMillis = in.getLong();
-            Digest operation = digest();
+            Digest operation = readDigest();
             byte code = in.get();
             for (Outcome outcome : Outcome.values()) {
                 if (outcome.code() == code) {
-                    return new ReplyLeaf(client, epoch, number, seq, timeMillis, operation, outcome, digest());
+                    return new ReplyLeaf(client, epoch, number, seq, timeMillis, operation, outcome, readDigest());
                 }
             }
             throw new MalformedReceipt("outcome " + code + " is not known");
         }
 
-        private Tree tree() {
+        private Tree readTree() {
             int leaves = readBoundedInt("leaves", 1, Limits.REPLY_LEAVES_MAX);
             int index = readBoundedInt("index", 0, leaves - 1);
             int steps = readCount("path", Limits.MERKLE_PATH_MAX);
             List<Digest> path = new ArrayList<>(steps);
             for (int i = 0; i < steps; i++) {
-                path.add(digest());
+                path.add(readDigest());
             }
             int count = readCount("signatures", Limits.REPLICAS_MAX);
             List<Signatory> signatories = new ArrayList<>(count);
@@ -296,11 +300,11 @@ public record Receipt(Digest clusterId, ReplyLeaf leaf, Bytes operation, Bytes r
             return number;
         }
 
-        private Bytes bytes(String field, int max) {
+        private Bytes readSizedBytes(String field, int max) {
             return Bytes.wrap(readRawBytes(readBoundedInt(field + " size", 0, max)));
         }
 
-        private Digest digest() {
+        private Digest readDigest() {
             return Digest.copyOf(readRawBytes(Digest.SIZE), 0, Digest.SIZE);
         }
 

@@ -21,30 +21,30 @@ final class SubscriptionDispatcher {
 
     private static final Logger LOG = LoggerFactory.getLogger(SubscriptionDispatcher.class);
 
-    private final Consumer<Input> core;
+    private final Consumer<Input> coreInput;
     private final Map<Long, Following> byTicket = new HashMap<>();
     private final Map<Following, Long> tickets = new HashMap<>();
-    private final Map<Long, PendingSync> syncs = new HashMap<>();
+    private final Map<Long, PendingSync> pendingSyncs = new HashMap<>();
     private final TreeMap<Long, Instant> horizonQueryTimes = new TreeMap<>();
-    private long forgedEventReports;
+    private long forgedReplyCount;
 
     private record PendingSync(Following following, CompletableFuture<Place> future) {}
 
-    SubscriptionDispatcher(Consumer<Input> core) {
-        this.core = core;
+    SubscriptionDispatcher(Consumer<Input> coreInput) {
+        this.coreInput = coreInput;
     }
 
-    void begin(Following following, long ticket) {
+    void subscribe(Following following, long ticket) {
         byTicket.put(ticket, following);
         tickets.put(following, ticket);
         Following.SubscriptionRange wanted = following.range;
-        core.accept(new Input.Subscribe(ticket, wanted.prefix(), wanted.upperBound(), wanted.after()));
+        coreInput.accept(new Input.Subscribe(ticket, wanted.prefix(), wanted.upperBound(), wanted.after()));
     }
 
-    void acknowledge(Following following, long bytes) {
+    void acknowledgeBytes(Following following, long bytes) {
         Long ticket = tickets.get(following);
         if (ticket != null) {
-            core.accept(new Input.EventsConsumed(ticket, bytes));
+            coreInput.accept(new Input.EventsConsumed(ticket, bytes));
         }
     }
 
@@ -54,63 +54,63 @@ final class SubscriptionDispatcher {
             seen.completeExceptionally(new ClosedException("the subscription is closed"));
             return;
         }
-        syncs.put(syncTicket, new PendingSync(following, seen));
-        core.accept(new Input.Sync(ticket, syncTicket));
+        pendingSyncs.put(syncTicket, new PendingSync(following, seen));
+        coreInput.accept(new Input.SyncSubscription(ticket, syncTicket));
     }
 
     /** Removes a subscription that was closed. */
-    void end(Following following) {
+    void unsubscribe(Following following) {
         Long ticket = tickets.get(following);
         if (ticket != null) {
-            core.accept(new Input.Unsubscribe(ticket));
+            coreInput.accept(new Input.Unsubscribe(ticket));
             remove(ticket, new ClosedException("the subscription is closed"));
         }
     }
 
     /** Fails all subscriptions when the client stops. */
-    void failAll(PbftException why) {
+    void failAll(PbftException reason) {
         for (long ticket : List.copyOf(byTicket.keySet())) {
-            fail(ticket, why);
+            fail(ticket, reason);
         }
     }
 
-    private void fail(long ticket, PbftException why) {
-        subscription(ticket).end(why);
-        remove(ticket, why);
+    private void fail(long ticket, PbftException reason) {
+        subscription(ticket).deliverEnd(reason);
+        remove(ticket, reason);
     }
 
-    private void remove(long ticket, PbftException why) {
+    private void remove(long ticket, PbftException reason) {
         Following following = byTicket.remove(ticket);
         tickets.remove(following);
-        syncs.values().removeIf(sync -> {
+        pendingSyncs.values().removeIf(sync -> {
             boolean ends = sync.following() == following;
             if (ends) {
-                sync.future().completeExceptionally(why);
+                sync.future().completeExceptionally(reason);
             }
             return ends;
         });
     }
 
     void executeEffect(Effect effect) {
-        if (effect instanceof Effect.DeliverEvents tell) {
-            subscription(tell.ticket()).deliverEvents(tell.events());
-        } else if (effect instanceof Effect.HorizonQueryStarted asks) {
-            horizonQueryTimes.put(asks.queryNumber(), Instant.now());
+        if (effect instanceof Effect.DeliverEvents delivery) {
+            subscription(delivery.ticket()).deliverEvents(delivery.events());
+        } else if (effect instanceof Effect.HorizonQueryStarted started) {
+            horizonQueryTimes.put(started.queryNumber(), Instant.now());
             thinOutQueryTimes();
-        } else if (effect instanceof Effect.ReportProgress quiet) {
+        } else if (effect instanceof Effect.ReportEventProgress quiet) {
             // If this query's timestamp was discarded, an earlier one is still a valid lower bound.
-            Map.Entry<Long, Instant> asked = horizonQueryTimes.floorEntry(quiet.queryNumber());
-            if (asked != null) {
-                subscription(quiet.ticket()).deliverProgress(quiet.position(), asked.getValue());
+            Map.Entry<Long, Instant> queryTime = horizonQueryTimes.floorEntry(quiet.queryNumber());
+            if (queryTime != null) {
+                subscription(quiet.ticket()).deliverProgress(quiet.position(), queryTime.getValue());
             }
         } else if (effect instanceof Effect.CompleteSync synced) {
-            PendingSync sync = syncs.remove(synced.syncTicket());
+            PendingSync sync = pendingSyncs.remove(synced.syncTicket());
             if (sync != null) {
                 sync.following().completeSync(sync.future(), synced.position());
             }
         } else if (effect instanceof Effect.EndSubscription end) {
             fail(end.ticket(), endedException(end.reason(), end.position()));
-        } else if (effect instanceof Effect.SubscriptionAhead ahead) {
+        } else if (effect instanceof Effect.StartAheadOfCluster ahead) {
             fail(
                     ahead.ticket(),
                     aheadOfClusterException(subscription(ahead.ticket()).range.after(), ahead.clusterPosition()));
@@ -122,12 +122,12 @@ final class SubscriptionDispatcher {
                             rejected.position(),
                             "Cannot follow events: " + CallTracker.KEY_REJECTED_MESSAGE + "."));
         } else if (effect instanceof Effect.ReportForgedEvents distrust) {
-            forgedEventReports++;
-            if (Long.bitCount(forgedEventReports) == 1) {
+            forgedReplyCount++;
+            if (Long.bitCount(forgedReplyCount) == 1) {
                 LOG.warn(
                         "replica {} sent events that differ from those of f + 1 replicas ({} such replies so far)",
                         distrust.replica(),
-                        forgedEventReports);
+                        forgedReplyCount);
             }
         }
     }
@@ -137,11 +137,11 @@ final class SubscriptionDispatcher {
      */
     private void thinOutQueryTimes() {
         if (horizonQueryTimes.size() > QUERY_TIMES_MAX) {
-            boolean stays = false;
-            for (long question : List.copyOf(horizonQueryTimes.keySet())) {
-                stays = !stays;
-                if (!stays) {
-                    horizonQueryTimes.remove(question);
+            boolean keep = false;
+            for (long queryNumber : List.copyOf(horizonQueryTimes.keySet())) {
+                keep = !keep;
+                if (!keep) {
+                    horizonQueryTimes.remove(queryNumber);
                 }
             }
         }
@@ -164,8 +164,8 @@ final class SubscriptionDispatcher {
                         + " backup. Read the state again and follow from the position of that read.");
     }
 
-    private static EventsEndedException endedException(Availability why, Place place) {
-        return switch (why) {
+    private static EventsEndedException endedException(Availability reason, Place place) {
+        return switch (reason) {
             case GONE ->
                 new EventsEndedException(
                         EventsEndedException.Reason.GONE,

@@ -200,12 +200,12 @@ final class FakeNetwork implements Network {
     }
 
     @Override
-    public void pause(int replica) {
+    public void pauseReading(int replica) {
         paused.add(replica);
     }
 
     @Override
-    public void resume(int replica) {
+    public void resumeReading(int replica) {
         paused.remove(replica);
     }
 

@@ -83,7 +83,7 @@ class KnownClusterTest {
     }
 
     private static Bytes answer(Link link, Succession... successions) {
-        return EraProofChain.respond(new EraProofChain.KnownEra(0, 1), List.of(link), List.of(successions))
+        return EraProofChain.encodeResponse(new EraProofChain.KnownEra(0, 1), List.of(link), List.of(successions))
                 .orElseThrow();
     }
 
@@ -95,13 +95,13 @@ class KnownClusterTest {
     @Test
     void replyFromALaterEraTriggersAProofRequest() {
         assertThat(known.isFromLaterEra(reply(3))).isFalse();
-        assertThat(known.proofRequestAfter(1, reply(3))).isEmpty();
+        assertThat(known.proofRequestIfNewEra(1, reply(3))).isEmpty();
         assertThat(known.isFromLaterEra(reply(SECOND_ERA))).isTrue();
-        assertThat(known.proofRequestAfter(1, reply(SECOND_ERA))).isPresent();
-        assertThat(known.proofRequestAfter(1, reply(SECOND_ERA)))
+        assertThat(known.proofRequestIfNewEra(1, reply(SECOND_ERA))).isPresent();
+        assertThat(known.proofRequestIfNewEra(1, reply(SECOND_ERA)))
                 .as("asked before")
                 .isEmpty();
-        assertThat(known.proofRequestAfter(2, reply(SECOND_ERA)))
+        assertThat(known.proofRequestIfNewEra(2, reply(SECOND_ERA)))
                 .as("the first replica may be faulty")
                 .isPresent();
     }
@@ -152,10 +152,10 @@ class KnownClusterTest {
         assertThat(client.onProofResponse(1, answer(link, toSecond, toThird)).newConfig())
                 .isPresent();
         assertThat(EraProofChain.verifyChain(
-                                client.discoveryStart(),
+                                client.discoveryBaseConfig(),
                                 new EraProofChain.ProofResponse(links, all),
                                 TestCluster.SCHEME)
-                        .proven()
+                        .provenConfig()
                         .era()
                         .number())
                 .as("the era that discovery reaches")
@@ -164,7 +164,7 @@ class KnownClusterTest {
         EraProofChain.KnownEra asked = EraProofChain.decodeRequest(
                         client.proofRequest(2).orElseThrow())
                 .orElseThrow();
-        Bytes rest = EraProofChain.respond(asked, links, all).orElseThrow();
+        Bytes rest = EraProofChain.encodeResponse(asked, links, all).orElseThrow();
         EraProofChain.KnownEra anew = client.onProofResponse(2, rest)
                 .followUpRequest()
                 .flatMap(EraProofChain::decodeRequest)
@@ -175,7 +175,8 @@ class KnownClusterTest {
                 .isPresent();
         assertThat(client.onProofResponse(3, rest)).as("once").isEqualTo(ClusterConfigTracker.ProofOutcome.NOTHING);
         assertThat(client.onProofResponse(
-                                2, EraProofChain.respond(anew, links, all).orElseThrow())
+                                2,
+                                EraProofChain.encodeResponse(anew, links, all).orElseThrow())
                         .newConfig())
                 .hasValueSatisfying(next -> assertThat(next.era().number()).isEqualTo(2));
         assertThat(client.current().administrators().keys()).contains(hidden.publicKey());
@@ -228,19 +229,19 @@ class KnownClusterTest {
         known.onEraAnnounced(0, 0, first);
         known.onEraAnnounced(1, 0, first);
         known.onEraAnnounced(2, 1, first);
-        assertThat(known.isConfirmed()).isFalse();
+        assertThat(known.isEraConfirmed()).isFalse();
         assertThat(known.onProofResponse(2, answer(link(administrator(1)))).newConfig())
                 .isPresent();
-        assertThat(known.isConfirmed()).isTrue();
+        assertThat(known.isEraConfirmed()).isTrue();
     }
 
     @Test
     void eraThatCannotBeProvenDoesNotBlockTheClient() {
         for (int replica = 0; replica < 3; replica++) {
             known.onEraAnnounced(replica, 1, first);
-            assertThat(known.isConfirmed()).isFalse();
+            assertThat(known.isEraConfirmed()).isFalse();
             known.onProofResponse(replica, answer(link(administrator(9))));
         }
-        assertThat(known.isConfirmed()).isTrue();
+        assertThat(known.isEraConfirmed()).isTrue();
     }
 }

@@ -7,7 +7,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -76,12 +76,12 @@ final class NetworkedReplicas implements AutoCloseable {
                         keys()),
                 new FrameHandler() {
                     @Override
-                    public void onFrame(Inbound from, Bytes frame) {
+                    public void onFrame(InboundConnection from, Bytes frame) {
                         replicas.send(replica, frame);
                     }
 
                     @Override
-                    public void onPeer(NodeId peer, boolean up) {
+                    public void onPeerConnection(NodeId peer, boolean up) {
                         connected.countDown();
                     }
                 });

@@ -247,10 +247,10 @@ class PbftClientTest {
             public void switchMembership(ClusterConfig next) {}
 
             @Override
-            public void pause(int replica) {}
+            public void pauseReading(int replica) {}
 
             @Override
-            public void resume(int replica) {}
+            public void resumeReading(int replica) {}
 
             @Override
             public void close() {

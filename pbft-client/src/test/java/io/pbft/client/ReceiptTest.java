@@ -191,7 +191,7 @@ class ReceiptTest {
     void leafIsEncodedAsTheReplicasHashIt() {
         Bytes encoding = example().encode();
 
-        assertThat(encoding.slice(41, 142)).isEqualTo(Bytes.wrap(Codec.leafBytes(leaf)));
+        assertThat(encoding.slice(41, 142)).isEqualTo(Bytes.wrap(Codec.encodeLeaf(leaf)));
     }
 
     private static boolean pythonIsHere() throws InterruptedException {

@@ -29,50 +29,51 @@ import org.jspecify.annotations.Nullable;
  */
 final class ActiveSettings {
     /** The entries and bytes after which one batch stops measuring. They affect the replicated state. */
-    private static final int MEASURE_STEP_ENTRIES = 1_024;
+    private static final int MEASURED_ENTRIES_PER_BATCH = 1_024;
 
-    private static final int MEASURE_STEP_BYTES = 4 << 20;
+    private static final int MEASURED_BYTES_PER_BATCH = 4 << 20;
 
     /** The entries per scan. It is small, because a scan loads the values. */
-    private static final int SCAN_ENTRIES = 16;
+    private static final int ENTRIES_PER_SCAN = 16;
 
     private final StateStore store;
-    private final StoredSettings initial;
-    private volatile StoredSettings current;
+    private final StoredSettings initialSettings;
+    private volatile StoredSettings storedSettings;
 
     ActiveSettings(StateStore store, Digest clusterId) {
         this.store = store;
-        this.initial = new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY);
-        this.current = store.systemEntry(StoredSettings.KEY)
+        this.initialSettings =
+                new StoredSettings(ClusterSettings.initial(ClusterIds.disabledServices(clusterId)), Bytes.EMPTY);
+        this.storedSettings = store.systemEntry(StoredSettings.KEY)
                 .map(StoredSettings::decode)
-                .orElse(initial);
+                .orElse(initialSettings);
     }
 
     /** Resets the settings after the store has installed a checkpoint. */
     void reload(List<StateView.Entry> system) {
-        current = system.stream()
+        storedSettings = system.stream()
                 .filter(entry -> entry.key().equals(StoredSettings.KEY))
                 .map(entry -> StoredSettings.decode(entry.value()))
                 .findFirst()
-                .orElse(initial);
+                .orElse(initialSettings);
     }
 
     ClusterSettings get() {
-        return current.settings();
+        return storedSettings.settings();
     }
 
     /** Adds the settings to the system changes of a checkpoint, unless administrators have never changed them. */
-    Map<Bytes, Optional<Bytes>> addTo(Map<Bytes, Optional<Bytes>> systemChanges) {
+    Map<Bytes, Optional<Bytes>> addToSystemChanges(Map<Bytes, Optional<Bytes>> systemChanges) {
         if (get().revision() == 0) {
             return systemChanges;
         }
         Map<Bytes, Optional<Bytes>> all = new TreeMap<>(systemChanges);
-        all.put(StoredSettings.KEY, Optional.of(current.encode()));
+        all.put(StoredSettings.KEY, Optional.of(storedSettings.encode()));
         return all;
     }
 
     /** Applies a change that enough administrators have signed. */
-    AdminResult.ChangeResult change(SettingsChange change) {
+    AdminResult.ChangeResult applyChange(SettingsChange change) {
         ClusterSettings old = get();
         if (change.revision() != old.revision()) {
             return new AdminResult.ChangeResult(AdminResult.Verdict.OUTDATED, old.revision());
@@ -80,8 +81,8 @@ final class ActiveSettings {
         StoredSettings next = new StoredSettings(
                 new ClusterSettings(
                         old.revision() + 1, change.limitBytes(), old.stateBytes(), old.measuring(), change.disabled()),
-                current.cursor());
-        current = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
+                storedSettings.nextUnmeasuredKey());
+        storedSettings = old.limitBytes() > 0 && change.limitBytes() > 0 ? next : next.withoutSize();
         return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, get().revision());
     }
 
@@ -91,31 +92,33 @@ final class ActiveSettings {
             return;
         }
         long bytes = 0;
-        Bytes next = current.cursor();
-        for (int entries = 0; entries < MEASURE_STEP_ENTRIES && bytes < MEASURE_STEP_BYTES; entries += SCAN_ENTRIES) {
+        Bytes next = storedSettings.nextUnmeasuredKey();
+        for (int entries = 0;
+                entries < MEASURED_ENTRIES_PER_BATCH && bytes < MEASURED_BYTES_PER_BATCH;
+                entries += ENTRIES_PER_SCAN) {
             // The additional entry supplies the next cursor.
-            List<StateView.Entry> chunk = store.state().scan(Bytes.EMPTY, next, SCAN_ENTRIES + 1);
-            for (StateView.Entry entry : chunk.subList(0, Math.min(SCAN_ENTRIES, chunk.size()))) {
+            List<StateView.Entry> chunk = store.state().scan(Bytes.EMPTY, next, ENTRIES_PER_SCAN + 1);
+            for (StateView.Entry entry : chunk.subList(0, Math.min(ENTRIES_PER_SCAN, chunk.size()))) {
                 bytes += SizeLimit.sizeOf(entry.key(), entry.value());
             }
-            if (chunk.size() <= SCAN_ENTRIES) {
-                current = current.withSize(get().stateBytes() + bytes, false, Bytes.EMPTY);
+            if (chunk.size() <= ENTRIES_PER_SCAN) {
+                storedSettings = storedSettings.withSize(get().stateBytes() + bytes, false, Bytes.EMPTY);
                 return;
             }
-            next = chunk.get(SCAN_ENTRIES).key();
+            next = chunk.get(ENTRIES_PER_SCAN).key();
         }
-        current = current.withSize(get().stateBytes() + bytes, true, next);
+        storedSettings = storedSettings.withSize(get().stateBytes() + bytes, true, next);
     }
 
     /** Returns a meter for the next operation, or null if there is no limit. */
     @Nullable
-    GrowthMeter meter() {
-        return get().limitBytes() == 0 ? null : new GrowthMeter(current);
+    GrowthMeter newGrowthMeter() {
+        return get().limitBytes() == 0 ? null : new GrowthMeter(storedSettings);
     }
 
     /** Adds the growth of an operation whose writes are kept. */
     void applyGrowth(GrowthMeter meter) {
-        current = meter.updatedSettings();
+        storedSettings = meter.updatedSettings();
     }
 
     /** Fails an operation or query for a disabled service, before any of that service's code runs. */

@@ -60,7 +60,7 @@ public interface DriverListener {
      * Reports that the era has ended and the driver has stopped. The listener must persist the link and then restart
      * the replica in the next era.
      */
-    default void onEraEnded(Link link) {
+    default void onEraEnded(Link proof) {
         throw new IllegalStateException("this listener does not support era changes");
     }
 

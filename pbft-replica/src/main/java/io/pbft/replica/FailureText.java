@@ -15,10 +15,10 @@ public final class FailureText {
      */
     public static String describe(Exception e) {
         Class<?> kind = e.getClass();
-        boolean ownWords = !kind.getName().startsWith("java")
+        boolean hasStableMessage = !kind.getName().startsWith("java")
                 || kind == IllegalArgumentException.class
                 || kind == IllegalStateException.class;
-        String message = ownWords ? e.getMessage() : null;
+        String message = hasStableMessage ? e.getMessage() : null;
         String text = message == null || message.isEmpty() ? kind.getName() : message;
         int points = Math.min(CHARS_MAX, text.codePointCount(0, text.length()));
         return text.substring(0, text.offsetByCodePoints(0, points));

@@ -24,7 +24,7 @@ final class GrowthMeter implements SizeLimit {
     }
 
     /** Records a write. An empty value means that the key is absent. */
-    void record(Bytes key, Optional<Bytes> before, Optional<Bytes> after) {
+    void recordWrite(Bytes key, Optional<Bytes> before, Optional<Bytes> after) {
         long bytes = SizeLimit.growth(key, before, after);
         growthBytes += bytes;
         chargedBytes += bytes;
@@ -40,7 +40,7 @@ final class GrowthMeter implements SizeLimit {
                 : initialSettings.withSize(
                         initialSettings.settings().stateBytes() + measuredGrowthBytes,
                         initialSettings.settings().measuring(),
-                        initialSettings.cursor());
+                        initialSettings.nextUnmeasuredKey());
     }
 
     @Override

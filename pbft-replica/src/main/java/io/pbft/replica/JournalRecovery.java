@@ -9,8 +9,8 @@ import io.pbft.protocol.Era;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -45,11 +45,11 @@ public final class JournalRecovery {
     private final String journalLocation;
 
     private final Era era;
-    private CheckpointCertificate stable;
+    private CheckpointCertificate stableCheckpoint;
     private @Nullable Signed<NewView> newView;
     private @Nullable Signed<ViewChange> viewChange;
     private final List<Proposal> proposals = new ArrayList<>();
-    private final List<PreparedCertificate> prepared = new ArrayList<>();
+    private final List<PreparedCertificate> preparedCertificates = new ArrayList<>();
     private final List<Signed<Prepare>> prepares = new ArrayList<>();
     private final List<Signed<Commit>> commits = new ArrayList<>();
     private final List<Signed<Checkpoint>> checkpoints = new ArrayList<>();
@@ -59,7 +59,7 @@ public final class JournalRecovery {
     private JournalRecovery(Config config, Verifier verifier, String journalLocation) {
         this.self = NodeId.replica(config.self());
         this.era = config.era();
-        this.stable = era.base();
+        this.stableCheckpoint = era.base();
         this.verifier = verifier;
         this.journalLocation = journalLocation;
     }
@@ -80,20 +80,20 @@ public final class JournalRecovery {
                 .forEach(recovery::restoreEntry);
         entries.stream().filter(recovery::isNeeded).forEach(recovery::restoreEntry);
         Optional<Signed<NewView>> newView = Optional.ofNullable(recovery.newView);
-        CheckpointCertificate last = Recovered.lastStable(recovery.stable, newView);
+        CheckpointCertificate last = Recovered.lastStable(recovery.stableCheckpoint, newView);
         store.markCertified(last.seq(), last.state());
         return new Recovered(
-                recovery.stable,
+                recovery.stableCheckpoint,
                 newView,
                 Optional.ofNullable(recovery.viewChange),
                 recovery.proposals,
-                recovery.prepared,
+                recovery.preparedCertificates,
                 recovery.prepares,
                 recovery.commits,
                 recovery.checkpoints,
                 recovery.reservation,
-                store.seq(),
-                store.root(),
+                store.durableSeq(),
+                store.durableRoot(),
                 store.systemEntries(),
                 rejoining,
                 store.hasCheckpoint(last.seq()));
@@ -116,8 +116,8 @@ public final class JournalRecovery {
                 List.of(),
                 List.of(),
                 Reservation.NONE,
-                store.seq(),
-                store.root(),
+                store.durableSeq(),
+                store.durableRoot(),
                 store.systemEntries(),
                 rejoining,
                 store.hasCheckpoint(base.seq()));
@@ -131,12 +131,14 @@ public final class JournalRecovery {
             case STABLE -> false;
             case VIEW_CHANGE, NEW_VIEW, RESERVED -> true;
             case CHECKPOINT ->
-                entry.seq() >= stable.seq() && entry.seq() > era.base().seq();
-            case PROPOSAL, PREPARED, PREPARE, COMMIT -> entry.seq() > stable.seq() && isOfEra(entry, entry.view());
+                entry.seq() >= stableCheckpoint.seq()
+                        && entry.seq() > era.base().seq();
+            case PROPOSAL, PREPARED, PREPARE, COMMIT ->
+                entry.seq() > stableCheckpoint.seq() && isOfCurrentEra(entry, entry.view());
         };
     }
 
-    private boolean isOfEra(JournalEntry entry, long view) {
+    private boolean isOfCurrentEra(JournalEntry entry, long view) {
         if (Era.of(view) > era.number()) {
             throw corruptionFailure(
                     describeEntry(entry),
@@ -152,10 +154,10 @@ public final class JournalRecovery {
                 case STABLE -> restoreStable(entry);
                 case RESERVED -> {
                     Reservation found = Reservation.decode(entry.content());
-                    reservation = isOfEra(entry, found.view()) ? found : reservation;
+                    reservation = isOfCurrentEra(entry, found.view()) ? found : reservation;
                 }
                 case VIEW_CHANGE -> {
-                    if (isOfEra(
+                    if (isOfCurrentEra(
                             entry,
                             decodeSigned(entry).as(ViewChange.class).statement().view())) {
                         viewChange = decodeOwnMessage(entry, ViewChange.class);
@@ -163,7 +165,7 @@ public final class JournalRecovery {
                 }
                 case NEW_VIEW -> {
                     Signed<NewView> found = decodeSigned(entry).as(NewView.class);
-                    if (isOfEra(entry, found.statement().view())) {
+                    if (isOfCurrentEra(entry, found.statement().view())) {
                         newView = found;
                         requireVerified(entry, found);
                     }
@@ -196,7 +198,7 @@ public final class JournalRecovery {
     private void restoreStable(JournalEntry entry) {
         CheckpointCertificate found = Codec.decodeCheckpointCertificate(entry.content());
         if (found.seq() > era.base().seq() || era.number() == 0) {
-            stable = found;
+            stableCheckpoint = found;
             requireAccepted(entry, verifier.verify(found));
         }
     }
@@ -213,7 +215,7 @@ public final class JournalRecovery {
         PreparedCertificate certificate = Codec.decodePreparedCertificate(entry.content());
         requireSeqAndView(entry, certificate.seq(), certificate.view());
         requireAccepted(entry, verifier.verify(certificate));
-        prepared.add(certificate);
+        preparedCertificates.add(certificate);
     }
 
     private <S extends Statement> Signed<S> decodeOwnMessage(JournalEntry entry, Class<S> kind) {
@@ -227,14 +229,15 @@ public final class JournalRecovery {
     }
 
     private void requireVerified(JournalEntry entry, Message message) {
-        if (verifier.verify(self, message) instanceof Verdict.Rejected rejected) {
+        if (verifier.verify(self, message) instanceof VerifierResult.Rejected rejected) {
             requireAccepted(entry, Optional.of(rejected));
         }
     }
 
-    private void requireAccepted(JournalEntry entry, Optional<Verdict.Rejected> rejected) {
-        rejected.ifPresent(why -> {
-            throw corruptionFailure(describeEntry(entry), "it does not verify: " + why.reason() + ", " + why.detail());
+    private void requireAccepted(JournalEntry entry, Optional<VerifierResult.Rejected> rejected) {
+        rejected.ifPresent(reason -> {
+            throw corruptionFailure(
+                    describeEntry(entry), "it does not verify: " + reason.reason() + ", " + reason.detail());
         });
     }
 
@@ -257,10 +260,10 @@ public final class JournalRecovery {
         return entry.kind() + " at sequence number " + entry.seq() + ", view " + Era.text(entry.view());
     }
 
-    private StorageFailure corruptionFailure(String what, String why) {
+    private StorageFailure corruptionFailure(String subject, String reason) {
         return StorageFailure.damaged(
                 Part.JOURNAL,
-                "the journal " + journalLocation + " is damaged: " + what + ": " + why
+                "the journal " + journalLocation + " is damaged: " + subject + ": " + reason
                         + "; its promises may be lost, so this replica must not vote from it. Check the disk's health,"
                         + " then start it once with --rejoin, while the others work");
     }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ObsoleteVoteFilter {
     /** Indexed by sequence number modulo the window size, so entries within one window never collide. */
-    private final AtomicReferenceArray<@Nullable PreparedSlot> slots;
+    private final AtomicReferenceArray<@Nullable PreparedSlot> preparedSlots;
 
     /** The last stable checkpoint. Votes at or below it are obsolete. */
     private volatile long stableSeq;
@@ -38,7 +38,7 @@ public final class ObsoleteVoteFilter {
     private record PreparedSlot(long seq, long view, Digest digest, boolean executed) {}
 
     ObsoleteVoteFilter(int window) {
-        slots = new AtomicReferenceArray<>(window);
+        preparedSlots = new AtomicReferenceArray<>(window);
     }
 
     void onCheckpointStable(long seq) {
@@ -50,17 +50,17 @@ public final class ObsoleteVoteFilter {
         farBehind = now;
     }
 
-    void onPrepared(Commit own) {
-        PreparedSlot before = slotAt(own.seq());
+    void onPrepared(Commit ownCommit) {
+        PreparedSlot before = slotAt(ownCommit.seq());
         boolean executed =
-                before != null && before.executed() && before.digest().equals(own.digest());
-        put(new PreparedSlot(own.seq(), own.view(), own.digest(), executed));
+                before != null && before.executed() && before.digest().equals(ownCommit.digest());
+        put(new PreparedSlot(ownCommit.seq(), ownCommit.view(), ownCommit.digest(), executed));
     }
 
     void onExecuted(long seq, Digest digest) {
-        PreparedSlot standing = slotAt(seq);
-        if (standing != null && standing.digest().equals(digest)) {
-            put(new PreparedSlot(seq, standing.view(), digest, true));
+        PreparedSlot slot = slotAt(seq);
+        if (slot != null && slot.digest().equals(digest)) {
+            put(new PreparedSlot(seq, slot.view(), digest, true));
         }
     }
 
@@ -73,26 +73,26 @@ public final class ObsoleteVoteFilter {
             return false;
         }
         // Allow several windows, because the peers' windows may advance while this replica's thread is delayed.
-        if (farBehind || vote.seq() <= stableSeq || vote.seq() > stableSeq + 4L * slots.length()) {
+        if (farBehind || vote.seq() <= stableSeq || vote.seq() > stableSeq + 4L * preparedSlots.length()) {
             return true;
         }
-        PreparedSlot standing = slotAt(vote.seq());
-        return standing != null
-                && standing.view() == vote.view()
-                && standing.digest().equals(vote.digest())
-                && (vote instanceof Prepare || (vote instanceof Commit && standing.executed()));
+        PreparedSlot slot = slotAt(vote.seq());
+        return slot != null
+                && slot.view() == vote.view()
+                && slot.digest().equals(vote.digest())
+                && (vote instanceof Prepare || (vote instanceof Commit && slot.executed()));
     }
 
     private @Nullable PreparedSlot slotAt(long seq) {
-        PreparedSlot standing = slots.get(indexOf(seq));
-        return standing == null || standing.seq() != seq ? null : standing;
+        PreparedSlot slot = preparedSlots.get(indexOf(seq));
+        return slot == null || slot.seq() != seq ? null : slot;
     }
 
-    private void put(PreparedSlot standing) {
-        slots.set(indexOf(standing.seq()), standing);
+    private void put(PreparedSlot slot) {
+        preparedSlots.set(indexOf(slot.seq()), slot);
     }
 
     private int indexOf(long seq) {
-        return (int) Math.floorMod(seq, (long) slots.length());
+        return (int) Math.floorMod(seq, (long) preparedSlots.length());
     }
 }

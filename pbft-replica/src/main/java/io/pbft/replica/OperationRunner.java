@@ -61,11 +61,11 @@ final class OperationRunner {
         seq = batch.seq();
         settings.measureNextChunk();
         List<Input.Result> results = new ArrayList<>(batch.calls().size());
-        ResultBudget.Meter room = batch.budget().meter();
+        ResultBudget.Meter budgetMeter = batch.budget().newMeter();
         OperationView.EventBudget events = new OperationView.EventBudget();
         for (Effect.OperationCall call : batch.calls()) {
             if (call.client() >= Administrators.FIRST_ID) {
-                results.add(runAdminOperation(call, batch.budget(), room, events));
+                results.add(runAdminOperation(call, batch.budget(), budgetMeter, events));
                 continue;
             }
             Operation operation = new Operation(
@@ -75,58 +75,63 @@ final class OperationRunner {
                     batch.timeMillis(),
                     batch.seed(),
                     call.permissions(),
-                    room.availableBytes(call.client()));
-            results.add(apply(operation, room, events));
+                    budgetMeter.availableBytes(call.client()));
+            results.add(apply(operation, budgetMeter, events));
         }
         return results;
     }
 
     private Input.Result runAdminOperation(
-            Effect.OperationCall call, ResultBudget limits, ResultBudget.Meter room, OperationView.EventBudget events) {
-        AdminOperation asked = AdminOperation.decode(call.operation());
-        if (asked instanceof AdminOperation.ActivateService) {
-            return activate(call, room, events);
+            Effect.OperationCall call,
+            ResultBudget limits,
+            ResultBudget.Meter budgetMeter,
+            OperationView.EventBudget events) {
+        AdminOperation adminOperation = AdminOperation.decode(call.operation());
+        if (adminOperation instanceof AdminOperation.ActivateService) {
+            return activateServiceVersion(call, budgetMeter, events);
         }
         // The results of these two operations are too short to count against the result budget.
-        if (asked instanceof AdminOperation.ReadSettings) {
+        if (adminOperation instanceof AdminOperation.ReadSettings) {
             return new Input.Result(Outcome.EXECUTED, new AdminResult.Settings(settings.get()).encode());
         }
-        if (asked instanceof AdminOperation.ChangeSettings change) {
+        if (adminOperation instanceof AdminOperation.ChangeSettings change) {
             return new Input.Result(
-                    Outcome.EXECUTED, settings.change(change.change().change()).encode());
+                    Outcome.EXECUTED,
+                    settings.applyChange(change.change().change()).encode());
         }
         OperationView view = openView(events);
         TimerAdministration timers = new TimerAdministration(stateMachine, view);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, call.client(), () -> {
-            if (asked instanceof AdminOperation.CancelTimers cancel) {
+            if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
                 int cancelled = timers.cancel(cancel.cancellation().cancellation());
                 return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, cancelled).encode();
             }
             long pageBytes = Math.min(AdminResult.RegistrationPage.BYTES_MAX, limits.shareBytes() / 2);
-            return timers.list(((AdminOperation.ListTimers) asked).from(), pageBytes)
+            return timers.list(((AdminOperation.ListTimers) adminOperation).fromKey(), pageBytes)
                     .encode();
         });
-        return closeView(view, room.tryCharge(call.client(), result.content().size()) ? result : RESULTS_FULL);
+        return closeView(
+                view, budgetMeter.tryCharge(call.client(), result.content().size()) ? result : RESULTS_FULL);
     }
 
     /** Activates a version of a service for an administrator, or reads the active version. */
-    private Input.Result activate(
-            Effect.OperationCall call, ResultBudget.Meter room, OperationView.EventBudget events) {
+    private Input.Result activateServiceVersion(
+            Effect.OperationCall call, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
         OperationView view = openView(events);
         Input.Result result = runCatching(OperationFailure.Kind.ACTIVATION, call.client(), () -> {
-            AdminOperation.ActivateService asked =
+            AdminOperation.ActivateService adminOperation =
                     (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
-            ServiceChange change = asked.change().change();
+            ServiceChange change = adminOperation.change().change();
             if (change.fromVersion() == 0 && !(stateMachine instanceof Releases)) {
                 // Clients of 0.2.0 may send this during a rolling upgrade; see ServiceChange.query.
                 throw VersionedService.unversionedException();
             }
-            int inForce = VersionedService.find(stateMachine, change.service())
+            int activeVersion = VersionedService.find(stateMachine, change.service())
                     .activation()
                     .activate(change.fromVersion(), change.toVersion(), view);
-            return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, inForce).encode();
+            return new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activeVersion).encode();
         });
-        if (!room.tryCharge(call.client(), result.content().size())) {
+        if (!budgetMeter.tryCharge(call.client(), result.content().size())) {
             // Only an error message can be this long. Its beginning is more useful than RESULTS_FULL.
             result = new Input.Result(result.outcome(), truncateMessage(result.content()));
         }
@@ -142,20 +147,20 @@ final class OperationRunner {
         return message.slice(0, end).concat(ELLIPSIS);
     }
 
-    private Input.Result apply(Operation operation, ResultBudget.Meter room, OperationView.EventBudget events) {
+    private Input.Result apply(Operation operation, ResultBudget.Meter budgetMeter, OperationView.EventBudget events) {
         OperationView view = openView(events);
         Input.Result result = runCatching(OperationFailure.Kind.OPERATION, operation.client(), () -> {
             settings.requireEnabled(operation.payloadView());
             return view.sizeLimit().enforce(() -> stateMachine.apply(operation, view));
         });
-        if (!room.tryCharge(operation.client(), result.content().size())) {
+        if (!budgetMeter.tryCharge(operation.client(), result.content().size())) {
             result = RESULTS_FULL;
         }
         return closeView(view, result);
     }
 
     private OperationView openView(OperationView.EventBudget events) {
-        return new OperationView(store, true, events, settings.meter());
+        return new OperationView(store, true, events, settings.newGrowthMeter());
     }
 
     /** Ends the view. The writes and events of a failed operation are discarded. */

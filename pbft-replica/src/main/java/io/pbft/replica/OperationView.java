@@ -28,7 +28,7 @@ public final class OperationView implements State {
     private final boolean writable;
     private final List<Input.Event> events = new ArrayList<>(1);
     private final EventBudget eventBudget;
-    private final @Nullable GrowthMeter meter;
+    private final @Nullable GrowthMeter growthMeter;
     private int emittedBytes;
     private @Nullable RuntimeException storeFailure;
     private boolean ended;
@@ -44,15 +44,15 @@ public final class OperationView implements State {
         this(store, writable, eventBudget, null);
     }
 
-    /** @param meter records every write; null if the state's size is not tracked */
-    OperationView(StateStore store, boolean writable, EventBudget eventBudget, @Nullable GrowthMeter meter) {
-        this.meter = meter;
+    /** @param growthMeter records every write; null if the state's size is not tracked */
+    OperationView(StateStore store, boolean writable, EventBudget eventBudget, @Nullable GrowthMeter growthMeter) {
+        this.growthMeter = growthMeter;
         this.store = store;
         this.state = store.state();
         this.writable = writable;
         this.eventBudget = eventBudget;
         if (writable) {
-            store.mark();
+            store.setUndoMark();
         }
     }
 
@@ -79,8 +79,8 @@ public final class OperationView implements State {
         }
         // "from" is longer than any key, so scan from its longest valid prefix. Only that prefix can be an extra match.
         Bytes beginning = from.slice(0, Limits.KEY_BYTES_MAX);
-        int oneMore = limit == Integer.MAX_VALUE ? limit : limit + 1;
-        return accessStore(() -> state.scan(prefix, beginning, oneMore)).stream()
+        int limitPlusOne = limit == Integer.MAX_VALUE ? limit : limit + 1;
+        return accessStore(() -> state.scan(prefix, beginning, limitPlusOne)).stream()
                 .filter(entry -> entry.key().compareTo(from) >= 0)
                 .limit(limit)
                 .toList();
@@ -90,8 +90,8 @@ public final class OperationView implements State {
     public void put(Bytes key, Bytes value) {
         requireWritable(key);
         WriteLimits.requireValue(value);
-        if (meter != null) {
-            meter.record(key, get(key), Optional.of(value));
+        if (growthMeter != null) {
+            growthMeter.recordWrite(key, get(key), Optional.of(value));
         }
         accessStore(() -> {
             state.put(key, value);
@@ -102,15 +102,15 @@ public final class OperationView implements State {
     @Override
     public boolean delete(Bytes key) {
         requireWritable(key);
-        if (meter != null) {
-            meter.record(key, get(key), Optional.empty());
+        if (growthMeter != null) {
+            growthMeter.recordWrite(key, get(key), Optional.empty());
         }
         return accessStore(() -> state.delete(key));
     }
 
     @Override
     public SizeLimit sizeLimit() {
-        return meter == null ? SizeLimit.NONE : meter;
+        return growthMeter == null ? SizeLimit.NONE : growthMeter;
     }
 
     @Override
@@ -150,7 +150,7 @@ public final class OperationView implements State {
         }
         eventBudget.remainingBytes += emittedBytes;
         if (writable) {
-            store.undo();
+            store.undoToMark();
         }
     }
 

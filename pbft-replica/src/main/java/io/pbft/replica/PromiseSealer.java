@@ -50,7 +50,7 @@ final class PromiseSealer {
             return new SealedPromise(Optional.of(proposal), List.of(proposalEntry(proposal.message())));
         }
         if (promise instanceof Promise.SendPrepare p) {
-            return sealVote(
+            return sealStatement(
                     p.prepare(), Kind.PREPARE, p.prepare().seq(), p.prepare().view(), proposalEntry(p.proposal()));
         }
         if (promise instanceof Promise.SendCommit p) {
@@ -62,14 +62,14 @@ final class PromiseSealer {
             JournalEntry[] all = p.proposal()
                     .map(proposal -> new JournalEntry[] {proposalEntry(proposal), evidence})
                     .orElse(new JournalEntry[] {evidence});
-            return sealVote(
+            return sealStatement(
                     p.commit(), Kind.COMMIT, p.commit().seq(), p.commit().view(), all);
         }
         if (promise instanceof Promise.SendCheckpoint p) {
-            return sealVote(p.checkpoint(), Kind.CHECKPOINT, p.checkpoint().seq(), 0);
+            return sealStatement(p.checkpoint(), Kind.CHECKPOINT, p.checkpoint().seq(), 0);
         }
         if (promise instanceof Promise.SendViewChange p) {
-            return sealVote(p.viewChange(), Kind.VIEW_CHANGE, 0, 0);
+            return sealStatement(p.viewChange(), Kind.VIEW_CHANGE, 0, 0);
         }
         if (promise instanceof Promise.SendNewView p) {
             return sealNewView(p);
@@ -85,10 +85,10 @@ final class PromiseSealer {
         return new JournalEntry(Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(certificate)));
     }
 
-    private SealedPromise sealVote(Statement statement, Kind kind, long seq, long view, JournalEntry... evidence) {
+    private SealedPromise sealStatement(Statement statement, Kind kind, long seq, long view, JournalEntry... evidence) {
         Verified<? extends Signed<?>> signed = sealer.seal(statement);
         List<JournalEntry> entries = new ArrayList<>(List.of(evidence));
-        entries.add(new JournalEntry(kind, seq, view, Codec.frame(signed.message())));
+        entries.add(new JournalEntry(kind, seq, view, Codec.encodeShared(signed.message())));
         return new SealedPromise(Optional.of(signed), entries);
     }
 
@@ -104,11 +104,11 @@ final class PromiseSealer {
     }
 
     private static JournalEntry newViewEntry(Signed<NewView> newView) {
-        return new JournalEntry(Kind.NEW_VIEW, 0, 0, Codec.frame(newView));
+        return new JournalEntry(Kind.NEW_VIEW, 0, 0, Codec.encodeShared(newView));
     }
 
     private static JournalEntry proposalEntry(Proposal proposal) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
-        return new JournalEntry(Kind.PROPOSAL, prePrepare.seq(), prePrepare.view(), Codec.frame(proposal));
+        return new JournalEntry(Kind.PROPOSAL, prePrepare.seq(), prePrepare.view(), Codec.encodeShared(proposal));
     }
 }

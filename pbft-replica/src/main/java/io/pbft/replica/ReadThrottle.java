@@ -21,7 +21,7 @@ import java.util.function.ToIntFunction;
  */
 final class ReadThrottle {
     /** The budget per tick for all clients. The last result may overdraw it, which reduces the next tick's budget. */
-    static final long BYTES_MAX = 2L << 20;
+    static final long BYTES_PER_TICK_MAX = 2L << 20;
 
     /** The minimum budget per client, regardless of the number of active clients. */
     static final long SHARE_BYTES_MIN = 128L << 10;
@@ -35,7 +35,7 @@ final class ReadThrottle {
     static final long TOTAL_QUEUE_BYTES_MAX = 32L << 20;
 
     /** The number of reads that cost about as much to receive as one signed request. */
-    static final int READS_PER_REQUEST = 16;
+    static final int DROPPED_READS_PER_REQUEST = 16;
 
     /** The number of ticks over which the count of active clients is averaged. */
     private static final int SMOOTHING_TICKS = 16;
@@ -61,7 +61,7 @@ final class ReadThrottle {
     /** The clients that have read recently. */
     private final TreeMap<Integer, ClientQueue> clientQueues = new TreeMap<>();
 
-    private final long bytesMax;
+    private final long bytesPerTickMax;
     private final long shareBytesMin;
     private final long timeoutTicks;
     private long chargedBytes;
@@ -83,9 +83,9 @@ final class ReadThrottle {
     private long scaledMeanActiveCount;
 
     /** Clients order a read after a quarter of the request timeout. Half of that time is left for the network. */
-    ReadThrottle(ProtocolParameters parameters, long bytesMax) {
-        this.bytesMax = bytesMax;
-        this.shareBytesMin = Math.min(SHARE_BYTES_MIN, bytesMax);
+    ReadThrottle(ProtocolParameters parameters, long bytesPerTickMax) {
+        this.bytesPerTickMax = bytesPerTickMax;
+        this.shareBytesMin = Math.min(SHARE_BYTES_MIN, bytesPerTickMax);
         this.timeoutTicks = Math.max(1, parameters.requestTimeoutMillis() / 8 / parameters.tickMillis());
     }
 
@@ -123,16 +123,16 @@ final class ReadThrottle {
      */
     int droppedReadPenalty(int client) {
         ClientQueue lane = clientQueues.get(client);
-        return lane == null ? 0 : lane.droppedCount / READS_PER_REQUEST;
+        return lane == null ? 0 : lane.droppedCount / DROPPED_READS_PER_REQUEST;
     }
 
     private boolean hasBudget(ClientQueue lane) {
-        return chargedBytes < bytesMax && lane.chargedBytes < shareBytes();
+        return chargedBytes < bytesPerTickMax && lane.chargedBytes < shareBytes();
     }
 
     private long shareBytes() {
         long clients = Math.max(previousActiveCount, Math.max(1, scaledMeanActiveCount / SMOOTHING_TICKS));
-        return Math.max(shareBytesMin, bytesMax / clients);
+        return Math.max(shareBytesMin, bytesPerTickMax / clients);
     }
 
     /** Charges a read of {@code bytes} to the client. */
@@ -148,15 +148,15 @@ final class ReadThrottle {
     /**
      * Refills the budget and runs as many queued reads as it allows.
      *
-     * @param answer runs a query and returns its cost in bytes
+     * @param runQuery runs a query and returns its cost in bytes
      */
-    void tick(ToIntFunction<Effect.RunQuery> answer) {
+    void tick(ToIntFunction<Effect.RunQuery> runQuery) {
         tick++;
         previousActiveCount = activeClients.size();
         scaledMeanActiveCount += previousActiveCount - scaledMeanActiveCount / SMOOTHING_TICKS;
         activeClients.clear();
         lastActiveClient = -1;
-        chargedBytes = Math.max(0, chargedBytes - bytesMax);
+        chargedBytes = Math.max(0, chargedBytes - bytesPerTickMax);
         long part = shareBytes();
         int forgotten = (int) Math.max(1, part / READ_OVERHEAD_BYTES / 2);
         clientQueues.values().removeIf(lane -> {
@@ -168,15 +168,15 @@ final class ReadThrottle {
             lane.droppedCount = Math.max(0, lane.droppedCount - forgotten);
             return lane.chargedBytes == 0 && lane.droppedCount == 0 && lane.reads.isEmpty();
         });
-        List<Integer> turns =
+        List<Integer> clientOrder =
                 new ArrayList<>(clientQueues.tailMap(roundRobinStart).keySet());
-        turns.addAll(clientQueues.headMap(roundRobinStart).keySet());
-        for (int client : turns) {
+        clientOrder.addAll(clientQueues.headMap(roundRobinStart).keySet());
+        for (int client : clientOrder) {
             ClientQueue lane = clientQueues.get(client);
             while (lane != null && !lane.reads.isEmpty() && hasBudget(lane)) {
-                charge(lane, answer.applyAsInt(dequeue(lane)));
+                charge(lane, runQuery.applyAsInt(dequeue(lane)));
             }
-            if (chargedBytes >= bytesMax) {
+            if (chargedBytes >= bytesPerTickMax) {
                 roundRobinStart = client + 1;
                 return;
             }

@@ -105,7 +105,7 @@ public final class Releases implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        if (startsAtLaterVersion(state)) {
+        if (isNewWithoutVersion1(state)) {
             // Even a read stores the version, and the size limit must not reject reads.
             state.sizeLimit().exempt(() -> storeVersion(releases.firstKey(), state));
         }
@@ -114,7 +114,7 @@ public final class Releases implements StateMachine {
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        int version = startsAtLaterVersion(state) ? releases.firstKey() : activeVersion(state);
+        int version = isNewWithoutVersion1(state) ? releases.firstKey() : activeVersion(state);
         return release(version).machine().query(operation, new ApplicationState(state, null));
     }
 
@@ -124,7 +124,7 @@ public final class Releases implements StateMachine {
     }
 
     /** Whether this build lacks version 1 and the service is new, so that there is nothing to migrate. */
-    private boolean startsAtLaterVersion(StateView state) {
+    private boolean isNewWithoutVersion1(StateView state) {
         return releases.firstKey() > FIRST_VERSION
                 && state.get(ACTIVE_VERSION_KEY).isEmpty()
                 && state.scan(Bytes.EMPTY, Bytes.EMPTY, 1).isEmpty();
@@ -182,25 +182,25 @@ public final class Releases implements StateMachine {
             if (found.stream().noneMatch(entry -> entry.key().equals(ACTIVE_VERSION_KEY))) {
                 return found;
             }
-            int oneMore = limit == Integer.MAX_VALUE ? limit : limit + 1;
-            return view.scan(prefix, from, oneMore).stream()
+            int limitPlusOne = limit == Integer.MAX_VALUE ? limit : limit + 1;
+            return view.scan(prefix, from, limitPlusOne).stream()
                     .filter(entry -> !entry.key().equals(ACTIVE_VERSION_KEY))
                     .toList();
         }
 
         @Override
         public void put(Bytes key, Bytes value) {
-            writable(key).put(key, value);
+            requireWritable(key).put(key, value);
         }
 
         @Override
         public boolean delete(Bytes key) {
-            return writable(key).delete(key);
+            return requireWritable(key).delete(key);
         }
 
         @Override
         public void emit(Bytes key, Bytes body) {
-            writable(key).emit(key, body);
+            requireWritable(key).emit(key, body);
         }
 
         @Override
@@ -208,7 +208,7 @@ public final class Releases implements StateMachine {
             return writable == null ? SizeLimit.NONE : writable.sizeLimit();
         }
 
-        private State writable(Bytes key) {
+        private State requireWritable(Bytes key) {
             if (writable == null) {
                 throw new IllegalStateException("a query changes nothing");
             }

@@ -82,7 +82,7 @@ public final class ReplicaDriver {
             Executor replyExecutor) {}
 
     /** The limit on result bytes of unordered reads per tick, for all clients together. */
-    public static final long READ_BYTES_MAX = ReadThrottle.BYTES_MAX;
+    public static final long READ_BYTES_MAX = ReadThrottle.BYTES_PER_TICK_MAX;
 
     private final Core core;
     private final Dependencies dependencies;
@@ -96,19 +96,19 @@ public final class ReplicaDriver {
     private final ReadThrottle readThrottle;
     private final StateSync stateSync;
     private final StateServer stateServer;
-    private final StateRepair stateRestore;
+    private final StateRepair stateRepair;
     private final ObsoleteVoteFilter obsoleteVotes;
     private final ReservedVotes reservedVotes;
 
     /** The sequence number of the current state. It is set by the first execution or query. */
     private long executedSeq;
 
-    private long executedMillis;
+    private long agreedTimeMillis;
 
-    private final Deque<Input> inputs = new ArrayDeque<>();
+    private final Deque<Input> pendingInputs = new ArrayDeque<>();
     private final Deque<Effect> pendingEffects = new ArrayDeque<>();
-    private final Effects emitted = new Effects();
-    private boolean running;
+    private final Effects stepEffects = new Effects();
+    private boolean drainingQueues;
 
     /** Volatile because the reply executor also reads it. */
     private volatile boolean halted;
@@ -122,11 +122,11 @@ public final class ReplicaDriver {
      * Creates a driver with the default read budget.
      *
      * @param found the reservation that an earlier process left in the journal
-     * @param pace throttles state transfers
+     * @param throttle throttles state transfers
      */
     public ReplicaDriver(
-            Config config, Core core, Reservation found, Dependencies dependencies, TransferThrottle pace) {
-        this(config, core, found, dependencies, pace, READ_BYTES_MAX);
+            Config config, Core core, Reservation found, Dependencies dependencies, TransferThrottle throttle) {
+        this(config, core, found, dependencies, throttle, READ_BYTES_MAX);
     }
 
     /** Creates a driver with a read budget of {@code readBytes}; see {@link #READ_BYTES_MAX}. */
@@ -135,7 +135,7 @@ public final class ReplicaDriver {
             Core core,
             Reservation found,
             Dependencies dependencies,
-            TransferThrottle pace,
+            TransferThrottle throttle,
             long readBytes) {
         this.core = core;
         this.dependencies = dependencies;
@@ -169,10 +169,10 @@ public final class ReplicaDriver {
                 dependencies.outbox(),
                 notes,
                 this::onStateInstalled,
-                pace);
-        dependencies.store().setPauseHook(pace::awaitPermit);
+                throttle);
+        dependencies.store().setPauseHook(throttle::awaitPermit);
         this.stateServer = new StateServer(dependencies.store(), dependencies.outbox(), tickMillis);
-        this.stateRestore = new StateRepair(
+        this.stateRepair = new StateRepair(
                 config.self(), config.era().members(), tickMillis, dependencies.store(), dependencies.outbox(), notes);
     }
 
@@ -181,23 +181,23 @@ public final class ReplicaDriver {
         if (halted) {
             return;
         }
-        inputs.add(input);
-        if (running) {
+        pendingInputs.add(input);
+        if (drainingQueues) {
             return;
         }
-        running = true;
+        drainingQueues = true;
         try {
             drainQueues();
         } catch (Throwable cause) {
             halt(cause);
         } finally {
-            running = false;
+            drainingQueues = false;
         }
     }
 
     /** Halts the driver permanently. Only the first cause is reported. Must be called on the driver's thread. */
     public void halt(Throwable cause) {
-        inputs.clear();
+        pendingInputs.clear();
         pendingEffects.clear();
         stateSync.stop();
         if (!halted) {
@@ -252,22 +252,22 @@ public final class ReplicaDriver {
                 executeEffect(effect);
                 continue;
             }
-            Input input = inputs.poll();
+            Input input = pendingInputs.poll();
             if (input == null) {
                 return;
             }
             if (!handleStateTransfer(input)) {
-                core.step(input, emitted);
-                pendingEffects.addAll(emitted.drain());
+                core.step(input, stepEffects);
+                pendingEffects.addAll(stepEffects.drain());
             }
         }
     }
 
     /** Stops this driver at the era boundary. The next era's driver takes over. */
-    private void endEra(Link link) {
+    private void endEra(Link proof) {
         // If the listener cannot persist the link, it throws and the driver halts, as after any disk failure.
-        dependencies.listener().onEraEnded(link);
-        inputs.clear();
+        dependencies.listener().onEraEnded(proof);
+        pendingInputs.clear();
         pendingEffects.clear();
         stateSync.stop();
         halted = true;
@@ -285,7 +285,7 @@ public final class ReplicaDriver {
                     stateSync.isTargetOutdated() && core.report().status() == ReplicaReport.Status.REJOINING);
             stateServer.tick();
             if (!stateSync.isActive()) {
-                stateRestore.tick();
+                stateRepair.tick();
             }
             return false;
         }
@@ -301,7 +301,7 @@ public final class ReplicaDriver {
             if (stateSync.isActive()) {
                 stateSync.onNodes(from, nodes);
             } else {
-                stateRestore.onNodes(from, nodes);
+                stateRepair.onNodes(from, nodes);
             }
             return true;
         }
@@ -318,27 +318,27 @@ public final class ReplicaDriver {
         } else if (effect instanceof Effect.VerifyProposal e) {
             dependencies.listener().onProposalReconstructed(e.from(), e.proposal());
         } else if (effect instanceof Effect.Execute e) {
-            execute(e);
+            executeBatch(e);
         } else if (effect instanceof Effect.SendReplies e) {
-            reply(e);
+            sendReplies(e);
         } else if (effect instanceof Effect.SubmitRequest e) {
             dependencies.outbox().broadcast(learnerSealer.seal(e.request()).message());
         } else if (effect instanceof Effect.RunQuery e) {
-            query(e);
+            runOrQueueQuery(e);
         } else if (effect instanceof Effect.TakeSnapshot e) {
             dependencies
                     .store()
-                    .checkpoint(
+                    .takeCheckpoint(
                             e.seq(),
-                            settings.addTo(e.systemChanges()),
+                            settings.addToSystemChanges(e.systemChanges()),
                             root -> handle(new Input.SnapshotTaken(e.seq(), root)));
         } else if (effect instanceof Effect.InstallState e) {
             readThrottle.dropQueued();
-            stateSync.start(e.checkpoint());
+            stateSync.startOrRetarget(e.checkpoint());
         } else if (effect instanceof Effect.PersistStableProof e) {
-            journalCertificate(e.stable());
+            journalStableCheckpoint(e.stable());
         } else if (effect instanceof Effect.TruncateJournal e) {
-            truncate(e.stable());
+            truncateJournal(e.stable());
         } else if (effect instanceof Effect.StoreEvidence e) {
             dependencies.listener().onEquivocation(e.first(), e.second());
         } else if (effect instanceof Effect.ReportClientConflict e) {
@@ -354,12 +354,12 @@ public final class ReplicaDriver {
         }
     }
 
-    private void execute(Effect.Execute batch) {
+    private void executeBatch(Effect.Execute batch) {
         obsoleteVotes.onExecuted(batch.seq(), batch.seed());
         dependencies.listener().onStageEntered(batch.seq(), Stage.EXECUTE);
         List<Input.Result> results = operationRunner.run(batch);
         executedSeq = batch.seq();
-        executedMillis = batch.timeMillis();
+        agreedTimeMillis = batch.timeMillis();
         batch.calls().forEach(call -> readThrottle.markActive(call.client()));
         dependencies.listener().onStageEntered(batch.seq(), Stage.REPLY);
         handle(new Input.Executed(batch.seq(), results));
@@ -384,7 +384,7 @@ public final class ReplicaDriver {
             sendWhenDurable(new PendingPromise(promise, reservedVotes.extensionFor(vote)));
         } else {
             PendingPromise bound = new PendingPromise(promise, Optional.empty());
-            dependencies.journal().appendReserved(bound.get());
+            dependencies.journal().appendWithoutSync(bound.get());
             bound.run();
         }
     }
@@ -439,26 +439,26 @@ public final class ReplicaDriver {
                 return;
             }
             reservation.ifPresent(reservedVotes::markDurable);
-            Verified<?> kept = message.get();
+            Verified<?> retained = message.get();
             try {
                 reportStage(promise);
-                send(promise, kept.message());
+                broadcastPromise(promise, retained.message());
             } catch (Throwable cause) {
                 halt(cause);
             }
-            handle(new Input.Received(kept));
+            handle(new Input.Received(retained));
         }
     }
 
-    private void send(Promise promise, Message kept) {
+    private void broadcastPromise(Promise promise, Message retained) {
         if (promise instanceof Promise.SendPrePrepare propose
                 && !propose.heldByBackup().isEmpty()) {
-            Proposal proposal = (Proposal) kept;
+            Proposal proposal = (Proposal) retained;
             Map<Integer, Outline> outlines = new TreeMap<>();
             propose.heldByBackup().forEach((backup, held) -> outlines.put(backup, Outline.of(proposal, held)));
             dependencies.outbox().propose(proposal, outlines);
         } else {
-            dependencies.outbox().broadcast(kept);
+            dependencies.outbox().broadcast(retained);
         }
     }
 
@@ -472,7 +472,7 @@ public final class ReplicaDriver {
         }
     }
 
-    private void reply(Effect.SendReplies effect) {
+    private void sendReplies(Effect.SendReplies effect) {
         dependencies.replyExecutor().execute(() -> {
             if (!halted && !effect.replies().isEmpty()) {
                 replySealer.seal(effect, dependencies.outbox()::send);
@@ -484,9 +484,9 @@ public final class ReplicaDriver {
         });
     }
 
-    private void query(Effect.RunQuery query) {
+    private void runOrQueueQuery(Effect.RunQuery query) {
         executedSeq = query.seq();
-        executedMillis = query.timeMillis();
+        agreedTimeMillis = query.timeMillis();
         if (readThrottle.admitOrQueue(query)) {
             readThrottle.charge(query.client(), runQuery(query));
         }
@@ -499,7 +499,7 @@ public final class ReplicaDriver {
                         query.client(),
                         query.nonce(),
                         executedSeq,
-                        executedMillis,
+                        agreedTimeMillis,
                         query.fullResult(),
                         query.operation(),
                         rights)))
@@ -522,16 +522,16 @@ public final class ReplicaDriver {
         return query.operation().size() + Math.max(result.content().size(), queryMeter.bytesRead());
     }
 
-    private void journalCertificate(CheckpointCertificate stable) {
+    private void journalStableCheckpoint(CheckpointCertificate stable) {
         obsoleteVotes.onCheckpointStable(stable.seq());
         dependencies.journal().append(() -> List.of(PromiseSealer.stableCheckpointEntry(stable)), () -> {});
     }
 
-    private void truncate(CheckpointCertificate stable) {
+    private void truncateJournal(CheckpointCertificate stable) {
         // Journal the certificate first, so that it is durable before the entries that it supersedes are deleted.
-        journalCertificate(stable);
+        journalStableCheckpoint(stable);
         dependencies.journal().truncate(stable.seq());
-        stateServer.release(stable);
+        stateServer.releaseOldCheckpoints(stable);
         dependencies.listener().onCheckpointStable(stable);
     }
 }

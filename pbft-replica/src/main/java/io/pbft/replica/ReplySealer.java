@@ -38,48 +38,50 @@ public final class ReplySealer {
 
     /** Signs the replies and passes them to {@code out}, in ascending order of client ID. */
     public void seal(Effect.SendReplies replies, BiConsumer<NodeId, Reply> out) {
-        List<Effect.UnsignedReply> answers = replies.replies();
-        if (answers.isEmpty()) {
+        List<Effect.UnsignedReply> unsignedReplies = replies.replies();
+        if (unsignedReplies.isEmpty()) {
             return;
         }
-        List<ReplyLeaf> leaves = new ArrayList<>(answers.size());
-        List<Digest> hashes = new ArrayList<>(answers.size());
-        for (int i = 0; i < answers.size(); i++) {
-            Bytes result = answers.get(i).result();
+        List<ReplyLeaf> leaves = new ArrayList<>(unsignedReplies.size());
+        List<Digest> hashes = new ArrayList<>(unsignedReplies.size());
+        for (int i = 0; i < unsignedReplies.size(); i++) {
+            Bytes result = unsignedReplies.get(i).result();
             // Consecutive writes usually have the same result, so reuse its digest.
-            boolean again = i > 0 && result.equals(answers.get(i - 1).result());
-            ReplyLeaf leaf = leaf(answers.get(i), again ? leaves.get(i - 1).result() : Digest.of(result));
+            boolean again = i > 0 && result.equals(unsignedReplies.get(i - 1).result());
+            ReplyLeaf leaf =
+                    leaf(unsignedReplies.get(i), again ? leaves.get(i - 1).result() : Digest.of(result));
             leaves.add(leaf);
-            hashes.add(MerkleTree.leafHash(Codec.leafBytes(leaf)));
+            hashes.add(MerkleTree.leafHash(Codec.encodeLeaf(leaf)));
         }
         MerkleTree tree = MerkleTree.of(hashes);
         Signed<ReplyRoot> root = sealer.seal(new ReplyRoot(replies.view(), tree.root(), tree.size(), self))
                 .message();
-        Map<Integer, List<Integer>> places = new TreeMap<>();
-        for (int i = 0; i < answers.size(); i++) {
-            places.computeIfAbsent(answers.get(i).client(), client -> new ArrayList<>())
+        Map<Integer, List<Integer>> indexesByClient = new TreeMap<>();
+        for (int i = 0; i < unsignedReplies.size(); i++) {
+            indexesByClient
+                    .computeIfAbsent(unsignedReplies.get(i).client(), client -> new ArrayList<>())
                     .add(i);
         }
-        places.forEach((client, mine) -> {
+        indexesByClient.forEach((client, clientIndexes) -> {
             ReplySplitter parts = new ReplySplitter(root, NodeId.client(client), out);
-            for (int index : mine) {
-                Effect.UnsignedReply answer = answers.get(index);
-                Optional<Bytes> result = answer.fullResult() ? Optional.of(answer.result()) : Optional.empty();
+            for (int index : clientIndexes) {
+                Effect.UnsignedReply reply = unsignedReplies.get(index);
+                Optional<Bytes> result = reply.fullResult() ? Optional.of(reply.result()) : Optional.empty();
                 parts.add(new Reply.Item(leaves.get(index), result, index, tree.path(index)));
             }
-            parts.send();
+            parts.flush();
         });
     }
 
-    private static ReplyLeaf leaf(Effect.UnsignedReply answer, Digest result) {
+    private static ReplyLeaf leaf(Effect.UnsignedReply reply, Digest result) {
         return new ReplyLeaf(
-                answer.client(),
-                answer.epoch(),
-                answer.number(),
-                answer.seq(),
-                answer.timeMillis(),
-                answer.operation(),
-                answer.outcome(),
+                reply.client(),
+                reply.epoch(),
+                reply.number(),
+                reply.seq(),
+                reply.timeMillis(),
+                reply.operation(),
+                reply.outcome(),
                 result);
     }
 
@@ -89,7 +91,7 @@ public final class ReplySealer {
         private final NodeId client;
         private final BiConsumer<NodeId, Reply> out;
         private final List<Reply.Item> items = new ArrayList<>();
-        private int bytes;
+        private int resultBytes;
 
         ReplySplitter(Signed<ReplyRoot> root, NodeId client, BiConsumer<NodeId, Reply> out) {
             this.root = root;
@@ -99,17 +101,17 @@ public final class ReplySealer {
 
         void add(Reply.Item item) {
             int size = item.result().map(Bytes::size).orElse(0);
-            if (!items.isEmpty() && (items.size() == REPLY_ITEMS_MAX || bytes + size > REPLY_BYTES_MAX)) {
-                send();
+            if (!items.isEmpty() && (items.size() == REPLY_ITEMS_MAX || resultBytes + size > REPLY_BYTES_MAX)) {
+                flush();
             }
             items.add(item);
-            bytes += size;
+            resultBytes += size;
         }
 
-        void send() {
+        void flush() {
             out.accept(client, new Reply(root, items));
             items.clear();
-            bytes = 0;
+            resultBytes = 0;
         }
     }
 }

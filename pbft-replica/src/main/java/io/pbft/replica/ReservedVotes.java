@@ -19,39 +19,40 @@ final class ReservedVotes {
      * The count of sequence numbers reserved beyond a vote. If the primary proposes consecutively, a crashed replica
      * abstains from up to this many sequence numbers, unless the view changes.
      */
-    static final int RESERVE_AHEAD = 32;
+    static final int SEQS_RESERVED_AHEAD = 32;
 
     /** The reservation is extended when fewer than this many sequence numbers remain. */
     private static final int EXTEND_THRESHOLD = 24;
 
     /** The reservation of an earlier process. It remains binding in its view, so new reservations must include it. */
-    private final Reservation recovered;
+    private final Reservation recoveredReservation;
 
-    private Reservation durable = Reservation.NONE;
-    private Reservation requested = Reservation.NONE;
+    private Reservation durableReservation = Reservation.NONE;
+    private Reservation requestedReservation = Reservation.NONE;
 
-    ReservedVotes(Reservation recovered) {
-        this.recovered = recovered;
+    ReservedVotes(Reservation recoveredReservation) {
+        this.recoveredReservation = recoveredReservation;
     }
 
     /** Returns whether {@code vote} may be sent before it is durable. */
     boolean covers(Vote vote) {
-        return durable.covers(vote.view(), vote.seq());
+        return durableReservation.covers(vote.view(), vote.seq());
     }
 
     /** Returns the reservation to journal with {@code vote}, or empty if enough is already reserved. */
     Optional<Reservation> extensionFor(Vote vote) {
-        if (requested.covers(vote.view(), vote.seq() + EXTEND_THRESHOLD)) {
+        if (requestedReservation.covers(vote.view(), vote.seq() + EXTEND_THRESHOLD)) {
             return Optional.empty();
         }
-        long upTo = vote.seq() + RESERVE_AHEAD;
-        requested =
-                new Reservation(vote.view(), recovered.view() == vote.view() ? Math.max(recovered.upTo(), upTo) : upTo);
-        return Optional.of(requested);
+        long upTo = vote.seq() + SEQS_RESERVED_AHEAD;
+        requestedReservation = new Reservation(
+                vote.view(),
+                recoveredReservation.view() == vote.view() ? Math.max(recoveredReservation.upTo(), upTo) : upTo);
+        return Optional.of(requestedReservation);
     }
 
     void markDurable(Reservation reservation) {
-        durable = reservation;
+        durableReservation = reservation;
     }
 
     /**
@@ -59,7 +60,7 @@ final class ReservedVotes {
      * reservation found at startup. Returns empty if this process has not replaced it.
      */
     Optional<Reservation> shutdownReservation() {
-        return requested.equals(Reservation.NONE) ? Optional.empty() : Optional.of(recovered);
+        return requestedReservation.equals(Reservation.NONE) ? Optional.empty() : Optional.of(recoveredReservation);
     }
 
     static JournalEntry journalEntry(Reservation reservation) {

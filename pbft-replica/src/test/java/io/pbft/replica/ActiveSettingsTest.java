@@ -176,7 +176,7 @@ class ActiveSettingsTest {
                     .toList();
             new OperationRunner(machine, store, settings, failure -> {})
                     .run(new Effect.Execute(++seq, seq, Digest.ZERO, calls, ResultBudget.UNBOUNDED));
-            store.checkpoint(seq, settings.addTo(Map.of()), root -> {});
+            store.takeCheckpoint(seq, settings.addToSystemChanges(Map.of()), root -> {});
             settings = new ActiveSettings(store, Digest.ZERO);
         }
         assertThat(batches).isBetween(4, 6);
@@ -187,9 +187,9 @@ class ActiveSettingsTest {
     void checkpointsContainSettingsOnlyAfterAChange() {
         run(0, put("a", 1));
         administer(new AdminOperation.ReadSettings());
-        assertThat(settings.addTo(Map.of())).isEmpty();
+        assertThat(settings.addToSystemChanges(Map.of())).isEmpty();
         limit(1);
-        assertThat(settings.addTo(Map.of())).hasSize(1);
+        assertThat(settings.addToSystemChanges(Map.of())).hasSize(1);
         settings.reload(List.of());
         assertThat(error(put("b", 1)))
                 .as("after a rollback to an earlier checkpoint")

@@ -71,7 +71,7 @@ class DriverReadsTest {
         Bytes key = Bytes.utf8("k");
         int bytes = 200_000;
         int reads = 30;
-        int perTick = (int) (ReadThrottle.BYTES_MAX / bytes) + 1;
+        int perTick = (int) (ReadThrottle.BYTES_PER_TICK_MAX / bytes) + 1;
         List<Effect> first = new ArrayList<>();
         for (int nonce = 0; nonce < reads; nonce++) {
             first.add(new Effect.RunQuery(1, nonce, 4, 400, true, key));
@@ -112,7 +112,7 @@ class DriverReadsTest {
         bench.store.state.put(Bytes.utf8("k"), Bytes.wrap(new byte[100_000]));
         bench.driver.handle(TICK);
         bench.driver.handle(TICK);
-        assertThat(readReplies(bench)).hasSize((int) (ReadThrottle.BYTES_MAX / 10 / 100_000) + 1);
+        assertThat(readReplies(bench)).hasSize((int) (ReadThrottle.BYTES_PER_TICK_MAX / 10 / 100_000) + 1);
     }
 
     /** Submits 60 reads, most of which are queued, then emits {@code then}, and returns the number of replies. */
@@ -166,6 +166,6 @@ class DriverReadsTest {
                         .toArray(Effect[]::new));
         bench.store.state.put(key, Bytes.wrap(new byte[200_000]));
         bench.driver.handle(TICK);
-        assertThat(readReplies(bench)).hasSize((int) (ReadThrottle.BYTES_MAX / 200_000) + 1);
+        assertThat(readReplies(bench)).hasSize((int) (ReadThrottle.BYTES_PER_TICK_MAX / 200_000) + 1);
     }
 }

@@ -33,7 +33,7 @@ public final class FakeJournal implements Journal {
     }
 
     @Override
-    public void appendReserved(List<JournalEntry> entries) {
+    public void appendWithoutSync(List<JournalEntry> entries) {
         waiting.add(new Append(() -> entries, () -> {}));
     }
 

@@ -67,23 +67,23 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
-    public void mark() {
+    public void setUndoMark() {
         marked = new TreeMap<>(state.entries);
     }
 
     @Override
-    public void undo() {
+    public void undoToMark() {
         state.entries.clear();
         state.entries.putAll(marked);
     }
 
     @Override
-    public long seq() {
+    public long durableSeq() {
         return seq;
     }
 
     @Override
-    public Digest root() {
+    public Digest durableRoot() {
         return root;
     }
 
@@ -95,7 +95,7 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
-    public void checkpoint(long at, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
+    public void takeCheckpoint(long at, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
         systemChanges.forEach((key, value) -> value.ifPresentOrElse(v -> system.put(key, v), () -> system.remove(key)));
         seq = at;
         root = Digest.of(Bytes.utf8(state.entries + "@" + at));
@@ -113,7 +113,7 @@ public final class FakeStore implements StateStore {
     }
 
     @Override
-    public void release(long at, Set<Long> served) {
+    public void markStable(long at, Set<Long> served) {
         released.add(at);
     }
 

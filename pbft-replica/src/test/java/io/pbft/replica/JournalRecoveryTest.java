@@ -98,7 +98,7 @@ class JournalRecoveryTest {
                 bind(new Promise.SendPrePrepare(new PrePrepare(0, 128, D, 0), BATCH)),
                 bind(new Promise.SendPrePrepare(new PrePrepare(0, 129, D, 0), BATCH)));
         bench.driver.handle(TICK);
-        Digest root = bench.store.root();
+        Digest root = bench.store.durableRoot();
         bench.journal.put(List.of(
                 PromiseSealer.stableCheckpointEntry(checkpoint(128, root)),
                 entry(Kind.CHECKPOINT, 64, 0, signed(new Checkpoint(64, D, 0))),

@@ -149,7 +149,7 @@ class OperationRunnerTest {
     void requestsOfReleasedClientsKeepTheirAnswers() {
         Releases bank = failingWith("unused");
         Effect.OperationCall released = serve(new ServiceChange("bank", 0, 0, 0));
-        Effect.OperationCall current = serve(ServiceChange.query("bank", 0));
+        Effect.OperationCall current = serve(ServiceChange.activeVersionQuery("bank", 0));
         Input.Result first =
                 new Input.Result(Outcome.EXECUTED, new AdminResult.ChangeResult(AdminResult.Verdict.DONE, 1).encode());
         Input.Result unversioned = failed("the replicas run a service without versions");

@@ -20,9 +20,9 @@ class ReadThrottleTest {
     private static final Bytes KEY = Bytes.utf8("k");
     private static final int LARGE = Limits.RESULT_BYTES_MAX;
     private static final int TICKS = 1_000;
-    private static final long ROOM = TICKS * ReadThrottle.BYTES_MAX;
+    private static final long ROOM = TICKS * ReadThrottle.BYTES_PER_TICK_MAX;
 
-    private final ReadThrottle room = new ReadThrottle(ProtocolParameters.DEFAULT, ReadThrottle.BYTES_MAX);
+    private final ReadThrottle room = new ReadThrottle(ProtocolParameters.DEFAULT, ReadThrottle.BYTES_PER_TICK_MAX);
 
     /** The bytes that each client received in time. */
     private final Map<Integer, Long> read = new HashMap<>();
@@ -125,7 +125,7 @@ class ReadThrottleTest {
     @Test
     void readersGetEqualSharesWithinTheTotalBudget() {
         long most = run(40, 4, 0, 1);
-        assertThat(most).isLessThanOrEqualTo(2 * ReadThrottle.BYTES_MAX);
+        assertThat(most).isLessThanOrEqualTo(2 * ReadThrottle.BYTES_PER_TICK_MAX);
         for (int client = 0; client < 40; client++) {
             assertThat(readBy(client)).as("client %s", client).isBetween(ROOM / 40 / 2, ROOM / 40 * 2);
         }
@@ -219,6 +219,6 @@ class ReadThrottleTest {
     @Test
     void penaltyOfACorrectClientDoesNotAccumulate() {
         run(1, 1_024, 30, 1);
-        assertThat(room.droppedReadPenalty(0)).isLessThanOrEqualTo(1_024 / ReadThrottle.READS_PER_REQUEST);
+        assertThat(room.droppedReadPenalty(0)).isLessThanOrEqualTo(1_024 / ReadThrottle.DROPPED_READS_PER_REQUEST);
     }
 }

@@ -108,7 +108,7 @@ class ReplicaDriverTest {
         bench.journal.sync();
         assertThat(bench.sent).hasSize(2);
 
-        wanted.add(propose(2 + ReservedVotes.RESERVE_AHEAD));
+        wanted.add(propose(2 + ReservedVotes.SEQS_RESERVED_AHEAD));
         wanted.add(vouch(5));
         bench.driver.handle(TICK);
         assertThat(bench.sent)
@@ -520,7 +520,7 @@ class ReplicaDriverTest {
             for (Reply.Item item : reply.items()) {
                 assertThat(MerkleTree.verify(
                                 root.statement().root(),
-                                MerkleTree.leafHash(Codec.leafBytes(item.leaf())),
+                                MerkleTree.leafHash(Codec.encodeLeaf(item.leaf())),
                                 item.index(),
                                 5,
                                 item.path()))
@@ -577,7 +577,7 @@ class ReplicaDriverTest {
         bench.driver.handle(TICK);
         bench.journal.sync();
         assertThat(bench.core.learned(Input.SnapshotTaken.class))
-                .containsExactly(new Input.SnapshotTaken(128, bench.store.root()));
+                .containsExactly(new Input.SnapshotTaken(128, bench.store.durableRoot()));
         assertThat(bench.store.systemEntries()).hasSize(1);
         assertThat(bench.journal.load())
                 .singleElement()

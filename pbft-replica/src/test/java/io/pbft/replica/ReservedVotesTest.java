@@ -17,7 +17,7 @@ class ReservedVotesTest {
     void reservationAppliesOnlyWhenDurable() {
         ReservedVotes votes = new ReservedVotes(Reservation.NONE);
         Reservation asked = votes.extensionFor(vote(2, 10)).orElseThrow();
-        assertThat(asked).isEqualTo(new Reservation(2, 10 + ReservedVotes.RESERVE_AHEAD));
+        assertThat(asked).isEqualTo(new Reservation(2, 10 + ReservedVotes.SEQS_RESERVED_AHEAD));
         assertThat(votes.covers(vote(2, 10))).isFalse();
         votes.markDurable(asked);
         assertThat(votes.covers(vote(2, asked.upTo()))).isTrue();
@@ -34,10 +34,11 @@ class ReservedVotesTest {
     void earlierReservationIsPreservedInItsView() {
         ReservedVotes votes = new ReservedVotes(new Reservation(0, 92));
         assertThat(votes.extensionFor(vote(0, 1))).contains(new Reservation(0, 92));
-        assertThat(votes.extensionFor(vote(0, 80))).contains(new Reservation(0, 80 + ReservedVotes.RESERVE_AHEAD));
+        assertThat(votes.extensionFor(vote(0, 80)))
+                .contains(new Reservation(0, 80 + ReservedVotes.SEQS_RESERVED_AHEAD));
         assertThat(votes.shutdownReservation()).contains(new Reservation(0, 92));
         assertThat(new ReservedVotes(new Reservation(0, 92)).extensionFor(vote(1, 1)))
-                .contains(new Reservation(1, 1 + ReservedVotes.RESERVE_AHEAD));
+                .contains(new Reservation(1, 1 + ReservedVotes.SEQS_RESERVED_AHEAD));
     }
 
     @Test

@@ -6,7 +6,7 @@ import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.codec.ClusterConfigJson;
 import io.pbft.protocol.membership.ClusterConfigRules;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.wire.Addresses;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -104,11 +104,11 @@ public record ClusterConfig(
         this(clusterId, replicas, clients, parameters, Administrators.NONE);
     }
 
-    /** Returns the configuration of the era that {@code link} leads to. */
-    public ClusterConfig next(Link link) {
-        Plan plan = link.plan().plan();
+    /** Returns the configuration of the era that {@code proof} leads to. */
+    public ClusterConfig next(Link proof) {
+        Plan plan = proof.plan().plan();
         return new ClusterConfig(
-                clusterId, plan.replicas(), clients, plan.parameters(), administrators, era.next(plan, link.border()));
+                clusterId, plan.replicas(), clients, plan.parameters(), administrators, era.next(plan, proof.border()));
     }
 
     /** Returns this configuration with different administrators. */
@@ -130,7 +130,9 @@ public record ClusterConfig(
     /** Returns whether the node is a replica, client, administrator or recovery agent in this configuration. */
     public boolean has(NodeId node) {
         if (isRecoveryAgent(node)) {
-            return era.recovery().agent(RecoveryAgents.replicaId(node.index())).isPresent();
+            return era.recovery()
+                    .agent(RecoveryAgentIds.replicaId(node.index()))
+                    .isPresent();
         }
         if (isAdministrator(node)) {
             return node.index() - Administrators.FIRST_ID
@@ -140,7 +142,7 @@ public record ClusterConfig(
     }
 
     private static boolean isRecoveryAgent(NodeId node) {
-        return node.isClient() && RecoveryAgents.isAgent(node.index());
+        return node.isClient() && RecoveryAgentIds.isAgent(node.index());
     }
 
     private static boolean isAdministrator(NodeId node) {
@@ -155,7 +157,7 @@ public record ClusterConfig(
     public PublicKey key(NodeId node) {
         if (isRecoveryAgent(node)) {
             return era.recovery()
-                    .agent(RecoveryAgents.replicaId(node.index()))
+                    .agent(RecoveryAgentIds.replicaId(node.index()))
                     .orElseThrow(() -> new IndexOutOfBoundsException(node + " is not registered"))
                     .key();
         }

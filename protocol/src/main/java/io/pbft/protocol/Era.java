@@ -42,7 +42,7 @@ import java.util.List;
 public record Era(
         long number, Digest id, CheckpointCertificate base, Members members, int leader, RecoveryPolicy recovery) {
     private static final int VIEW_BITS = 40;
-    private static final byte[] DOMAIN = "pbft.era.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] ID_HASH_DOMAIN = "pbft.era.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** A placeholder for the era number of a message that is valid in every era. */
     public static final long ANY = -1;
@@ -76,14 +76,19 @@ public record Era(
      */
     public Era next(Plan plan, CheckpointCertificate boundary) {
         WireWriter out = new WireWriter();
-        out.raw(DOMAIN);
+        out.raw(ID_HASH_DOMAIN);
         out.digest(id);
         out.i64(boundary.seq());
         out.digest(boundary.state());
         out.digest(plan.digest());
-        CheckpointCertificate begun = new CheckpointCertificate(boundary.seq(), boundary.state(), List.of());
+        CheckpointCertificate startCheckpoint = new CheckpointCertificate(boundary.seq(), boundary.state(), List.of());
         return new Era(
-                plan.era(), Digest.of(out.toBytes()), begun, plan.members(), plan.firstPrimary(), plan.recovery());
+                plan.era(),
+                Digest.of(out.toBytes()),
+                startCheckpoint,
+                plan.members(),
+                plan.firstPrimary(),
+                plan.recovery());
     }
 
     /** Returns the view in which this era starts. */
@@ -142,7 +147,7 @@ public record Era(
      * Returns the scope that a signature covers in addition to the statement. Requests and replies outlive an era, so
      * they use the cluster ID. Statements between replicas use the era ID.
      */
-    static Digest scope(Digest clusterId, Digest eraId, MessageType type) {
+    static Digest signatureScope(Digest clusterId, Digest eraId, MessageType type) {
         return type == MessageType.REQUEST || type == MessageType.REPLY_ROOT ? clusterId : eraId;
     }
 }

@@ -70,23 +70,23 @@ public record ProtocolParameters(
     public static final ProtocolParameters NEW_CLUSTER = DEFAULT.withEventBytesMax(16 << 20);
 
     public ProtocolParameters {
-        Range.check("checkpointInterval", checkpointInterval, 1, Limits.WINDOW_MAX / 2);
-        Range.check("window", window, 2 * checkpointInterval, Limits.WINDOW_MAX);
-        Range.check("pipelineDepth", pipelineDepth, 1, window);
-        Range.check("batchOperationsMax", batchOperationsMax, 1, Limits.BATCH_REQUESTS_MAX);
-        Range.check("batchBytesMax", batchBytesMax, 1, Limits.BATCH_BYTES_MAX / 2);
-        Range.check("tickMillis", tickMillis, 1, 1_000);
-        Range.check("disconnectedTimeoutMillis", disconnectedTimeoutMillis, 2 * tickMillis, 600_000);
-        Range.check("requestTimeoutMillis", requestTimeoutMillis, disconnectedTimeoutMillis, 600_000);
-        Range.check("fairnessTimeoutMillis", fairnessTimeoutMillis, requestTimeoutMillis, 3_600_000);
-        Range.check("viewChangeTimeoutMillis", viewChangeTimeoutMillis, 2 * tickMillis, 600_000);
-        Range.check("viewChangeTimeoutMaxMillis", viewChangeTimeoutMaxMillis, viewChangeTimeoutMillis, 3_600_000);
-        Range.check("statusIntervalMillis", statusIntervalMillis, tickMillis, 60_000);
-        Range.check("clockSkewMillis", clockSkewMillis, tickMillis, 3_600_000);
-        Range.check("sessionWindow", sessionWindow, 1, Limits.SESSION_WINDOW_MAX);
-        Range.check("sessionsPerClient", sessionsPerClient, 1, Limits.SESSIONS_PER_CLIENT_MAX);
-        Range.check("resultBytesMax", resultBytesMax, Limits.KEPT_RESULT_BYTES_MIN, Limits.KEPT_RESULT_BYTES_MAX);
-        Range.check("eventBytesMax", eventBytesMax, 0, Limits.KEPT_EVENT_BYTES_MAX);
+        RangeCheck.check("checkpointInterval", checkpointInterval, 1, Limits.WINDOW_MAX / 2);
+        RangeCheck.check("window", window, 2 * checkpointInterval, Limits.WINDOW_MAX);
+        RangeCheck.check("pipelineDepth", pipelineDepth, 1, window);
+        RangeCheck.check("batchOperationsMax", batchOperationsMax, 1, Limits.BATCH_REQUESTS_MAX);
+        RangeCheck.check("batchBytesMax", batchBytesMax, 1, Limits.BATCH_BYTES_MAX / 2);
+        RangeCheck.check("tickMillis", tickMillis, 1, 1_000);
+        RangeCheck.check("disconnectedTimeoutMillis", disconnectedTimeoutMillis, 2 * tickMillis, 600_000);
+        RangeCheck.check("requestTimeoutMillis", requestTimeoutMillis, disconnectedTimeoutMillis, 600_000);
+        RangeCheck.check("fairnessTimeoutMillis", fairnessTimeoutMillis, requestTimeoutMillis, 3_600_000);
+        RangeCheck.check("viewChangeTimeoutMillis", viewChangeTimeoutMillis, 2 * tickMillis, 600_000);
+        RangeCheck.check("viewChangeTimeoutMaxMillis", viewChangeTimeoutMaxMillis, viewChangeTimeoutMillis, 3_600_000);
+        RangeCheck.check("statusIntervalMillis", statusIntervalMillis, tickMillis, 60_000);
+        RangeCheck.check("clockSkewMillis", clockSkewMillis, tickMillis, 3_600_000);
+        RangeCheck.check("sessionWindow", sessionWindow, 1, Limits.SESSION_WINDOW_MAX);
+        RangeCheck.check("sessionsPerClient", sessionsPerClient, 1, Limits.SESSIONS_PER_CLIENT_MAX);
+        RangeCheck.check("resultBytesMax", resultBytesMax, Limits.KEPT_RESULT_BYTES_MIN, Limits.KEPT_RESULT_BYTES_MAX);
+        RangeCheck.check("eventBytesMax", eventBytesMax, 0, Limits.KEPT_EVENT_BYTES_MAX);
     }
 
     /** Creates parameters for a cluster that retains no events. */

@@ -3,7 +3,7 @@ package io.pbft.protocol;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.codec.SigningPayload;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.NewView;
 import io.pbft.protocol.message.PrePrepare;
@@ -51,9 +51,9 @@ public final class Sealer {
         return self;
     }
 
-    /** Returns a sealer for the client ID that this replica uses before it becomes a member; see {@link Learners}. */
+    /** Returns a sealer for the client ID that this replica uses before it becomes a member; see {@link LearnerIds}. */
     public Sealer asLearner() {
-        return new Sealer(clusterId, NodeId.client(Learners.clientId(self.index())), signer);
+        return new Sealer(clusterId, NodeId.client(LearnerIds.clientId(self.index())), signer);
     }
 
     /** Returns a sealer for the same node in a different cluster. Its signatures are invalid in this cluster. */
@@ -94,6 +94,7 @@ public final class Sealer {
                     self + " cannot sign for " + statement.signer() + ": " + statement.type());
         }
         return new Signed<>(
-                statement, signer.sign(SigningPayload.of(Era.scope(clusterId, eraId, statement.type()), statement)));
+                statement,
+                signer.sign(SigningPayload.of(Era.signatureScope(clusterId, eraId, statement.type()), statement)));
     }
 }

@@ -2,18 +2,18 @@ package io.pbft.protocol;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
-import io.pbft.crypto.MerklePaths;
+import io.pbft.crypto.MerklePathCache;
 import io.pbft.crypto.MerkleTree;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.SignatureScheme;
 import io.pbft.protocol.NodeId.Kind;
-import io.pbft.protocol.Verdict.Rejected;
+import io.pbft.protocol.VerifierResult.Rejected;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.codec.SigningPayload;
 import io.pbft.protocol.membership.AdminOperation;
-import io.pbft.protocol.membership.Learners;
-import io.pbft.protocol.membership.RecoveryAgents;
-import io.pbft.protocol.membership.Renewal;
+import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -76,29 +76,29 @@ public final class Verifier {
      *
      * @param directKeys the keys for requests received directly from a client
      * @param relayedKeys the keys for requests in a batch or forwarded by a replica
-     * @param unlistedKeys the keys for requests in a batch that lists no keys
-     * @param inState whether clients are part of the replicated state, in which case batches list the keys
-     * @param alreadyVerified whether the requests in a batch were verified earlier; see {@link #forLocalJournal}
+     * @param keylessBatchKeys the keys for requests in a batch that lists no keys
+     * @param keysInState whether clients are part of the replicated state, in which case batches list the keys
+     * @param skipsClientSignatures whether the requests in a batch were verified earlier; see {@link #forLocalJournal}
      */
     private record AcceptedClients(
             ClientKeys directKeys,
             ClientKeys relayedKeys,
-            Optional<ClientKeys> unlistedKeys,
-            boolean inState,
-            boolean alreadyVerified) {
-        StatementValidator.KeyListing keyListing() {
-            if (!inState) {
-                return StatementValidator.KeyListing.NEVER;
+            Optional<ClientKeys> keylessBatchKeys,
+            boolean keysInState,
+            boolean skipsClientSignatures) {
+        StatementValidator.BatchKeyPolicy batchKeyPolicy() {
+            if (!keysInState) {
+                return StatementValidator.BatchKeyPolicy.NEVER;
             }
-            return alreadyVerified || unlistedKeys.isPresent()
-                    ? StatementValidator.KeyListing.OPTIONAL
-                    : StatementValidator.KeyListing.ALWAYS;
+            return skipsClientSignatures || keylessBatchKeys.isPresent()
+                    ? StatementValidator.BatchKeyPolicy.OPTIONAL
+                    : StatementValidator.BatchKeyPolicy.ALWAYS;
         }
 
         boolean has(int client) {
-            return inState
-                    ? client >= 0 && client <= RecoveryAgents.LAST_ID
-                    : alreadyVerified || !relayedKeys.of(client).isEmpty();
+            return keysInState
+                    ? client >= 0 && client <= RecoveryAgentIds.LAST_ID
+                    : skipsClientSignatures || !relayedKeys.of(client).isEmpty();
         }
     }
 
@@ -108,7 +108,7 @@ public final class Verifier {
      * @param cacheEntriesMax the number of valid signatures to cache, at about 120 bytes each; 0 disables the cache
      */
     public Verifier(VerifierContext context, SignatureScheme scheme, int cacheEntriesMax) {
-        this(context, ClientKeys.fromList(context.clients()), scheme, new SignatureCache(cacheEntriesMax));
+        this(context, ClientKeys.fromList(context.clientKeys()), scheme, new SignatureCache(cacheEntriesMax));
     }
 
     private Verifier(VerifierContext context, ClientKeys clients, SignatureScheme scheme, SignatureCache cache) {
@@ -118,7 +118,7 @@ public final class Verifier {
     private Verifier(VerifierContext context, AcceptedClients clients, SignatureScheme scheme, SignatureCache cache) {
         this.context = context;
         this.clients = clients;
-        this.validator = new StatementValidator(context, clients::has, clients.keyListing());
+        this.validator = new StatementValidator(context, clients::has, clients.batchKeyPolicy());
         this.scheme = scheme;
         this.cache = cache;
     }
@@ -138,14 +138,15 @@ public final class Verifier {
     /**
      * Returns a verifier that accepts the given clients instead of those in its context.
      *
-     * @param fromThem the clients whose requests are accepted directly
+     * @param direct the clients whose requests are accepted directly
      * @param fromOthers the clients whose requests are accepted in batches or when a replica forwards them. This
-     *     includes {@code fromThem} and any clients that other replicas may already, or still, serve
+     *     includes {@code direct} and any clients that other replicas may already, or still, serve
      */
-    public Verifier withClients(ClientKeys fromThem, ClientKeys fromOthers) {
+    public Verifier withClients(ClientKeys direct, ClientKeys fromOthers) {
         return new Verifier(
                 context,
-                new AcceptedClients(fromThem, fromOthers, Optional.of(fromOthers), false, clients.alreadyVerified()),
+                new AcceptedClients(
+                        direct, fromOthers, Optional.of(fromOthers), false, clients.skipsClientSignatures()),
                 scheme,
                 cache);
     }
@@ -172,7 +173,7 @@ public final class Verifier {
 
     private Verifier withClientsInState(ClientKeys now, Optional<ClientKeys> before) {
         return new Verifier(
-                context, new AcceptedClients(now, now, before, true, clients.alreadyVerified()), scheme, cache);
+                context, new AcceptedClients(now, now, before, true, clients.skipsClientSignatures()), scheme, cache);
     }
 
     /**
@@ -182,7 +183,7 @@ public final class Verifier {
      */
     public Verifier forLocalJournal() {
         AcceptedClients known = new AcceptedClients(
-                clients.directKeys(), clients.relayedKeys(), clients.unlistedKeys(), clients.inState(), true);
+                clients.directKeys(), clients.relayedKeys(), clients.keylessBatchKeys(), clients.keysInState(), true);
         return new Verifier(context, known, scheme, cache);
     }
 
@@ -191,13 +192,13 @@ public final class Verifier {
      *
      * @param from the authenticated peer of the connection
      */
-    public Verdict verify(NodeId from, Message message) {
+    public VerifierResult verify(NodeId from, Message message) {
         try {
             if (!validator.isKnownNode(from) && !isAllowedFromLearner(from, message)) {
                 throw new ValidationFailure(Rejection.WRONG_SENDER, message.type() + " from " + from);
             }
-            PublicKey key = check(from, message);
-            return new Verdict.Accepted(new Verified<>(from, message, key));
+            PublicKey key = checkMessage(from, message);
+            return new VerifierResult.Accepted(new Verified<>(from, message, key));
         } catch (ValidationFailure e) {
             return e.verdict();
         }
@@ -206,10 +207,10 @@ public final class Verifier {
     /** Returns whether the sender is a learner according to the replicated state and may send this message. */
     private boolean isAllowedFromLearner(NodeId from, Message message) {
         return from.isReplica()
-                && clients.inState()
+                && clients.keysInState()
                 && from.index() < Limits.REPLICAS_MAX
                 && learnerMaySend(from.index(), message)
-                && !clients.directKeys().of(Learners.clientId(from.index())).isEmpty();
+                && !clients.directKeys().of(LearnerIds.clientId(from.index())).isEmpty();
     }
 
     /** A learner may send only a status, a state fetch or its own request. */
@@ -218,14 +219,14 @@ public final class Verifier {
             case STATUS, STATE_FETCH -> true;
             case REQUEST ->
                 ((Signed<?>) message).statement() instanceof Request request
-                        && request.client() == Learners.clientId(replica);
+                        && request.client() == LearnerIds.clientId(replica);
             default -> false;
         };
     }
 
     /** Verifies a standalone checkpoint certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(CheckpointCertificate certificate) {
-        return runCheck(() -> {
+        return catchRejection(() -> {
             validator.checkStable(certificate);
             checkSignatures(certificate.proof());
         });
@@ -233,7 +234,7 @@ public final class Verifier {
 
     /** Verifies a standalone prepared certificate. Returns empty if it is valid. */
     public Optional<Rejected> verify(PreparedCertificate certificate) {
-        return runCheck(() -> {
+        return catchRejection(() -> {
             validator.checkPrepared(certificate);
             checkSignatures(certificate);
         });
@@ -241,7 +242,7 @@ public final class Verifier {
 
     /** Verifies a standalone commit certificate. Returns empty if it is valid. */
     Optional<Rejected> verify(CommitCertificate certificate) {
-        return runCheck(() -> {
+        return catchRejection(() -> {
             validator.checkCommitted(certificate);
             checkSignatures(certificate.commits());
         });
@@ -267,7 +268,7 @@ public final class Verifier {
         return cache.size();
     }
 
-    private static Optional<Rejected> runCheck(Runnable check) {
+    private static Optional<Rejected> catchRejection(Runnable check) {
         try {
             check.run();
             return Optional.empty();
@@ -277,7 +278,7 @@ public final class Verifier {
     }
 
     /** Checks a message. Returns the signing key for a request, and null for other messages. */
-    private @Nullable PublicKey check(NodeId from, Message message) {
+    private @Nullable PublicKey checkMessage(NodeId from, Message message) {
         switch (message.type()) {
             case REQUEST -> {
                 return checkRequest(from, ((Signed<?>) message).as(Request.class));
@@ -359,10 +360,10 @@ public final class Verifier {
         checkRange("nodes", nodes.nodes().size(), nodes.available() ? Limits.STATE_NODES_MAX : 0);
     }
 
-    private void checkTransitionProof(NodeId from, Link link) {
-        checkSender(Kind.REPLICA, from, link);
-        validator.checkTransitionProof(link);
-        checkSignatures(link.border().proof());
+    private void checkTransitionProof(NodeId from, Link proof) {
+        checkSender(Kind.REPLICA, from, proof);
+        validator.checkTransitionProof(proof);
+        checkSignatures(proof.border().proof());
     }
 
     private static void checkSender(Kind kind, NodeId from, Message message) {
@@ -385,7 +386,7 @@ public final class Verifier {
         }
         validator.checkStatement(signed.statement());
         List<PublicKey> known = (from.isClient() ? clients.directKeys() : clients.relayedKeys()).of(client.index());
-        if (known.isEmpty() && Learners.isLearner(client.index())) {
+        if (known.isEmpty() && LearnerIds.isLearner(client.index())) {
             throw new ValidationFailure(
                     Rejection.OTHER_ERA, "REQUEST by " + client + ", who is a member, or is not to join");
         }
@@ -458,17 +459,17 @@ public final class Verifier {
             }
             previous = item.index();
             NodeId client = NodeId.client(item.leaf().client());
-            boolean own = context.self().filter(client::equals).isPresent();
-            boolean toAnybody = context.self().filter(NodeId::isClient).isEmpty();
-            if (!own && !(toAnybody && validator.isKnownNode(client))) {
+            boolean isSelf = context.self().filter(client::equals).isPresent();
+            boolean acceptsAnyClient = context.self().filter(NodeId::isClient).isEmpty();
+            if (!isSelf && !(acceptsAnyClient && validator.isKnownNode(client))) {
                 throw new ValidationFailure(Rejection.WRONG_CLIENT, "a REPLY to " + client);
             }
         }
         checkSignature(reply.root());
-        MerklePaths paths = new MerklePaths();
+        MerklePathCache paths = new MerklePathCache();
         Optional<Digest> signed = Optional.of(root.root());
         for (Reply.Item item : reply.items()) {
-            Digest leaf = MerkleTree.leafHash(Codec.leafBytes(item.leaf()));
+            Digest leaf = MerkleTree.leafHash(Codec.encodeLeaf(item.leaf()));
             if (!paths.rootOf(leaf, item.index(), root.leaves(), item.path()).equals(signed)) {
                 throw new ValidationFailure(Rejection.BAD_PATH, "leaf " + item.index() + " of " + root.leaves());
             }
@@ -497,12 +498,12 @@ public final class Verifier {
                 }
             }
         }
-        if (clients.alreadyVerified()) {
+        if (clients.skipsClientSignatures()) {
             return;
         }
         if (batch.keys().isEmpty()) {
             for (Signed<Request> request : requests) {
-                ClientKeys known = clients.unlistedKeys().orElse(clients.relayedKeys());
+                ClientKeys known = clients.keylessBatchKeys().orElse(clients.relayedKeys());
                 if (findSigningKey(request, known.of(request.statement().client()))
                         .isEmpty()) {
                     throw badSignature(request);
@@ -530,17 +531,18 @@ public final class Verifier {
                 continue;
             }
             try {
-                AdminOperation asked = AdminOperation.decode(operation);
-                if (Learners.isLearner(request.client()) && !(asked instanceof AdminOperation.LearnerReady)) {
+                AdminOperation adminOperation = AdminOperation.decode(operation);
+                if (LearnerIds.isLearner(request.client())
+                        && !(adminOperation instanceof AdminOperation.LearnerReady)) {
                     // Reject before verifying signatures, because a learner could attach arbitrary ones.
                     throw new ValidationFailure(
                             Rejection.BAD_REQUEST, "of a replica that is to join: it may only say that it is ready");
                 }
-                if (RecoveryAgents.isAgent(request.client()) && !Renewal.agentMaySend(asked)) {
+                if (RecoveryAgentIds.isAgent(request.client()) && !KeyRenewal.agentMaySend(adminOperation)) {
                     throw new ValidationFailure(
                             Rejection.BAD_REQUEST, "a recovery agent may only renew its replica's key");
                 }
-                if (!isValidlySigned(asked)) {
+                if (!isValidlySigned(adminOperation)) {
                     throw new ValidationFailure(
                             Rejection.BAD_SIGNATURE, "a change that is not signed by whom it names");
                 }
@@ -550,23 +552,23 @@ public final class Verifier {
         }
     }
 
-    private boolean isValidlySigned(AdminOperation asked) {
-        if (asked instanceof AdminOperation.ChangeRegistration make) {
+    private boolean isValidlySigned(AdminOperation adminOperation) {
+        if (adminOperation instanceof AdminOperation.ChangeRegistration make) {
             return make.change().isSigned(context.clusterId(), scheme);
         }
-        if (asked instanceof AdminOperation.AdoptPlan adopt) {
+        if (adminOperation instanceof AdminOperation.AdoptPlan adopt) {
             return adopt.plan().isSigned(context.clusterId(), scheme, false);
         }
-        if (asked instanceof AdminOperation.AwaitLearners await) {
+        if (adminOperation instanceof AdminOperation.StagePlanForLearners await) {
             return await.plan().isSigned(context.clusterId(), scheme, true);
         }
-        if (asked instanceof AdminOperation.ChangeSettings settings) {
+        if (adminOperation instanceof AdminOperation.ChangeSettings settings) {
             return settings.change().isSigned(context.clusterId(), scheme);
         }
-        if (asked instanceof AdminOperation.CancelTimers cancel) {
+        if (adminOperation instanceof AdminOperation.CancelTimers cancel) {
             return cancel.cancellation().isSigned(context.clusterId(), scheme);
         }
-        return !(asked instanceof AdminOperation.ActivateService serve)
+        return !(adminOperation instanceof AdminOperation.ActivateService serve)
                 || serve.change().isSigned(context.clusterId(), scheme);
     }
 
@@ -619,7 +621,7 @@ public final class Verifier {
         Statement statement = signed.statement();
         NodeId signer = statement.signer();
         if (signer.isReplica()) {
-            return isSignatureValid(signed, context.replica(signer.index()));
+            return isSignatureValid(signed, context.replicaKey(signer.index()));
         }
         return findSigningKey(signed, clients.relayedKeys().of(signer.index())).isPresent();
     }
@@ -635,7 +637,7 @@ public final class Verifier {
 
     /** Validates a key from a batch like a configured key, so that all replicas agree on a signature's validity. */
     private boolean isValidKey(PublicKey key) {
-        if (!clients.inState()) {
+        if (!clients.keysInState()) {
             return true;
         }
         try {
@@ -652,7 +654,7 @@ public final class Verifier {
         if (cache.has(key)) {
             return true;
         }
-        Digest scope = Era.scope(context.clusterId(), context.era().id(), statement.type());
+        Digest scope = Era.signatureScope(context.clusterId(), context.era().id(), statement.type());
         byte[] payload = SigningPayload.of(scope, statement.type(), digest);
         boolean holds = isValidKey(signer) && scheme.verify(signer, payload, signed.signature());
         if (holds) {

@@ -8,25 +8,26 @@ import java.util.Optional;
 /**
  * The cluster information that a {@link Verifier} needs.
  *
- * @param replicas the replicas' keys, in the order of {@link Era#members}
- * @param clients the clients' keys, indexed by client ID
+ * @param replicaKeys the replicas' keys, in the order of {@link Era#members}
+ * @param clientKeys the clients' keys, indexed by client ID
  * @param self the verifying node. A client accepts only replies addressed to itself. If empty, replies to any client
  *     are accepted, for example to check receipts
  */
 public record VerifierContext(
         Digest clusterId,
         Quorum quorum,
-        List<PublicKey> replicas,
-        List<PublicKey> clients,
+        List<PublicKey> replicaKeys,
+        List<PublicKey> clientKeys,
         ProtocolParameters parameters,
         Optional<NodeId> self,
         Era era) {
     public VerifierContext {
-        replicas = List.copyOf(replicas);
-        clients = List.copyOf(clients);
-        if (quorum.replicas() != replicas.size() || !quorum.equals(era.members().quorum())) {
-            throw new IllegalArgumentException(quorum.replicas() + " replicas with " + replicas.size() + " keys, and "
-                    + era.members().ids().size() + " in their era");
+        replicaKeys = List.copyOf(replicaKeys);
+        clientKeys = List.copyOf(clientKeys);
+        if (quorum.replicas() != replicaKeys.size()
+                || !quorum.equals(era.members().quorum())) {
+            throw new IllegalArgumentException(quorum.replicas() + " replicas with " + replicaKeys.size()
+                    + " keys, and " + era.members().ids().size() + " in their era");
         }
     }
 
@@ -34,11 +35,11 @@ public record VerifierContext(
     public VerifierContext(
             Digest clusterId,
             Quorum quorum,
-            List<PublicKey> replicas,
-            List<PublicKey> clients,
+            List<PublicKey> replicaKeys,
+            List<PublicKey> clientKeys,
             ProtocolParameters parameters,
             Optional<NodeId> self) {
-        this(clusterId, quorum, replicas, clients, parameters, self, Era.first(clusterId, quorum.replicas()));
+        this(clusterId, quorum, replicaKeys, clientKeys, parameters, self, Era.first(clusterId, quorum.replicas()));
     }
 
     public static VerifierContext of(ClusterConfig config) {
@@ -57,7 +58,7 @@ public record VerifierContext(
     }
 
     public VerifierContext withSelf(NodeId node) {
-        return new VerifierContext(clusterId, quorum, replicas, clients, parameters, Optional.of(node), era);
+        return new VerifierContext(clusterId, quorum, replicaKeys, clientKeys, parameters, Optional.of(node), era);
     }
 
     public boolean hasReplica(int replica) {
@@ -65,7 +66,7 @@ public record VerifierContext(
     }
 
     /** Returns the key of a replica, which must be a member. */
-    public PublicKey replica(int replica) {
-        return replicas.get(era.members().rank(replica));
+    public PublicKey replicaKey(int replica) {
+        return replicaKeys.get(era.members().rank(replica));
     }
 }

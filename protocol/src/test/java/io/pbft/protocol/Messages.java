@@ -216,7 +216,7 @@ public final class Messages {
                         one(Outcome.values()),
                         digest()));
         MerkleTree tree = MerkleTree.of(leaves.stream()
-                .map(leaf -> MerkleTree.leafHash(Codec.leafBytes(leaf)))
+                .map(leaf -> MerkleTree.leafHash(Codec.encodeLeaf(leaf)))
                 .toList());
         List<Item> items = new ArrayList<>();
         for (int i = random.nextInt(2); i < leaves.size(); i += 1 + random.nextInt(2)) {

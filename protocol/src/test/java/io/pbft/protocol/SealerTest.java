@@ -29,7 +29,7 @@ class SealerTest {
 
     private void accepted(Verified<?> own) {
         Message received = Codec.decode(Codec.encode(own.message()));
-        assertThat(verifier.verify(own.from(), received)).isInstanceOf(Verdict.Accepted.class);
+        assertThat(verifier.verify(own.from(), received)).isInstanceOf(VerifierResult.Accepted.class);
     }
 
     @Test
@@ -53,7 +53,7 @@ class SealerTest {
         for (Signed<PrePrepare> proposal : newView.statement().proposals()) {
             assertThat(verifier.isValidlySigned(proposal)).isTrue();
         }
-        assertThat(verifier.verify(NodeId.replica(3), newView)).isInstanceOf(Verdict.Accepted.class);
+        assertThat(verifier.verify(NodeId.replica(3), newView)).isInstanceOf(VerifierResult.Accepted.class);
     }
 
     @Test

@@ -29,7 +29,7 @@ class VerifierCacheTest {
     private final FakeSignatureScheme scheme = (FakeSignatureScheme) cluster.scheme();
 
     private static boolean accepted(Verifier verifier, Message message) {
-        return verifier.verify(FROM, message) instanceof Verdict.Accepted;
+        return verifier.verify(FROM, message) instanceof VerifierResult.Accepted;
     }
 
     @Test

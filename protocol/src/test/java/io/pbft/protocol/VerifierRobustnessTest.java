@@ -40,8 +40,8 @@ class VerifierRobustnessTest {
         for (int i = 0; i < 20_000; i++) {
             Message message = messages.next();
             NodeId from = random.nextBoolean() ? NodeId.replica(random.nextInt(5)) : NodeId.client(random.nextInt(3));
-            Verdict verdict = verifier.verify(from, message);
-            if (verdict instanceof Verdict.Rejected rejected) {
+            VerifierResult verdict = verifier.verify(from, message);
+            if (verdict instanceof VerifierResult.Rejected rejected) {
                 seen.add(rejected.reason());
             } else {
                 assertThat(message).isNotInstanceOfAny(Signed.class, Proposal.class, Decision.class, Reply.class);
@@ -70,7 +70,7 @@ class VerifierRobustnessTest {
         NodeId from = NodeId.replica(2);
         for (Message message : valid) {
             byte[] frame = Codec.encode(message);
-            assertThat(verifier.verify(from, Codec.decode(frame))).isInstanceOf(Verdict.Accepted.class);
+            assertThat(verifier.verify(from, Codec.decode(frame))).isInstanceOf(VerifierResult.Accepted.class);
             for (int position = 0; position < frame.length; position++) {
                 byte[] changed = frame.clone();
                 changed[position] ^= (byte) (1 << position % 8);
@@ -83,7 +83,7 @@ class VerifierRobustnessTest {
 
     private boolean acceptedBy(NodeId from, byte[] frame) {
         try {
-            return verifier.verify(from, Codec.decode(frame)) instanceof Verdict.Accepted;
+            return verifier.verify(from, Codec.decode(frame)) instanceof VerifierResult.Accepted;
         } catch (MalformedMessage e) {
             return false;
         }

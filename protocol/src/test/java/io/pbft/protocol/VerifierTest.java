@@ -62,17 +62,17 @@ class VerifierTest {
     private final Verifier verifier = cluster.verifier();
 
     private void accepted(NodeId from, Message message) {
-        Verdict verdict = verifier.verify(from, message);
-        assertThat(verdict).isInstanceOf(Verdict.Accepted.class);
-        Verified<?> verified = ((Verdict.Accepted) verdict).message();
+        VerifierResult verdict = verifier.verify(from, message);
+        assertThat(verdict).isInstanceOf(VerifierResult.Accepted.class);
+        Verified<?> verified = ((VerifierResult.Accepted) verdict).message();
         assertThat(verified.from()).isEqualTo(from);
         assertThat((Object) verified.message()).isSameAs(message);
     }
 
     private void rejected(NodeId from, Message message, Rejection reason) {
-        Verdict verdict = verifier.verify(from, message);
-        assertThat(verdict).isInstanceOf(Verdict.Rejected.class);
-        Verdict.Rejected rejected = (Verdict.Rejected) verdict;
+        VerifierResult verdict = verifier.verify(from, message);
+        assertThat(verdict).isInstanceOf(VerifierResult.Rejected.class);
+        VerifierResult.Rejected rejected = (VerifierResult.Rejected) verdict;
         assertThat(rejected.reason()).as(rejected.detail()).isEqualTo(reason);
         assertThat(rejected.detail()).isNotBlank();
     }
@@ -381,8 +381,8 @@ class VerifierTest {
             assertThat(its.verify(CheckpointCertificate.GENESIS)).isEmpty();
         }
 
-        private void refused(Optional<Verdict.Rejected> verdict, Rejection reason) {
-            assertThat(verdict.map(Verdict.Rejected::reason)).contains(reason);
+        private void refused(Optional<VerifierResult.Rejected> verdict, Rejection reason) {
+            assertThat(verdict.map(VerifierResult.Rejected::reason)).contains(reason);
         }
 
         @Test
@@ -412,7 +412,7 @@ class VerifierTest {
             return cluster.sign(new Prepare(view, seq, digest, 2));
         }
 
-        private Optional<Verdict.Rejected> prepared(PreparedCertificate good, List<Signed<Prepare>> prepares) {
+        private Optional<VerifierResult.Rejected> prepared(PreparedCertificate good, List<Signed<Prepare>> prepares) {
             return verifier.verify(new PreparedCertificate(good.prePrepare(), prepares));
         }
 
@@ -431,7 +431,7 @@ class VerifierTest {
             rejected(CLIENT, decision, Rejection.WRONG_SENDER);
         }
 
-        private Optional<Verdict.Rejected> committed(List<Signed<Commit>> commits) {
+        private Optional<VerifierResult.Rejected> committed(List<Signed<Commit>> commits) {
             return verifier.verify(new CommitCertificate(0, 1, DIGEST, commits));
         }
 
@@ -461,8 +461,8 @@ class VerifierTest {
                     new VerifierContext(
                             before.clusterId(),
                             before.quorum(),
-                            before.replicas(),
-                            before.clients(),
+                            before.replicaKeys(),
+                            before.clientKeys(),
                             before.parameters(),
                             before.self(),
                             new Era(1, OTHER, base, before.era().members(), 0)),
@@ -473,7 +473,7 @@ class VerifierTest {
             refused(next.verify(new CheckpointCertificate(4, OTHER, List.of())), Rejection.BAD_GENESIS);
         }
 
-        private Optional<Verdict.Rejected> stable(long seq, Digest state, List<Signed<Checkpoint>> proof) {
+        private Optional<VerifierResult.Rejected> stable(long seq, Digest state, List<Signed<Checkpoint>> proof) {
             return verifier.verify(new CheckpointCertificate(seq, state, proof));
         }
     }
@@ -621,7 +621,7 @@ class VerifierTest {
         private final Bytes result = Bytes.utf8("result");
         private final List<ReplyLeaf> leaves = List.of(leaf(0, 1), leaf(1, 1), leaf(1, 2), leaf(0, 2), leaf(1, 3));
         private final MerkleTree tree = MerkleTree.of(leaves.stream()
-                .map(leaf -> MerkleTree.leafHash(Codec.leafBytes(leaf)))
+                .map(leaf -> MerkleTree.leafHash(Codec.encodeLeaf(leaf)))
                 .toList());
         private final Signed<ReplyRoot> root = cluster.sign(new ReplyRoot(0, tree.root(), leaves.size(), 3));
 
@@ -687,9 +687,9 @@ class VerifierTest {
         void clientAcceptsOnlyItsOwnReplies() {
             Verifier its = new Verifier(VerifierContext.of(cluster.config()).withSelf(CLIENT), cluster.scheme(), 10);
             assertThat(its.verify(REPLICA, new Reply(root, List.of(item(1, Optional.empty())))))
-                    .isInstanceOf(Verdict.Accepted.class);
-            Verdict verdict = its.verify(REPLICA, new Reply(root, List.of(item(0, Optional.empty()))));
-            assertThat(((Verdict.Rejected) verdict).reason()).isEqualTo(Rejection.WRONG_CLIENT);
+                    .isInstanceOf(VerifierResult.Accepted.class);
+            VerifierResult verdict = its.verify(REPLICA, new Reply(root, List.of(item(0, Optional.empty()))));
+            assertThat(((VerifierResult.Rejected) verdict).reason()).isEqualTo(Rejection.WRONG_CLIENT);
         }
 
         @Test

@@ -69,7 +69,7 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
      *
      * @throws OptionError if {@code text}, the value of {@code option}, is invalid
      */
-    public static List<BehaviourSpec> ofReplica(String option, String text) {
+    public static List<BehaviourSpec> parseReplicaBehaviours(String option, String text) {
         return parseAll(option, text, REPLICA_BEHAVIOURS);
     }
 
@@ -103,9 +103,9 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
 
     private void checkArgument(String option) {
         switch (name) {
-            case "delay", "deny-state" -> OptionText.micros(option, argument);
-            case "censor" -> OptionText.number(option, argument, 0, 65_535);
-            case "selective" -> ids(option);
+            case "delay", "deny-state" -> OptionText.parseMicros(option, argument);
+            case "censor" -> OptionText.parseInt(option, argument, 0, 65_535);
+            case "selective" -> parseReplicaIds(option);
             default -> {
                 if (!argument.isEmpty() && !name.equals("random")) {
                     throw new OptionError(option, name + " without an argument", name + "=" + argument);
@@ -115,22 +115,22 @@ public record BehaviourSpec(String name, String argument, long fromMicros, long 
     }
 
     /** Parses the replica IDs in the argument of {@code selective}, for example {@code 1,2,3}. */
-    private List<Integer> ids(String option) {
+    private List<Integer> parseReplicaIds(String option) {
         List<Integer> ids = new ArrayList<>();
         for (String id : argument.split(",", -1)) {
-            ids.add(OptionText.number(option, id, 0, 30));
+            ids.add(OptionText.parseInt(option, id, 0, 30));
         }
         return ids;
     }
 
     /** The argument of {@code delay} or {@code deny-state}, in virtual microseconds. */
     public long delayMicros() {
-        return OptionText.micros(name, argument);
+        return OptionText.parseMicros(name, argument);
     }
 
     /** The argument of {@code selective}. */
     public List<Integer> recipients() {
-        return ids("selective");
+        return parseReplicaIds("selective");
     }
 
     /** Parses comma-separated behaviours. A purely numeric item continues the argument list of the previous item. */

@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.check.ViolationCollector;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,26 +18,29 @@ import java.util.function.Function;
  * repeated with ten times the time limit to distinguish a slow cluster from a stuck one.
  */
 public final class Campaign {
-    private static final int RERUN_INTERVAL = 100;
-    private static final int TIMEOUT_FACTOR = 10;
-    private static final long PROGRESS_NANOS = 2_000_000_000L;
+    private static final int DETERMINISM_CHECK_INTERVAL = 100;
+    private static final int RETRY_TIMEOUT_FACTOR = 10;
+    private static final long PROGRESS_INTERVAL_NANOS = 2_000_000_000L;
 
     private final CampaignOptions options;
     private final Function<SimOptions, SimResult> runner;
-    private final Runner application;
-    private final PrintStream progress;
+    private final Runner applicationRunner;
+    private final PrintStream progressOut;
     private final CampaignResult result = new CampaignResult();
-    private final AtomicLong nextIndex = new AtomicLong();
+    private final AtomicLong nextSeedIndex = new AtomicLong();
     private final Object lock = new Object();
     private final long startedNanos = System.nanoTime();
     private long lastProgressNanos = startedNanos;
 
     private Campaign(
-            CampaignOptions options, Runner application, Function<SimOptions, SimResult> runner, PrintStream progress) {
-        this.application = application;
+            CampaignOptions options,
+            Runner applicationRunner,
+            Function<SimOptions, SimResult> runner,
+            PrintStream progressOut) {
+        this.applicationRunner = applicationRunner;
         this.options = options;
         this.runner = runner;
-        this.progress = progress;
+        this.progressOut = progressOut;
     }
 
     /**
@@ -72,17 +75,17 @@ public final class Campaign {
         synchronized (lock) {
             result.count("wallMillis", (System.nanoTime() - startedNanos) / 1_000_000);
             printProgress(true);
-            if (!options.plain() && !result.probesNeverHit().isEmpty()) {
-                progress.println("never seen: " + String.join("; ", result.probesNeverHit()));
+            if (!options.useBaseOptionsOnly() && !result.probesNeverHit().isEmpty()) {
+                progressOut.println("never seen: " + String.join("; ", result.probesNeverHit()));
             }
             return result;
         }
     }
 
     private void runWorker() {
-        long i = nextIndex.getAndIncrement();
+        long i = nextSeedIndex.getAndIncrement();
         while (i < options.seedCount()) {
-            long seed = options.seed(i);
+            long seed = options.seedAt(i);
             try {
                 runSeed(seed, i);
             } catch (RuntimeException | Error e) {
@@ -96,10 +99,10 @@ public final class Campaign {
                     failure.put("verdict", "broken");
                     failure.put("text", String.valueOf(e));
                     result.addFailure(seed, failure);
-                    progress.println("seed " + seed + " broke the simulator: " + e);
+                    progressOut.println("seed " + seed + " broke the simulator: " + e);
                 }
             }
-            i = nextIndex.getAndIncrement();
+            i = nextSeedIndex.getAndIncrement();
         }
     }
 
@@ -107,37 +110,45 @@ public final class Campaign {
         SimOptions run = options.optionsForSeed(seed);
         SimResult found = runner.apply(run);
         boolean repeats = true;
-        if (index % RERUN_INTERVAL == 0) {
+        if (index % DETERMINISM_CHECK_INTERVAL == 0) {
             repeats = runner.apply(run).traceHash() == found.traceHash();
         }
         boolean stuck = found.verdict() == SimResult.Verdict.LIVENESS
-                && application.runWithLongerTimeout(run, TIMEOUT_FACTOR).verdict() != SimResult.Verdict.OK;
+                && applicationRunner
+                                .runWithLongerTimeout(run, RETRY_TIMEOUT_FACTOR)
+                                .verdict()
+                        != SimResult.Verdict.OK;
         synchronized (lock) {
-            add(seed, found, repeats, stuck);
+            recordResult(seed, found, repeats, stuck);
         }
     }
 
-    private void add(long seed, SimResult found, boolean repeats, boolean stuck) {
+    private void recordResult(long seed, SimResult found, boolean repeats, boolean stuck) {
         result.count("seeds", 1);
         String verdict = repeats ? found.verdict().label() : "nondeterministic";
         result.count(verdict, 1);
-        result.count("style " + Swarm.style(seed, options.base()).name().toLowerCase(Locale.ROOT), 1);
-        result.count("operations", found.committed());
-        result.count("events", found.events());
-        result.count("messages", found.messages());
+        result.count(
+                "style "
+                        + SwarmGenerator.style(seed, options.baseOptions())
+                                .name()
+                                .toLowerCase(Locale.ROOT),
+                1);
+        result.count("operations", found.executedOperations());
+        result.count("events", found.eventCount());
+        result.count("messages", found.messageCount());
         result.count("virtualMillis", found.virtualMillis());
         result.count("viewChanges", found.highestView() > 0 ? 1 : 0);
-        result.count("undecided", found.searchCompleted() ? 0 : 1);
-        found.probes().forEach(result::addProbeHits);
+        result.count("undecided", found.linearizabilityDecided() ? 0 : 1);
+        found.probeHits().forEach(result::addProbeHits);
         if (found.verdict() != SimResult.Verdict.OK || !repeats) {
-            fail(seed, found, verdict, stuck);
+            recordFailure(seed, found, verdict, stuck);
         }
-        if (System.nanoTime() - lastProgressNanos > PROGRESS_NANOS) {
+        if (System.nanoTime() - lastProgressNanos > PROGRESS_INTERVAL_NANOS) {
             printProgress(false);
         }
     }
 
-    private void fail(long seed, SimResult found, String verdict, boolean stuck) {
+    private void recordFailure(long seed, SimResult found, String verdict, boolean stuck) {
         ObjectNode failure = JsonNodeFactory.instance.objectNode();
         failure.put("seed", seed);
         failure.put("verdict", verdict);
@@ -146,19 +157,19 @@ public final class Campaign {
             result.count(stuck ? "stuck" : "slow", 1);
         }
         ArrayNode texts = failure.putArray("violations");
-        for (Findings.Violation violation : found.violations()) {
+        for (ViolationCollector.Violation violation : found.violations()) {
             texts.add(violation.check().label() + ": " + violation.text());
             result.count("check " + violation.check().label(), 1);
         }
-        failure.put("command", application.command(found));
+        failure.put("command", applicationRunner.command(found));
         result.addFailure(seed, failure);
         if (result.count(verdict) <= CampaignResult.FAILURES_MAX) {
             String first = found.violations().isEmpty()
                     ? "two runs of the seed produced different traces"
                     : found.violations().get(0).check().label() + ": "
                             + found.violations().get(0).text();
-            progress.println("seed " + seed + " " + verdict + " " + first);
-            progress.println("  " + application.command(found));
+            progressOut.println("seed " + seed + " " + verdict + " " + first);
+            progressOut.println("  " + applicationRunner.command(found));
         }
     }
 
@@ -179,6 +190,6 @@ public final class Campaign {
         String rest = last
                 ? String.format(Locale.ROOT, ", %.1f s", seconds)
                 : String.format(Locale.ROOT, ", %.0f s to go", (options.seedCount() - done) / Math.max(0.001, rate));
-        progress.println(line + rest);
+        progressOut.println(line + rest);
     }
 }

@@ -15,7 +15,7 @@ public final class CampaignResult {
     static final int FAILURES_MAX = 200;
 
     private final Map<String, Long> counts = new TreeMap<>();
-    private final Map<String, Long> probes = new TreeMap<>();
+    private final Map<String, Long> probeHits = new TreeMap<>();
     private final Map<Long, ObjectNode> failures = new TreeMap<>();
 
     void count(String name, long by) {
@@ -23,7 +23,7 @@ public final class CampaignResult {
     }
 
     void addProbeHits(String name, long by) {
-        probes.merge(name, by, Long::sum);
+        probeHits.merge(name, by, Long::sum);
     }
 
     void addFailure(long seed, ObjectNode failure) {
@@ -43,7 +43,7 @@ public final class CampaignResult {
 
     /** Returns the rare code paths that no seed reached. See {@link CoverageProbes}. */
     List<String> probesNeverHit() {
-        return CoverageProbes.missing(probes.keySet());
+        return CoverageProbes.probesNotHit(probeHits.keySet());
     }
 
     public ObjectNode toJson() {
@@ -53,7 +53,7 @@ public final class CampaignResult {
         ArrayNode failed = json.putArray("failures");
         failures.values().forEach(failed::add);
         ObjectNode seen = json.putObject("probes");
-        probes.forEach(seen::put);
+        probeHits.forEach(seen::put);
         ArrayNode never = json.putArray("probesNeverHit");
         probesNeverHit().forEach(never::add);
         return json;

@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.replica.core.Config;
 import io.pbft.replica.core.ExecutionParameters;
-import io.pbft.simulator.byzantine.Intruder;
+import io.pbft.simulator.byzantine.ReplicaKeyThief;
 import io.pbft.simulator.check.CoverageProbes;
 import io.pbft.simulator.node.AdministratorNode;
 import io.pbft.simulator.node.ClientNode;
@@ -22,7 +22,7 @@ final class FaultSchedule {
     private final List<ClientNode> clients;
     private final Optional<AdministratorNode> administrators;
     private final ReplicaProcesses processes;
-    private final Optional<Intruder> intruder;
+    private final Optional<ReplicaKeyThief> intruder;
 
     FaultSchedule(
             SimOptions options,
@@ -38,14 +38,14 @@ final class FaultSchedule {
         this.administrators = administrators;
         this.processes = processes;
         this.intruder = options.hasFault(NodeFault.Kind.BREAK_IN)
-                ? Optional.of(new Intruder(world, replicas))
+                ? Optional.of(new ReplicaKeyThief(world, replicas))
                 : Optional.empty();
     }
 
     /** Starts the replicas that run from the beginning. */
     void startReplicas() {
         for (ReplicaNode replica : replicas) {
-            processes.watch(replica);
+            processes.registerExitHandlers(replica);
             if (!startsLate(replica)) {
                 replica.start(false);
             }
@@ -57,17 +57,17 @@ final class FaultSchedule {
     void scheduleFaults() {
         for (ClientNode client : clients) {
             options.joinTimeMicros(client.index())
-                    .ifPresentOrElse(at -> world.events().at(at, () -> addClient(client)), client::start);
+                    .ifPresentOrElse(at -> world.eventQueue().scheduleAt(at, () -> addClient(client)), client::start);
         }
         for (NodeFault fault : options.faults()) {
             if (!isLateStart(fault)) {
                 Runnable beginning = startAction(fault);
-                world.events().at(fault.atMicros(), () -> {
-                    world.probe(CoverageProbes.fault(fault.kind()));
+                world.eventQueue().scheduleAt(fault.atMicros(), () -> {
+                    world.hitProbe(CoverageProbes.faultProbe(fault.kind()));
                     beginning.run();
                 });
                 if (fault.kind().hasDuration()) {
-                    world.events().at(fault.untilMicros(), endAction(fault));
+                    world.eventQueue().scheduleAt(fault.untilMicros(), endAction(fault));
                 }
             }
         }
@@ -89,36 +89,36 @@ final class FaultSchedule {
 
     private boolean startsLate(ReplicaNode node) {
         return node.index() >= options.replicas()
-                || options.faults().stream().anyMatch(fault -> isLateStart(fault) && fault.replica() == node.index());
+                || options.faults().stream().anyMatch(fault -> isLateStart(fault) && fault.targetId() == node.index());
     }
 
-    private ReplicaNode replica(NodeFault fault) {
-        return replicas.get(fault.replica());
+    private ReplicaNode targetReplica(NodeFault fault) {
+        return replicas.get(fault.targetId());
     }
 
     private Runnable startAction(NodeFault fault) {
         return switch (fault.kind()) {
-            case CRASH -> () -> processes.takeDown(replica(fault), replica(fault)::crash);
-            case STOP -> () -> processes.stopGracefully(replica(fault));
-            case RESTART -> () -> processes.bringUp(replica(fault));
-            case PAUSE -> replica(fault)::pause;
-            case FAIL_DISK -> () -> replica(fault).health().setFailing(true);
-            case SLOW_DISK -> () -> replica(fault).health().setSlow(true);
-            case STALL_STATE -> () -> replica(fault).health().stallState(fault.untilMicros());
+            case CRASH -> () -> processes.stopAndNotifyPeers(targetReplica(fault), targetReplica(fault)::crash);
+            case STOP -> () -> processes.stopGracefully(targetReplica(fault));
+            case RESTART -> () -> processes.startAndNotifyPeers(targetReplica(fault));
+            case PAUSE -> targetReplica(fault)::pause;
+            case FAIL_DISK -> () -> targetReplica(fault).diskHealth().setFailing(true);
+            case SLOW_DISK -> () -> targetReplica(fault).diskHealth().setSlow(true);
+            case STALL_STATE -> () -> targetReplica(fault).diskHealth().stallStateWrites(fault.untilMicros());
             case LOSE_DISK ->
                 () -> {
-                    processes.takeDown(replica(fault), replica(fault)::loseDisk);
-                    replica(fault).start(true);
-                    processes.notifyPeers(replica(fault), true);
+                    processes.stopAndNotifyPeers(targetReplica(fault), targetReplica(fault)::loseDisk);
+                    targetReplica(fault).start(true);
+                    processes.notifyPeers(targetReplica(fault), true);
                 };
-            case CORRUPT_DISK -> () -> replica(fault).disk().corruptFutureWrites();
-            case MISDIRECT_DISK -> () -> replica(fault).disk().misdirect();
-            case CONFIGURE -> () -> configure(fault);
+            case CORRUPT_DISK -> () -> targetReplica(fault).journalDisk().corruptFutureWrites();
+            case MISDIRECT_DISK -> () -> targetReplica(fault).journalDisk().misdirectFutureWrites();
+            case CONFIGURE -> () -> applyOfflineConfiguration(fault);
             // Clocks read their steps directly from the options, so a step only needs to be traced here.
-            case STEP_CLOCK -> () -> traceFault(fault, replica(fault).name());
+            case STEP_CLOCK -> () -> traceFault(fault, targetReplica(fault).name());
             case STEP_CLIENT_CLOCK ->
-                () -> traceFault(fault, clients.get(fault.replica()).name());
-            case RESTART_CLIENT -> clients.get(fault.replica())::restart;
+                () -> traceFault(fault, clients.get(fault.targetId()).name());
+            case RESTART_CLIENT -> clients.get(fault.targetId())::restart;
             // Handled in begin(), which notifies the administrators when each added client joins.
             case ADD_CLIENT -> () -> {};
             case REVOKE_CLIENT,
@@ -128,29 +128,29 @@ final class FaultSchedule {
                     ACTIVATE_VERSION,
                     REPLACE_REPLICA,
                     ROTATE_REPLICA,
-                    RECOVER_REPLICA -> () -> submitAdminTask(fault.kind(), fault.replica());
-            case BREAK_IN -> () -> intruder.orElseThrow().breakInto(replica(fault));
+                    RECOVER_REPLICA -> () -> submitAdminTask(fault.kind(), fault.targetId());
+            case BREAK_IN -> () -> intruder.orElseThrow().stealKeyOf(targetReplica(fault));
             case STEAL_RECOVERY_KEY ->
-                () -> administrators.orElseThrow().agents().stealRecoveryKey(fault.replica());
+                () -> administrators.orElseThrow().recoveryAgents().stealRecoveryKey(fault.targetId());
             case CHANGE_PARAMETERS ->
                 () -> administrators
                         .orElseThrow()
-                        .addParameterChange(parameters -> ParameterFields.with(parameters, fault.settings()));
+                        .addParameterChange(parameters -> ParameterFields.withOverrides(parameters, fault.settings()));
         };
     }
 
     private Runnable endAction(NodeFault fault) {
         return switch (fault.kind()) {
-            case PAUSE -> replica(fault)::resume;
-            case SLOW_DISK -> () -> replica(fault).health().setSlow(false);
+            case PAUSE -> targetReplica(fault)::resume;
+            case SLOW_DISK -> () -> targetReplica(fault).diskHealth().setSlow(false);
             // The stalled writes are already scheduled for this moment.
             case STALL_STATE -> () -> {};
             case FAIL_DISK ->
                 () -> {
-                    replica(fault).health().setFailing(false);
-                    if (replica(fault).wasStoppedByDisk()) {
-                        replica(fault).start(replica(fault).wasDiskLost());
-                        processes.notifyPeers(replica(fault), true);
+                    targetReplica(fault).diskHealth().setFailing(false);
+                    if (targetReplica(fault).wasStoppedByDisk()) {
+                        targetReplica(fault).start(targetReplica(fault).wasDiskLost());
+                        processes.notifyPeers(targetReplica(fault), true);
                     }
                 };
             case CRASH,
@@ -182,40 +182,41 @@ final class FaultSchedule {
      * Mirrors the server's {@code ExecutionParametersChange}. The new execution parameters apply after a sequence number that no
      * replica has reached.
      */
-    private void configure(NodeFault fault) {
+    private void applyOfflineConfiguration(NodeFault fault) {
         if (replicas.stream().anyMatch(ReplicaNode::isUp) || options.eraChangeCount() > 0) {
-            world.trace().event("configure", "world", 0, 0, "refused, a replica runs: " + fault.argument());
+            world.trace().recordEvent("configure", "world", 0, 0, "refused, a replica runs: " + fault.argument());
             return;
         }
         traceFault(fault, "world");
         long after = 0;
         for (ReplicaNode replica : replicas) {
-            List<ExecutionParameters> terms = replica.config().terms();
-            after = Math.max(after, terms.get(terms.size() - 1).afterSeq() + 1);
+            List<ExecutionParameters> parameterHistory = replica.config().terms();
+            after = Math.max(
+                    after, parameterHistory.get(parameterHistory.size() - 1).afterSeq() + 1);
             // A corrupt disk cannot be read, and its replica does not restart.
-            after = Math.max(after, replica.isCorrect() ? replica.windowEnd() : 0);
+            after = Math.max(after, replica.isCorrect() ? replica.highWatermarkOnDisk() : 0);
         }
         for (ReplicaNode replica : replicas) {
-            replica.configure(withSettings(replica.config(), fault, after));
+            replica.setNextStartConfig(withSettings(replica.config(), fault, after));
         }
     }
 
     private static Config withSettings(Config config, NodeFault fault, long after) {
         Map<String, Integer> settings = fault.settings();
-        int registered = settings.getOrDefault(NodeFault.CLIENTS, config.clients());
-        settings.remove(NodeFault.CLIENTS);
-        ProtocolParameters parameters = ParameterFields.with(config.parameters(), settings);
-        List<ExecutionParameters> terms = new ArrayList<>(config.terms());
+        int registered = settings.getOrDefault(NodeFault.CLIENTS_SETTING, config.clients());
+        settings.remove(NodeFault.CLIENTS_SETTING);
+        ProtocolParameters parameters = ParameterFields.withOverrides(config.parameters(), settings);
+        List<ExecutionParameters> parameterHistory = new ArrayList<>(config.terms());
         boolean inState = config.founders().requiredApprovals() > 0;
         ExecutionParameters next = ExecutionParameters.of(after, inState ? 0 : registered, parameters);
-        if (!terms.get(terms.size() - 1).hasSameValues(next)) {
-            terms.add(next);
+        if (!parameterHistory.get(parameterHistory.size() - 1).hasSameValues(next)) {
+            parameterHistory.add(next);
         }
-        return new Config(config.self(), config.quorum(), registered, parameters, terms, config.founders());
+        return new Config(config.self(), config.quorum(), registered, parameters, parameterHistory, config.founders());
     }
 
     private void traceFault(NodeFault fault, String name) {
-        String what = fault.kind().option().substring(2);
-        world.trace().event(what, name, 0, 0, fault.argument());
+        String faultName = fault.kind().option().substring(2);
+        world.trace().recordEvent(faultName, name, 0, 0, fault.argument());
     }
 }

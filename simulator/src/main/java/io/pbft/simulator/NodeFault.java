@@ -9,12 +9,12 @@ import java.util.TreeMap;
 /**
  * A scheduled fault of a replica, a client or the cluster.
  *
- * @param replica the ID of the affected replica, client, administrator or version, depending on the kind; 0 for the
+ * @param targetId the ID of the affected replica, client, administrator or version, depending on the kind; 0 for the
  *     cluster
  * @param untilMicros the end of a fault that has a duration; otherwise equal to {@code atMicros}
  * @param argument the additional value described by {@link Kind#syntax}; empty for most kinds
  */
-public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros, String argument) {
+public record NodeFault(Kind kind, int targetId, long atMicros, long untilMicros, String argument) {
     /** The highest numbers of clients and administrators in a run. */
     static final int CLIENTS_MAX = 1_000;
 
@@ -192,19 +192,20 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     }
 
     /** The only field of {@link Kind#CONFIGURE} that is not a protocol parameter. */
-    static final String CLIENTS = "clients";
+    static final String CLIENTS_SETTING = "clients";
 
-    NodeFault(Kind kind, int replica, long atMicros, long untilMicros) {
-        this(kind, replica, atMicros, untilMicros, "");
+    NodeFault(Kind kind, int targetId, long atMicros, long untilMicros) {
+        this(kind, targetId, atMicros, untilMicros, "");
     }
 
     static NodeFault parse(Kind kind, String text, int nodes) {
         int at = text.indexOf('@');
         if (at < 0 && kind.target != Target.CLUSTER) {
-            throw new OptionError(kind.option, kind.syntax() + ", the time " + OptionText.TIME, text);
+            throw new OptionError(kind.option, kind.syntax() + ", the time " + OptionText.TIME_FORMAT_HINT, text);
         }
-        int node =
-                kind.target == Target.CLUSTER ? 0 : OptionText.number(kind.option, text.substring(0, at), 0, nodes - 1);
+        int node = kind.target == Target.CLUSTER
+                ? 0
+                : OptionText.parseInt(kind.option, text.substring(0, at), 0, nodes - 1);
         String rest = text.substring(at + 1);
         if (kind.hasDuration()) {
             long[] interval = OptionText.interval(kind.option, rest);
@@ -215,11 +216,11 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         if (hasArgument != equals > 0) {
             throw new OptionError(kind.option, kind.syntax(), text);
         }
-        long micros = OptionText.micros(kind.option, hasArgument ? rest.substring(0, equals) : rest);
+        long micros = OptionText.parseMicros(kind.option, hasArgument ? rest.substring(0, equals) : rest);
         String argument = hasArgument ? rest.substring(equals + 1) : "";
         NodeFault fault = new NodeFault(kind, node, micros, micros, argument);
         switch (kind.syntax) {
-            case STEP -> fault.stepMicros();
+            case STEP -> fault.clockStepMicros();
             case SETTINGS -> fault.settings();
             case MOMENT, SPAN -> {}
         }
@@ -227,10 +228,10 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
     }
 
     /** Returns the size of a clock step. A negative value sets the clock back. */
-    long stepMicros() {
+    long clockStepMicros() {
         boolean back = argument.startsWith("-");
-        long micros =
-                OptionText.micros(kind.option, back || argument.startsWith("+") ? argument.substring(1) : argument);
+        long micros = OptionText.parseMicros(
+                kind.option, back || argument.startsWith("+") ? argument.substring(1) : argument);
         return back ? -micros : micros;
     }
 
@@ -240,21 +241,23 @@ public record NodeFault(Kind kind, int replica, long atMicros, long untilMicros,
         for (String field : argument.split(",", -1)) {
             int equals = field.indexOf('=');
             String name = equals < 0 ? field : field.substring(0, equals);
-            if (equals < 0 || !(name.equals(CLIENTS) || ParameterFields.exists(name))) {
+            if (equals < 0 || !(name.equals(CLIENTS_SETTING) || ParameterFields.isFieldName(name))) {
                 throw new OptionError(
                         kind.option,
-                        kind.syntax() + ", a field " + CLIENTS + " or one of those of --parameters",
+                        kind.syntax() + ", a field " + CLIENTS_SETTING + " or one of those of --parameters",
                         field);
             }
-            int max = name.equals(CLIENTS) ? CLIENTS_MAX : ParameterFields.VALUE_MAX;
-            settings.put(name, OptionText.number(kind.option, field.substring(equals + 1), 0, max));
+            int max = name.equals(CLIENTS_SETTING) ? CLIENTS_MAX : ParameterFields.VALUE_MAX;
+            settings.put(name, OptionText.parseInt(kind.option, field.substring(equals + 1), 0, max));
         }
         return settings;
     }
 
     @Override
     public String toString() {
-        String time = kind.hasDuration() ? OptionText.interval(atMicros, untilMicros) : OptionText.time(atMicros);
-        return (kind.target == Target.CLUSTER ? "" : replica + "@") + time + (argument.isEmpty() ? "" : "=" + argument);
+        String time = kind.hasDuration() ? OptionText.interval(atMicros, untilMicros) : OptionText.formatTime(atMicros);
+        return (kind.target == Target.CLUSTER ? "" : targetId + "@")
+                + time
+                + (argument.isEmpty() ? "" : "=" + argument);
     }
 }

@@ -8,13 +8,13 @@ import java.util.TreeSet;
 
 /** Parses and formats option values: times, ranges and sets of nodes. */
 public final class OptionText {
-    static final String TIME = "a time such as 250, 1.5ms, 300us or 2s (milliseconds without a unit)";
+    static final String TIME_FORMAT_HINT = "a time such as 250, 1.5ms, 300us or 2s (milliseconds without a unit)";
     private static final long MICROS_MAX = 3_600_000_000L;
 
     private OptionText() {}
 
     /** Parses a time of at most one hour into virtual microseconds. */
-    static long micros(String option, String text) {
+    static long parseMicros(String option, String text) {
         String number = text;
         long unit = 1_000;
         if (text.endsWith("us")) {
@@ -27,7 +27,7 @@ public final class OptionText {
             unit = 1_000_000;
         }
         if (!number.matches("[0-9]{1,10}(\\.[0-9]{1,6})?")) {
-            throw new OptionError(option, TIME, text);
+            throw new OptionError(option, TIME_FORMAT_HINT, text);
         }
         long micros = new BigDecimal(number).multiply(BigDecimal.valueOf(unit)).longValue();
         if (micros > MICROS_MAX) {
@@ -37,7 +37,7 @@ public final class OptionText {
     }
 
     /** Formats a time in option syntax, for example {@code 20ms}. */
-    public static String time(long micros) {
+    public static String formatTime(long micros) {
         return micros % 1_000 == 0 ? micros / 1_000 + "ms" : micros + "us";
     }
 
@@ -45,10 +45,10 @@ public final class OptionText {
     static long[] interval(String option, String text) {
         int dots = text.indexOf("..");
         if (dots < 0) {
-            throw new OptionError(option, "FROM..TO, each " + TIME, text);
+            throw new OptionError(option, "FROM..TO, each " + TIME_FORMAT_HINT, text);
         }
-        long from = micros(option, text.substring(0, dots));
-        long to = micros(option, text.substring(dots + 2));
+        long from = parseMicros(option, text.substring(0, dots));
+        long to = parseMicros(option, text.substring(dots + 2));
         if (to < from) {
             throw new OptionError(option, "FROM..TO with FROM not after TO", text);
         }
@@ -56,10 +56,10 @@ public final class OptionText {
     }
 
     static String interval(long from, long to) {
-        return time(from) + ".." + time(to);
+        return formatTime(from) + ".." + formatTime(to);
     }
 
-    static int number(String option, String text, int min, int max) {
+    static int parseInt(String option, String text, int min, int max) {
         if (text.matches("[0-9]{1,9}")) {
             int value = Integer.parseInt(text);
             if (value >= min && value <= max) {
@@ -69,7 +69,7 @@ public final class OptionText {
         throw new OptionError(option, "a whole number from " + min + " to " + max, text);
     }
 
-    static long seed(String option, String text) {
+    static long parseSeed(String option, String text) {
         if (!text.matches("[0-9]{1,18}")) {
             throw new OptionError(option, "a whole number of at most 18 digits", text);
         }
@@ -101,7 +101,7 @@ public final class OptionText {
             }
             SortedSet<Integer> members = new TreeSet<>();
             for (String member : group.substring(1, group.length() - 1).split(",", -1)) {
-                int index = number(option, member, 0, replicas - 1);
+                int index = parseInt(option, member, 0, replicas - 1);
                 if (!seen.add(index)) {
                     throw new OptionError(option, "each replica in one group only", text);
                 }

@@ -11,11 +11,11 @@ final class ParameterFields {
 
     private ParameterFields() {}
 
-    static boolean exists(String name) {
-        return of(ProtocolParameters.DEFAULT).containsKey(name);
+    static boolean isFieldName(String name) {
+        return toMap(ProtocolParameters.DEFAULT).containsKey(name);
     }
 
-    static Map<String, Integer> of(ProtocolParameters p) {
+    static Map<String, Integer> toMap(ProtocolParameters p) {
         Map<String, Integer> fields = new TreeMap<>();
         fields.put("checkpointInterval", p.checkpointInterval());
         fields.put("window", p.window());
@@ -38,10 +38,10 @@ final class ParameterFields {
     }
 
     /** Returns a copy of {@code p} with {@code changes} applied. */
-    static ProtocolParameters with(ProtocolParameters p, Map<String, Integer> changes) {
-        Map<String, Integer> fields = of(p);
+    static ProtocolParameters withOverrides(ProtocolParameters p, Map<String, Integer> changes) {
+        Map<String, Integer> fields = toMap(p);
         fields.putAll(changes);
-        return parameters(fields);
+        return fromMap(fields);
     }
 
     /**
@@ -49,7 +49,7 @@ final class ParameterFields {
      *
      * @throws IllegalArgumentException if a field is out of range or two fields conflict
      */
-    static ProtocolParameters parameters(Map<String, Integer> fields) {
+    static ProtocolParameters fromMap(Map<String, Integer> fields) {
         return new ProtocolParameters(
                 fields.getOrDefault("checkpointInterval", 0),
                 fields.getOrDefault("window", 0),

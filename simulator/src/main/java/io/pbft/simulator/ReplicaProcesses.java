@@ -7,7 +7,7 @@ import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaHosts;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
-import io.pbft.simulator.world.DecisionKind;
+import io.pbft.simulator.world.RandomDecisionKind;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -32,7 +32,7 @@ final class ReplicaProcesses implements ReplicaHosts {
     }
 
     /** Handles the cases in which a replica stops by itself: a disk failure and the end of an era. */
-    void watch(ReplicaNode node) {
+    void registerExitHandlers(ReplicaNode node) {
         node.onStoppedByDisk(() -> notifyPeers(node, false));
         node.onEraEnded(() -> {
             notifyPeers(node, false);
@@ -44,22 +44,23 @@ final class ReplicaProcesses implements ReplicaHosts {
     }
 
     /** Registers the second instance of a twin. Peers are not notified when it starts or stops. */
-    void watchTwin(ReplicaNode twin) {
+    void registerTwin(ReplicaNode twin) {
         twins.add(twin);
         twin.onEraEnded(() -> scheduleNextEra(twin, () -> {}));
     }
 
     private void scheduleNextEra(ReplicaNode node, Runnable then) {
         long micros = world.keyedRandom()
-                .between(DecisionKind.LATENCY, ~node.endpoint(), world.now(), 1_000, BETWEEN_ERAS_MICROS_MAX);
-        world.events().after(micros, () -> {
+                .randomBetween(
+                        RandomDecisionKind.LATENCY, ~node.endpoint(), world.now(), 1_000, BETWEEN_ERAS_MICROS_MAX);
+        world.eventQueue().scheduleAfter(micros, () -> {
             if (node.startNextEra()) {
                 then.run();
             }
         });
     }
 
-    void takeDown(ReplicaNode node, Runnable end) {
+    void stopAndNotifyPeers(ReplicaNode node, Runnable end) {
         end.run();
         notifyPeers(node, false);
     }
@@ -67,22 +68,22 @@ final class ReplicaProcesses implements ReplicaHosts {
     /** Shuts a replica down gracefully. It stops immediately unless it first has to hand over as primary. */
     void stopGracefully(ReplicaNode node) {
         if (!node.startHandover()) {
-            takeDown(node, node::stop);
+            stopAndNotifyPeers(node, node::stop);
             return;
         }
         long run = node.startCount();
         long micros = world.keyedRandom()
-                .between(DecisionKind.LATENCY, ~node.endpoint(), world.now(), 0, HAND_OVER_MICROS_MAX);
-        world.events().after(micros, () -> {
+                .randomBetween(RandomDecisionKind.LATENCY, ~node.endpoint(), world.now(), 0, HAND_OVER_MICROS_MAX);
+        world.eventQueue().scheduleAfter(micros, () -> {
             if (node.isHandingOver() && node.startCount() == run) {
-                takeDown(node, node::stop);
+                stopAndNotifyPeers(node, node::stop);
             }
         });
     }
 
-    void bringUp(ReplicaNode node) {
+    void startAndNotifyPeers(ReplicaNode node) {
         if (node.isHandingOver()) {
-            takeDown(node, node::stop);
+            stopAndNotifyPeers(node, node::stop);
         }
         node.start(node.wasDiskLost());
         reportAbsentPeers(node);
@@ -109,7 +110,7 @@ final class ReplicaProcesses implements ReplicaHosts {
     void notifyPeers(ReplicaNode node, boolean up) {
         for (ReplicaNode other : replicas) {
             if (other != node) {
-                world.events().after(options.net().latencyMaxMicros(), () -> {
+                world.eventQueue().scheduleAfter(options.net().latencyMaxMicros(), () -> {
                     if (node.isUp() == up && other.hasMember(node.index())) {
                         other.onConnectionChange(node.index(), up);
                     }
@@ -119,16 +120,16 @@ final class ReplicaProcesses implements ReplicaHosts {
     }
 
     @Override
-    public void installNextKey(int replica, NodeKey next) {
-        replicas.get(replica).nextKey(next);
-        twins.stream().filter(twin -> twin.index() == replica).forEach(twin -> twin.nextKey(next));
+    public void stageNextEraKey(int replica, NodeKey next) {
+        replicas.get(replica).stageNextEraKey(next);
+        twins.stream().filter(twin -> twin.index() == replica).forEach(twin -> twin.stageNextEraKey(next));
     }
 
     @Override
     public void start(int replica, AdminResult.EraStatus now) {
         ReplicaNode node = replicas.get(replica);
         node.joinCurrentEra(now);
-        bringUp(node);
+        startAndNotifyPeers(node);
     }
 
     @Override
@@ -141,19 +142,19 @@ final class ReplicaProcesses implements ReplicaHosts {
     }
 
     @Override
-    public void holdDown(int replica) {
-        replicas.get(replica).holdDown();
+    public void stopUntilReinstall(int replica) {
+        replicas.get(replica).blockStartUntilReinstall();
         stop(replica);
     }
 
     @Override
     public void reinstall(int replica, NodeKey key, AdminResult.EraStatus now) {
         replicas.get(replica).reinstall(key, now);
-        bringUp(replicas.get(replica));
+        startAndNotifyPeers(replicas.get(replica));
     }
 
     @Override
-    public Config config() {
+    public Config anyReplicaConfig() {
         return replicas.get(0).config();
     }
 

@@ -1,7 +1,7 @@
 package io.pbft.simulator;
 
 import io.pbft.simulator.workload.Application;
-import io.pbft.simulator.world.Keyed;
+import io.pbft.simulator.world.KeyedRandom;
 import java.util.Optional;
 import java.util.function.Function;
 
@@ -10,10 +10,10 @@ public final class Runner {
     /** Runs the workload that the options select. */
     public static final Runner BUILT_IN = new Runner(Optional.empty(), "");
 
-    private final Optional<Function<Keyed, Application>> application;
+    private final Optional<Function<KeyedRandom, Application>> application;
     private final String arguments;
 
-    private Runner(Optional<Function<Keyed, Application>> application, String arguments) {
+    private Runner(Optional<Function<KeyedRandom, Application>> application, String arguments) {
         this.application = application;
         this.arguments = arguments;
     }
@@ -24,7 +24,7 @@ public final class Runner {
      * @param arguments the command-line options that select the application, with a leading space
      */
     @SuppressWarnings("exports")
-    public static Runner of(Function<Keyed, Application> application, String arguments) {
+    public static Runner of(Function<KeyedRandom, Application> application, String arguments) {
         return new Runner(Optional.of(application), arguments);
     }
 
@@ -34,14 +34,14 @@ public final class Runner {
                 .orElseGet(() -> Simulation.run(options, keepTrace));
     }
 
-    SimResult runWithLongerTimeout(SimOptions options, int patience) {
+    SimResult runWithLongerTimeout(SimOptions options, int timeoutFactor) {
         return application
-                .map(custom -> Simulation.runWithLongerTimeout(options, patience, custom))
-                .orElseGet(() -> Simulation.runWithLongerTimeout(options, patience));
+                .map(custom -> Simulation.runWithLongerTimeout(options, timeoutFactor, custom))
+                .orElseGet(() -> Simulation.runWithLongerTimeout(options, timeoutFactor));
     }
 
     /** Returns the command that repeats a run. */
     public String command(SimResult result) {
-        return result.command() + arguments;
+        return result.reproduceCommand() + arguments;
     }
 }

@@ -23,30 +23,30 @@ import java.util.TreeSet;
  * #toArguments} convert from and to command-line arguments, and are inverses of each other.
  *
  * @param seed the source of all randomness in the run
- * @param broadcastBytes the size from which clients broadcast requests to all replicas, or 0 for never
- * @param byzantine the behaviours of each Byzantine replica
+ * @param broadcastThresholdBytes the size from which clients broadcast requests to all replicas, or 0 for never
+ * @param byzantineReplicas the behaviours of each Byzantine replica
  * @param byzantineClients the behaviours of each Byzantine client
- * @param administratorsMin see {@link #administrators}
- * @param administratorsAfter the sequence number up to which a cluster with administrators runs version 1, or {@link
+ * @param administratorsMin see {@link #administratorCount}
+ * @param adminActivationSeq the sequence number up to which a cluster with administrators runs version 1, or {@link
  *     GenesisRegistry#NOT_ACTIVATED} to run it until the first administrative request
  * @param faults the scheduled node faults, in the order given
- * @param codec whether every message passes through the real wire encoding
+ * @param useWireCodec whether every message passes through the real wire encoding
  * @param bitFlipRate the probability that a byte of an encoded message is corrupted in transit
- * @param removedFaults the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
- * @param onlyFaults if present, the only random faults that may occur
+ * @param suppressedFaultIds the random faults to suppress (see {@link io.pbft.simulator.world.FaultPlan})
+ * @param allowedFaultIds if present, the only random faults that may occur
  */
 public record SimOptions(
         long seed,
         int replicas,
         int clients,
         int administratorsMin,
-        long administratorsAfter,
-        int ops,
+        long adminActivationSeq,
+        int operationCount,
         Workload workload,
-        long thinkMicros,
+        long thinkTimeMicros,
         double readShare,
-        int broadcastBytes,
-        SortedMap<Integer, List<BehaviourSpec>> byzantine,
+        int broadcastThresholdBytes,
+        SortedMap<Integer, List<BehaviourSpec>> byzantineReplicas,
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients,
         Net net,
         List<NodeFault> faults,
@@ -54,32 +54,32 @@ public record SimOptions(
         Disk disk,
         ProtocolParameters parameters,
         boolean realCrypto,
-        boolean codec,
+        boolean useWireCodec,
         double bitFlipRate,
-        SortedSet<Long> removedFaults,
-        Optional<SortedSet<Long>> onlyFaults,
+        SortedSet<Long> suppressedFaultIds,
+        Optional<SortedSet<Long>> allowedFaultIds,
         Output output) {
 
     /**
-     * The network options, with times in virtual microseconds. {@code dropTypes} lists message types with a higher loss
+     * The network options, with times in virtual microseconds. {@code dropRateByType} lists message types with a higher loss
      * rate. After {@code gstMicros}, no message is lost and delays stay within the latency range.
      */
     public record Net(
             Topology topology,
             long latencyMinMicros,
             long latencyMaxMicros,
-            double tailRate,
+            double tailLatencyRate,
             double dropRate,
-            SortedMap<MessageType, Double> dropTypes,
+            SortedMap<MessageType, Double> dropRateByType,
             double duplicateRate,
             double reorderRate,
             List<Partition> partitions,
-            List<LinkCut> cuts,
+            List<LinkCut> linkCuts,
             long gstMicros) {
         public Net {
-            dropTypes = Collections.unmodifiableSortedMap(new TreeMap<>(dropTypes));
+            dropRateByType = Collections.unmodifiableSortedMap(new TreeMap<>(dropRateByType));
             partitions = List.copyOf(partitions);
-            cuts = List.copyOf(cuts);
+            linkCuts = List.copyOf(linkCuts);
         }
     }
 
@@ -94,14 +94,14 @@ public record SimOptions(
     public record Disk(long latencyMinMicros, long latencyMaxMicros) {}
 
     /** The output options. */
-    public record Output(boolean json, Optional<String> report, Optional<String> trace, boolean minimize) {}
+    public record Output(boolean json, Optional<String> reportFile, Optional<String> traceFile, boolean minimize) {}
 
     public SimOptions {
-        byzantine = immutableCopy(byzantine);
+        byzantineReplicas = immutableCopy(byzantineReplicas);
         byzantineClients = immutableCopy(byzantineClients);
         faults = List.copyOf(faults);
-        removedFaults = Collections.unmodifiableSortedSet(new TreeSet<>(removedFaults));
-        onlyFaults = onlyFaults.map(ids -> Collections.unmodifiableSortedSet(new TreeSet<>(ids)));
+        suppressedFaultIds = Collections.unmodifiableSortedSet(new TreeSet<>(suppressedFaultIds));
+        allowedFaultIds = allowedFaultIds.map(ids -> Collections.unmodifiableSortedSet(new TreeSet<>(ids)));
     }
 
     private static SortedMap<Integer, List<BehaviourSpec>> immutableCopy(
@@ -126,7 +126,7 @@ public record SimOptions(
 
     /** The names of all options, such as {@code --seed}. */
     public static List<String> optionNames() {
-        return SimOptionsParser.names();
+        return SimOptionsParser.optionNames();
     }
 
     public Builder toBuilder() {
@@ -141,11 +141,11 @@ public record SimOptions(
      * Returns the number of administrators, half of which must approve a change. If it is 0, the clients and their
      * permissions never change.
      */
-    public int administrators() {
+    public int administratorCount() {
         return faults.stream()
                 .filter(fault -> fault.kind().needsAdministrators())
-                .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.replica() + 1 : 1)
-                .reduce(Math.max(administratorsMin, broadcastBytes > 0 ? 1 : 0), Math::max);
+                .mapToInt(fault -> fault.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? fault.targetId() + 1 : 1)
+                .reduce(Math.max(administratorsMin, broadcastThresholdBytes > 0 ? 1 : 0), Math::max);
     }
 
     /** Returns the number of clients that are registered from the start. */
@@ -160,7 +160,7 @@ public record SimOptions(
     /** Returns the time at which a client is added, or empty for an initial client. Clients are added in ID order. */
     OptionalLong joinTimeMicros(int client) {
         return faults.stream()
-                .filter(fault -> fault.kind() == NodeFault.Kind.ADD_CLIENT && fault.replica() <= client)
+                .filter(fault -> fault.kind() == NodeFault.Kind.ADD_CLIENT && fault.targetId() <= client)
                 .mapToLong(NodeFault::atMicros)
                 .max();
     }
@@ -170,7 +170,7 @@ public record SimOptions(
         SortedSet<Integer> rotated = new TreeSet<>();
         for (NodeFault fault : faults) {
             if (fault.kind() == NodeFault.Kind.ROTATE_CLIENT) {
-                rotated.add(fault.replica());
+                rotated.add(fault.targetId());
             }
         }
         return rotated;
@@ -180,7 +180,7 @@ public record SimOptions(
     public int spareReplicaCount() {
         return (int) faults.stream()
                 .filter(fault -> fault.kind() == NodeFault.Kind.REPLACE_REPLICA)
-                .map(NodeFault::replica)
+                .map(NodeFault::targetId)
                 .distinct()
                 .count();
     }
@@ -194,11 +194,11 @@ public record SimOptions(
 
     private boolean isReplaced(int replica) {
         return faults.stream()
-                .anyMatch(fault -> fault.kind() == NodeFault.Kind.REPLACE_REPLICA && fault.replica() == replica);
+                .anyMatch(fault -> fault.kind() == NodeFault.Kind.REPLACE_REPLICA && fault.targetId() == replica);
     }
 
     /** Returns whether the cluster must still serve the client at the end of the run. */
-    boolean isServed(int client) {
+    boolean mustServeClient(int client) {
         return !hasFaultOn(NodeFault.Kind.REVOKE_CLIENT, client);
     }
 
@@ -218,29 +218,29 @@ public record SimOptions(
     }
 
     private boolean hasFaultOn(NodeFault.Kind kind, int node) {
-        return faults.stream().anyMatch(fault -> fault.kind() == kind && fault.replica() == node);
+        return faults.stream().anyMatch(fault -> fault.kind() == kind && fault.targetId() == node);
     }
 
     /** Returns the replicas that may behave arbitrarily because they are Byzantine or have a lost or corrupt disk. */
     public SortedSet<Integer> faultyReplicas() {
-        SortedSet<Integer> faulty = new TreeSet<>(byzantine.keySet());
+        SortedSet<Integer> faulty = new TreeSet<>(byzantineReplicas.keySet());
         for (NodeFault fault : faults) {
             if (fault.kind().impact().affectsDisk()) {
-                faulty.add(fault.replica());
+                faulty.add(fault.targetId());
             }
         }
         return faulty;
     }
 
     /** Returns the replicas that stop and never restart. */
-    public SortedSet<Integer> permanentlyDown() {
+    public SortedSet<Integer> permanentlyDownReplicas() {
         SortedMap<Integer, Long> downSince = new TreeMap<>();
         List<NodeFault> inOrder = new ArrayList<>(faults);
         inOrder.sort((left, right) -> Long.compare(left.atMicros(), right.atMicros()));
         for (NodeFault fault : inOrder) {
             switch (fault.kind().impact()) {
-                case DOWN -> downSince.put(fault.replica(), fault.atMicros());
-                case UP, DISK_LOST -> downSince.remove(fault.replica());
+                case DOWN -> downSince.put(fault.targetId(), fault.atMicros());
+                case UP, DISK_LOST -> downSince.remove(fault.targetId());
                 case NONE, DISK_CORRUPT -> {}
             }
         }
@@ -248,13 +248,13 @@ public record SimOptions(
     }
 
     /** Returns whether {@code replica} must be running and participating at the end of the run. */
-    boolean mustRecover(int replica) {
-        boolean spoilt = faults.stream()
+    boolean mustBeLiveAtEnd(int replica) {
+        boolean isDamaged = faults.stream()
                 .anyMatch(
-                        fault -> fault.replica() == replica && fault.kind().impact() == NodeFault.Impact.DISK_CORRUPT);
-        return !spoilt
-                && !byzantine.containsKey(replica)
-                && !permanentlyDown().contains(replica)
+                        fault -> fault.targetId() == replica && fault.kind().impact() == NodeFault.Impact.DISK_CORRUPT);
+        return !isDamaged
+                && !byzantineReplicas.containsKey(replica)
+                && !permanentlyDownReplicas().contains(replica)
                 && !isReplaced(replica);
     }
 
@@ -276,39 +276,40 @@ public record SimOptions(
 
     /** Returns the largest number of clients in any configuration of the run. */
     public int clientsMax() {
-        return maxSetting(NodeFault.CLIENTS, clients);
+        return maxSetting(NodeFault.CLIENTS_SETTING, clients);
     }
 
     /** Returns the largest value of each parameter in any configuration of the run. */
     public ProtocolParameters maxParameters() {
-        Map<String, Integer> fields = ParameterFields.of(parameters);
+        Map<String, Integer> fields = ParameterFields.toMap(parameters);
         fields.replaceAll(this::maxSetting);
-        return ParameterFields.parameters(fields);
+        return ParameterFields.fromMap(fields);
     }
 
-    private int maxSetting(String field, int begun) {
+    private int maxSetting(String field, int initial) {
         return faults.stream()
                 .filter(fault ->
                         fault.kind() == NodeFault.Kind.CONFIGURE || fault.kind() == NodeFault.Kind.CHANGE_PARAMETERS)
                 .mapToInt(fault -> fault.settings().getOrDefault(field, 0))
-                .reduce(begun, Math::max);
+                .reduce(initial, Math::max);
     }
 
     /** Returns the clock offset of {@code replica} at {@code micros}, excluding drift. */
     public long clockAheadMillis(int replica, long micros) {
-        return clocks.skewMillis().getOrDefault(replica, 0) + steppedMillis(NodeFault.Kind.STEP_CLOCK, replica, micros);
+        return clocks.skewMillis().getOrDefault(replica, 0)
+                + totalClockStepMillis(NodeFault.Kind.STEP_CLOCK, replica, micros);
     }
 
     /** Returns the clock offset of {@code client} at {@code micros}. */
     public long clientClockAheadMillis(int client, long micros) {
-        return steppedMillis(NodeFault.Kind.STEP_CLIENT_CLOCK, client, micros);
+        return totalClockStepMillis(NodeFault.Kind.STEP_CLIENT_CLOCK, client, micros);
     }
 
-    private long steppedMillis(NodeFault.Kind kind, int node, long micros) {
+    private long totalClockStepMillis(NodeFault.Kind kind, int node, long micros) {
         long stepped = 0;
         for (NodeFault fault : faults) {
-            if (fault.kind() == kind && fault.replica() == node && fault.atMicros() <= micros) {
-                stepped += fault.stepMicros();
+            if (fault.kind() == kind && fault.targetId() == node && fault.atMicros() <= micros) {
+                stepped += fault.clockStepMicros();
             }
         }
         return stepped / 1_000;
@@ -316,7 +317,7 @@ public record SimOptions(
 
     /** Returns the equivalent command-line arguments, omitting options that have their default value. */
     public List<String> toArguments() {
-        return SimOptionsParser.write(this);
+        return SimOptionsParser.toArguments(this);
     }
 
     /** Returns {@link #toArguments} as one line, quoted for a shell. */
@@ -339,24 +340,24 @@ public record SimOptions(
         int replicas = 4;
         int clients = 3;
         int administrators;
-        long administratorsAfter;
-        int ops = 48;
+        long adminActivationSeq;
+        int operationCount = 48;
         Workload workload = Workload.KV;
-        long thinkMicros = 20_000;
+        long thinkTimeMicros = 20_000;
         double readShare = 0.2;
-        int broadcastBytes;
-        SortedMap<Integer, List<BehaviourSpec>> byzantine = new TreeMap<>();
+        int broadcastThresholdBytes;
+        SortedMap<Integer, List<BehaviourSpec>> byzantineReplicas = new TreeMap<>();
         SortedMap<Integer, List<BehaviourSpec>> byzantineClients = new TreeMap<>();
         Topology topology = Topology.LAN;
         long latencyMinMicros = 200;
         long latencyMaxMicros = 2_000;
-        double tailRate;
+        double tailLatencyRate;
         double dropRate;
-        SortedMap<MessageType, Double> dropTypes = new TreeMap<>();
+        SortedMap<MessageType, Double> dropRateByType = new TreeMap<>();
         double duplicateRate;
         double reorderRate;
         List<Partition> partitions = new ArrayList<>();
-        List<LinkCut> cuts = new ArrayList<>();
+        List<LinkCut> linkCuts = new ArrayList<>();
         long gstMicros;
         List<NodeFault> faults = new ArrayList<>();
         SortedMap<Integer, Integer> skewMillis = new TreeMap<>();
@@ -365,13 +366,13 @@ public record SimOptions(
         long diskMaxMicros = 500;
         ProtocolParameters parameters = DEFAULT_PARAMETERS;
         boolean realCrypto;
-        boolean codec;
+        boolean useWireCodec;
         double bitFlipRate;
-        SortedSet<Long> removedFaults = new TreeSet<>();
-        Optional<SortedSet<Long>> onlyFaults = Optional.empty();
+        SortedSet<Long> suppressedFaultIds = new TreeSet<>();
+        Optional<SortedSet<Long>> allowedFaultIds = Optional.empty();
         boolean json;
-        Optional<String> report = Optional.empty();
-        Optional<String> trace = Optional.empty();
+        Optional<String> reportFile = Optional.empty();
+        Optional<String> traceFile = Optional.empty();
         boolean minimize;
 
         Builder() {}
@@ -381,24 +382,24 @@ public record SimOptions(
             replicas = options.replicas;
             clients = options.clients;
             administrators = options.administratorsMin;
-            administratorsAfter = options.administratorsAfter;
-            ops = options.ops;
+            adminActivationSeq = options.adminActivationSeq;
+            operationCount = options.operationCount;
             workload = options.workload;
-            thinkMicros = options.thinkMicros;
+            thinkTimeMicros = options.thinkTimeMicros;
             readShare = options.readShare;
-            broadcastBytes = options.broadcastBytes;
-            byzantine.putAll(options.byzantine);
+            broadcastThresholdBytes = options.broadcastThresholdBytes;
+            byzantineReplicas.putAll(options.byzantineReplicas);
             byzantineClients.putAll(options.byzantineClients);
             topology = options.net.topology;
             latencyMinMicros = options.net.latencyMinMicros;
             latencyMaxMicros = options.net.latencyMaxMicros;
-            tailRate = options.net.tailRate;
+            tailLatencyRate = options.net.tailLatencyRate;
             dropRate = options.net.dropRate;
-            dropTypes.putAll(options.net.dropTypes);
+            dropRateByType.putAll(options.net.dropRateByType);
             duplicateRate = options.net.duplicateRate;
             reorderRate = options.net.reorderRate;
             partitions.addAll(options.net.partitions);
-            cuts.addAll(options.net.cuts);
+            linkCuts.addAll(options.net.linkCuts);
             gstMicros = options.net.gstMicros;
             faults.addAll(options.faults);
             skewMillis.putAll(options.clocks.skewMillis);
@@ -407,13 +408,13 @@ public record SimOptions(
             diskMaxMicros = options.disk.latencyMaxMicros;
             parameters = options.parameters;
             realCrypto = options.realCrypto;
-            codec = options.codec;
+            useWireCodec = options.useWireCodec;
             bitFlipRate = options.bitFlipRate;
-            removedFaults.addAll(options.removedFaults);
-            onlyFaults = options.onlyFaults;
+            suppressedFaultIds.addAll(options.suppressedFaultIds);
+            allowedFaultIds = options.allowedFaultIds;
             json = options.output.json;
-            report = options.output.report;
-            trace = options.output.trace;
+            reportFile = options.output.reportFile;
+            traceFile = options.output.traceFile;
             minimize = options.output.minimize;
         }
 
@@ -433,29 +434,30 @@ public record SimOptions(
         }
 
         Builder byzantine(int replica, String behaviours) {
-            byzantine.put(replica, BehaviourSpec.parseAll("--byzantine", behaviours, BehaviourSpec.REPLICA_BEHAVIOURS));
+            byzantineReplicas.put(
+                    replica, BehaviourSpec.parseAll("--byzantine", behaviours, BehaviourSpec.REPLICA_BEHAVIOURS));
             return this;
         }
 
-        public Builder fault(NodeFault.Kind kind, int replica, long atMicros) {
+        public Builder addFault(NodeFault.Kind kind, int replica, long atMicros) {
             faults.add(new NodeFault(kind, replica, atMicros, atMicros));
             return this;
         }
 
         /** Adds a fault that {@linkplain NodeFault.Kind#hasDuration has a duration}. */
-        Builder fault(NodeFault.Kind kind, int replica, long fromMicros, long toMicros) {
+        Builder addFault(NodeFault.Kind kind, int replica, long fromMicros, long toMicros) {
             faults.add(new NodeFault(kind, replica, fromMicros, toMicros));
             return this;
         }
 
         /** Adds a fault with an {@linkplain NodeFault#argument argument}. */
-        Builder fault(NodeFault.Kind kind, int replica, long atMicros, String argument) {
+        Builder addFault(NodeFault.Kind kind, int replica, long atMicros, String argument) {
             faults.add(new NodeFault(kind, replica, atMicros, atMicros, argument));
             return this;
         }
 
-        Builder pause(int replica, long fromMicros, long toMicros) {
-            return fault(NodeFault.Kind.PAUSE, replica, fromMicros, toMicros);
+        Builder addPause(int replica, long fromMicros, long toMicros) {
+            return addFault(NodeFault.Kind.PAUSE, replica, fromMicros, toMicros);
         }
 
         public SimOptions build() {
@@ -464,36 +466,36 @@ public record SimOptions(
                     replicas,
                     clients,
                     administrators,
-                    administratorsAfter,
-                    ops,
+                    adminActivationSeq,
+                    operationCount,
                     workload,
-                    thinkMicros,
+                    thinkTimeMicros,
                     readShare,
-                    broadcastBytes,
-                    byzantine,
+                    broadcastThresholdBytes,
+                    byzantineReplicas,
                     byzantineClients,
                     new Net(
                             topology,
                             latencyMinMicros,
                             latencyMaxMicros,
-                            tailRate,
+                            tailLatencyRate,
                             dropRate,
-                            dropTypes,
+                            dropRateByType,
                             duplicateRate,
                             reorderRate,
                             partitions,
-                            cuts,
+                            linkCuts,
                             gstMicros),
                     faults,
                     new Clocks(skewMillis, driftPpm),
                     new Disk(diskMinMicros, diskMaxMicros),
                     parameters,
                     realCrypto,
-                    codec,
+                    useWireCodec,
                     bitFlipRate,
-                    removedFaults,
-                    onlyFaults,
-                    new Output(json, report, trace, minimize));
+                    suppressedFaultIds,
+                    allowedFaultIds,
+                    new Output(json, reportFile, traceFile, minimize));
         }
     }
 }

@@ -30,7 +30,7 @@ final class SimOptionsParser {
     private boolean hasExplicitGst;
 
     /** The value of {@code --administrators-after} that activates administrators on their first request. */
-    private static final String ON_REQUEST = "asked";
+    private static final String ACTIVATE_ON_REQUEST = "asked";
 
     /** The options that take no value. */
     private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec");
@@ -71,7 +71,7 @@ final class SimOptionsParser {
             "--trace");
 
     /** Returns the names of all options. */
-    static List<String> names() {
+    static List<String> optionNames() {
         Stream<String> faults = Arrays.stream(NodeFault.Kind.values()).map(NodeFault.Kind::option);
         return Stream.of(VALUE_OPTIONS.stream(), faults, SWITCHES.stream())
                 .flatMap(names -> names)
@@ -79,15 +79,15 @@ final class SimOptionsParser {
     }
 
     SimOptions parse(List<String> arguments) {
-        List<Map.Entry<String, String>> pairs = pairs(arguments);
+        List<Map.Entry<String, String>> pairs = splitIntoOptionPairs(arguments);
         // Parse the sizes first, because replica and client IDs in other options are validated against them.
         for (Map.Entry<String, String> pair : pairs) {
             switch (pair.getKey()) {
                 case "--replicas" ->
-                    options.replicas =
-                            OptionText.number("--replicas", pair.getValue(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+                    options.replicas = OptionText.parseInt(
+                            "--replicas", pair.getValue(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
                 case "--clients" ->
-                    options.clients = OptionText.number("--clients", pair.getValue(), 1, NodeFault.CLIENTS_MAX);
+                    options.clients = OptionText.parseInt("--clients", pair.getValue(), 1, NodeFault.CLIENTS_MAX);
                 default -> {}
             }
         }
@@ -101,15 +101,15 @@ final class SimOptionsParser {
                     .orElse(0);
             options.gstMicros = Math.max(
                     options.gstMicros,
-                    options.cuts.stream().mapToLong(LinkCut::toMicros).max().orElse(0));
-            if (options.dropRate > 0 || options.tailRate > 0 || !options.dropTypes.isEmpty()) {
+                    options.linkCuts.stream().mapToLong(LinkCut::toMicros).max().orElse(0));
+            if (options.dropRate > 0 || options.tailLatencyRate > 0 || !options.dropRateByType.isEmpty()) {
                 options.gstMicros = Math.max(options.gstMicros, GST_DEFAULT_MICROS);
             }
         }
         return options.build();
     }
 
-    private static List<Map.Entry<String, String>> pairs(List<String> arguments) {
+    private static List<Map.Entry<String, String>> splitIntoOptionPairs(List<String> arguments) {
         List<Map.Entry<String, String>> pairs = new ArrayList<>();
         for (int i = 0; i < arguments.size(); i++) {
             String word = arguments.get(i);
@@ -119,7 +119,7 @@ final class SimOptionsParser {
             }
             if (SWITCHES.contains(word)) {
                 pairs.add(Map.entry(word, ""));
-            } else if (!names().contains(equals > 0 ? word.substring(0, equals) : word)) {
+            } else if (!optionNames().contains(equals > 0 ? word.substring(0, equals) : word)) {
                 throw new OptionError(word, "is not an option of a simulated run");
             } else if (equals > 0) {
                 pairs.add(Map.entry(word.substring(0, equals), word.substring(equals + 1)));
@@ -141,44 +141,45 @@ final class SimOptionsParser {
         }
         switch (name) {
             case "--replicas", "--clients" -> {}
-            case "--seed" -> options.seed = OptionText.seed(name, value);
+            case "--seed" -> options.seed = OptionText.parseSeed(name, value);
             case "--administrators" ->
-                options.administrators = OptionText.number(name, value, 0, NodeFault.ADMINISTRATORS_MAX);
+                options.administrators = OptionText.parseInt(name, value, 0, NodeFault.ADMINISTRATORS_MAX);
             case "--administrators-after" ->
-                options.administratorsAfter = value.equals(ON_REQUEST)
+                options.adminActivationSeq = value.equals(ACTIVATE_ON_REQUEST)
                         ? GenesisRegistry.NOT_ACTIVATED
-                        : OptionText.number(name, value, 0, OPS_MAX);
-            case "--ops" -> options.ops = OptionText.number(name, value, 0, OPS_MAX);
+                        : OptionText.parseInt(name, value, 0, OPS_MAX);
+            case "--ops" -> options.operationCount = OptionText.parseInt(name, value, 0, OPS_MAX);
             case "--workload" -> options.workload = enumValue(name, value, Workload.values());
-            case "--think" -> options.thinkMicros = OptionText.micros(name, value);
+            case "--think" -> options.thinkTimeMicros = OptionText.parseMicros(name, value);
             case "--read-share" -> options.readShare = OptionText.probability(name, value);
-            case "--spread" -> options.broadcastBytes = OptionText.number(name, value, 0, Limits.REQUEST_BYTES_MAX);
+            case "--spread" ->
+                options.broadcastThresholdBytes = OptionText.parseInt(name, value, 0, Limits.REQUEST_BYTES_MAX);
             case "--byzantine" -> parseByzantine(name, value);
             case "--byzantine-client" -> parseByzantineClient(name, value);
             case "--clock-skew" -> parseClockSkew(name, value);
-            case "--clock-drift" -> options.driftPpm = OptionText.number(name, value, 0, 100_000);
+            case "--clock-drift" -> options.driftPpm = OptionText.parseInt(name, value, 0, 100_000);
             case "--disk-latency" -> {
                 long[] interval = OptionText.interval(name, value);
                 options.diskMinMicros = interval[0];
                 options.diskMaxMicros = interval[1];
             }
             case "--crypto" -> options.realCrypto = enumValue(name, value, Crypto.values()) == Crypto.REAL;
-            case "--codec" -> options.codec = true;
+            case "--codec" -> options.useWireCodec = true;
             case "--flip" -> {
                 options.bitFlipRate = OptionText.probability(name, value);
-                options.codec = true;
+                options.useWireCodec = true;
             }
-            case "--parameters" -> options.parameters = parameters(name, value);
-            case "--without" -> options.removedFaults.addAll(decisions(name, value));
+            case "--parameters" -> options.parameters = parseParameters(name, value);
+            case "--without" -> options.suppressedFaultIds.addAll(faultIds(name, value));
             case "--only" -> {
-                SortedSet<Long> kept = new TreeSet<>(options.onlyFaults.orElse(new TreeSet<>()));
-                kept.addAll(value.equals("none") ? new TreeSet<>() : decisions(name, value));
-                options.onlyFaults = Optional.of(kept);
+                SortedSet<Long> faultIds = new TreeSet<>(options.allowedFaultIds.orElse(new TreeSet<>()));
+                faultIds.addAll(value.equals("none") ? new TreeSet<>() : faultIds(name, value));
+                options.allowedFaultIds = Optional.of(faultIds);
             }
             case "--json" -> options.json = true;
             case "--minimize" -> options.minimize = true;
-            case "--report" -> options.report = Optional.of(value);
-            case "--trace" -> options.trace = Optional.of(value);
+            case "--report" -> options.reportFile = Optional.of(value);
+            case "--trace" -> options.traceFile = Optional.of(value);
             default -> parseNetOption(name, value);
         }
     }
@@ -195,12 +196,12 @@ final class SimOptionsParser {
                 options.latencyMinMicros = interval[0];
                 options.latencyMaxMicros = interval[1];
             }
-            case "--tail" -> options.tailRate = OptionText.probability(name, value);
+            case "--tail" -> options.tailLatencyRate = OptionText.probability(name, value);
             case "--drop" -> options.dropRate = OptionText.probability(name, value);
             case "--drop-type" -> {
                 int equals = equals(name, value, "TYPE=PROBABILITY");
                 MessageType type = enumValue(name, value.substring(0, equals), MessageType.values());
-                options.dropTypes.put(type, OptionText.probability(name, value.substring(equals + 1)));
+                options.dropRateByType.put(type, OptionText.probability(name, value.substring(equals + 1)));
             }
             case "--duplicate" -> options.duplicateRate = OptionText.probability(name, value);
             case "--reorder" -> options.reorderRate = OptionText.probability(name, value);
@@ -212,7 +213,7 @@ final class SimOptionsParser {
             }
             case "--cut" -> parseCut(name, value);
             case "--gst" -> {
-                options.gstMicros = OptionText.micros(name, value);
+                options.gstMicros = OptionText.parseMicros(name, value);
                 hasExplicitGst = true;
             }
             case "--topology" -> options.topology = enumValue(name, value, Topology.values());
@@ -228,9 +229,9 @@ final class SimOptionsParser {
         if (arrow < 0) {
             throw new OptionError(name, "FROM..TO:A>B with two replicas A and B", value);
         }
-        int from = OptionText.number(name, link.substring(0, arrow), 0, options.replicas - 1);
-        int to = OptionText.number(name, link.substring(arrow + 1), 0, options.replicas - 1);
-        options.cuts.add(new LinkCut(interval[0], interval[1], from, to));
+        int from = OptionText.parseInt(name, link.substring(0, arrow), 0, options.replicas - 1);
+        int to = OptionText.parseInt(name, link.substring(arrow + 1), 0, options.replicas - 1);
+        options.linkCuts.add(new LinkCut(interval[0], interval[1], from, to));
     }
 
     private static int indexOfColon(String name, String value, String form) {
@@ -243,15 +244,15 @@ final class SimOptionsParser {
 
     private void parseByzantine(String name, String value) {
         int equals = equals(name, value, "REPLICA=BEHAVIOUR[:ARGUMENT][,BEHAVIOUR...]");
-        int replica = OptionText.number(name, value.substring(0, equals), 0, options.replicas - 1);
-        List<BehaviourSpec> specs = new ArrayList<>(options.byzantine.getOrDefault(replica, List.of()));
+        int replica = OptionText.parseInt(name, value.substring(0, equals), 0, options.replicas - 1);
+        List<BehaviourSpec> specs = new ArrayList<>(options.byzantineReplicas.getOrDefault(replica, List.of()));
         specs.addAll(BehaviourSpec.parseAll(name, value.substring(equals + 1), BehaviourSpec.REPLICA_BEHAVIOURS));
-        options.byzantine.put(replica, specs);
+        options.byzantineReplicas.put(replica, specs);
     }
 
     private void parseByzantineClient(String name, String value) {
         int equals = equals(name, value, "CLIENT=BEHAVIOUR[,BEHAVIOUR...]");
-        int client = OptionText.number(name, value.substring(0, equals), 0, options.clients - 1);
+        int client = OptionText.parseInt(name, value.substring(0, equals), 0, options.clients - 1);
         List<BehaviourSpec> specs = new ArrayList<>(options.byzantineClients.getOrDefault(client, List.of()));
         specs.addAll(BehaviourSpec.parseAll(name, value.substring(equals + 1), BehaviourSpec.CLIENT_BEHAVIOURS));
         options.byzantineClients.put(client, specs);
@@ -267,14 +268,14 @@ final class SimOptionsParser {
 
     private void parseClockSkew(String name, String value) {
         int equals = equals(name, value, "REPLICA=MILLISECONDS");
-        int replica = OptionText.number(name, value.substring(0, equals), 0, options.replicas - 1);
+        int replica = OptionText.parseInt(name, value.substring(0, equals), 0, options.replicas - 1);
         String millis = value.substring(equals + 1);
         boolean behind = millis.startsWith("-");
-        int skew = OptionText.number(name, behind ? millis.substring(1) : millis, 0, 3_600_000);
+        int skew = OptionText.parseInt(name, behind ? millis.substring(1) : millis, 0, 3_600_000);
         options.skewMillis.put(replica, behind ? -skew : skew);
     }
 
-    private static SortedSet<Long> decisions(String name, String value) {
+    private static SortedSet<Long> faultIds(String name, String value) {
         SortedSet<Long> ids = new TreeSet<>();
         for (String id : value.split(",", -1)) {
             if (!id.matches("[0-9a-f]{1,16}")) {
@@ -302,25 +303,25 @@ final class SimOptionsParser {
     }
 
     /** Parses overrides of the default parameters, for example {@code checkpointInterval=8,window=32}. */
-    private static ProtocolParameters parameters(String name, String value) {
-        Map<String, Integer> fields = ParameterFields.of(SimOptions.DEFAULT_PARAMETERS);
+    private static ProtocolParameters parseParameters(String name, String value) {
+        Map<String, Integer> fields = ParameterFields.toMap(SimOptions.DEFAULT_PARAMETERS);
         for (String field : value.split(",", -1)) {
             int equals = equals(name, field, "FIELD=NUMBER[,FIELD=NUMBER...]");
             String key = field.substring(0, equals);
             if (!fields.containsKey(key)) {
                 throw new OptionError(name, "one of the fields " + String.join(", ", fields.keySet()), key);
             }
-            fields.put(key, OptionText.number(name, field.substring(equals + 1), 0, ParameterFields.VALUE_MAX));
+            fields.put(key, OptionText.parseInt(name, field.substring(equals + 1), 0, ParameterFields.VALUE_MAX));
         }
         try {
-            return ParameterFields.parameters(fields);
+            return ParameterFields.fromMap(fields);
         } catch (IllegalArgumentException e) {
             throw new OptionError(name, String.valueOf(e.getMessage()));
         }
     }
 
     /** Formats options as command-line arguments. This is the inverse of {@link #parse}. */
-    static List<String> write(SimOptions options) {
+    static List<String> toArguments(SimOptions options) {
         SimOptions defaults = SimOptions.defaults();
         ArgumentList words = new ArgumentList();
         words.add("--seed", options.seed());
@@ -329,18 +330,22 @@ final class SimOptionsParser {
         words.addUnlessDefault("--administrators", options.administratorsMin(), defaults.administratorsMin());
         words.addUnlessDefault(
                 "--administrators-after",
-                options.administratorsAfter() == GenesisRegistry.NOT_ACTIVATED
-                        ? ON_REQUEST
-                        : options.administratorsAfter(),
-                defaults.administratorsAfter());
-        words.addUnlessDefault("--ops", options.ops(), defaults.ops());
+                options.adminActivationSeq() == GenesisRegistry.NOT_ACTIVATED
+                        ? ACTIVATE_ON_REQUEST
+                        : options.adminActivationSeq(),
+                defaults.adminActivationSeq());
+        words.addUnlessDefault("--ops", options.operationCount(), defaults.operationCount());
         words.addUnlessDefault("--workload", enumValue(options.workload()), enumValue(defaults.workload()));
         words.addUnlessDefault(
-                "--think", OptionText.time(options.thinkMicros()), OptionText.time(defaults.thinkMicros()));
+                "--think",
+                OptionText.formatTime(options.thinkTimeMicros()),
+                OptionText.formatTime(defaults.thinkTimeMicros()));
         words.addProbability("--read-share", options.readShare(), defaults.readShare());
-        words.addUnlessDefault("--spread", options.broadcastBytes(), defaults.broadcastBytes());
-        options.byzantine().forEach((node, specs) -> words.add("--byzantine", node + "=" + join(specs)));
-        options.byzantineClients().forEach((node, specs) -> words.add("--byzantine-client", node + "=" + join(specs)));
+        words.addUnlessDefault("--spread", options.broadcastThresholdBytes(), defaults.broadcastThresholdBytes());
+        options.byzantineReplicas()
+                .forEach((node, specs) -> words.add("--byzantine", node + "=" + joinBehaviours(specs)));
+        options.byzantineClients()
+                .forEach((node, specs) -> words.add("--byzantine-client", node + "=" + joinBehaviours(specs)));
         writeNet(options.net(), defaults.net(), words);
         for (NodeFault fault : options.faults()) {
             words.add(fault.kind().option(), fault);
@@ -356,15 +361,16 @@ final class SimOptionsParser {
                         defaults.disk().latencyMinMicros(), defaults.disk().latencyMaxMicros()));
         writeParameters(options.parameters(), words);
         words.addUnlessDefault("--crypto", options.realCrypto() ? "real" : "fast", "fast");
-        words.addSwitch("--codec", options.codec());
+        words.addSwitch("--codec", options.useWireCodec());
         words.addProbability("--flip", options.bitFlipRate(), 0);
-        if (!options.removedFaults().isEmpty()) {
-            words.add("--without", decisions(options.removedFaults()));
+        if (!options.suppressedFaultIds().isEmpty()) {
+            words.add("--without", faultIds(options.suppressedFaultIds()));
         }
-        options.onlyFaults().ifPresent(kept -> words.add("--only", kept.isEmpty() ? "none" : decisions(kept)));
+        options.allowedFaultIds()
+                .ifPresent(faultIds -> words.add("--only", faultIds.isEmpty() ? "none" : faultIds(faultIds)));
         words.addSwitch("--json", options.output().json());
-        options.output().report().ifPresent(file -> words.add("--report", file));
-        options.output().trace().ifPresent(file -> words.add("--trace", file));
+        options.output().reportFile().ifPresent(file -> words.add("--report", file));
+        options.output().traceFile().ifPresent(file -> words.add("--trace", file));
         words.addSwitch("--minimize", options.output().minimize());
         return List.copyOf(words.words);
     }
@@ -375,9 +381,9 @@ final class SimOptionsParser {
                 "--latency",
                 OptionText.interval(net.latencyMinMicros(), net.latencyMaxMicros()),
                 OptionText.interval(defaults.latencyMinMicros(), defaults.latencyMaxMicros()));
-        words.addProbability("--tail", net.tailRate(), 0);
+        words.addProbability("--tail", net.tailLatencyRate(), 0);
         words.addProbability("--drop", net.dropRate(), 0);
-        net.dropTypes()
+        net.dropRateByType()
                 .forEach((type, p) -> words.add("--drop-type", enumValue(type) + "=" + OptionText.probability(p)));
         words.addProbability("--duplicate", net.duplicateRate(), 0);
         words.addProbability("--reorder", net.reorderRate(), 0);
@@ -385,17 +391,17 @@ final class SimOptionsParser {
             String interval = OptionText.interval(partition.fromMicros(), partition.toMicros());
             words.add("--partition", interval + ":" + OptionText.groups(partition.groups()));
         }
-        for (LinkCut cut : net.cuts()) {
+        for (LinkCut cut : net.linkCuts()) {
             String interval = OptionText.interval(cut.fromMicros(), cut.toMicros());
             words.add("--cut", interval + ":" + cut.from() + ">" + cut.to());
         }
-        words.add("--gst", OptionText.time(net.gstMicros()));
+        words.add("--gst", OptionText.formatTime(net.gstMicros()));
     }
 
     private static void writeParameters(ProtocolParameters parameters, ArgumentList words) {
-        Map<String, Integer> defaults = ParameterFields.of(SimOptions.DEFAULT_PARAMETERS);
+        Map<String, Integer> defaults = ParameterFields.toMap(SimOptions.DEFAULT_PARAMETERS);
         List<String> changed = new ArrayList<>();
-        ParameterFields.of(parameters).forEach((field, value) -> {
+        ParameterFields.toMap(parameters).forEach((field, value) -> {
             if (!value.equals(defaults.get(field))) {
                 changed.add(field + "=" + value);
             }
@@ -405,11 +411,11 @@ final class SimOptionsParser {
         }
     }
 
-    private static String decisions(SortedSet<Long> ids) {
+    private static String faultIds(SortedSet<Long> ids) {
         return String.join(",", ids.stream().map(Long::toHexString).toList());
     }
 
-    private static String join(List<BehaviourSpec> specs) {
+    private static String joinBehaviours(List<BehaviourSpec> specs) {
         return String.join(",", specs.stream().map(BehaviourSpec::toString).toList());
     }
 

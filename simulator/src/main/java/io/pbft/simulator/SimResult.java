@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.protocol.MessageType;
 import io.pbft.simulator.check.Check;
-import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.world.FaultPlan;
 import io.pbft.simulator.world.Traffic;
 import java.util.Collections;
@@ -18,34 +18,34 @@ import java.util.TreeMap;
  * The result of a run.
  *
  * @param verdict the outcome; a safety violation takes precedence over a liveness violation
- * @param committed the number of operations that correct replicas executed
+ * @param executedOperations the number of operations that correct replicas executed
  * @param highestView the highest view that a correct replica reached
  * @param wallMillis the elapsed real time, which is the only value that can differ between runs of the same seed
- * @param messages the number of messages sent, counted once per receiver
+ * @param messageCount the number of messages sent, counted once per receiver
  * @param traffic the messages by type
  * @param latenciesMicros the client latency of each reply, in virtual microseconds
  * @param traceHash a hash that is equal for equal histories
- * @param searchCompleted whether the linearizability search finished for every key
+ * @param linearizabilityDecided whether the linearizability search finished for every key
  * @param firedFaults the random faults that occurred
  */
 public record SimResult(
         SimOptions options,
         Verdict verdict,
-        List<Findings.Violation> violations,
-        long committed,
+        List<ViolationCollector.Violation> violations,
+        long executedOperations,
         long replyCount,
         long highestView,
         long virtualMillis,
         long wallMillis,
-        long messages,
+        long messageCount,
         SortedMap<MessageType, Traffic> traffic,
         List<Long> latenciesMicros,
-        long events,
+        long eventCount,
         long traceHash,
-        boolean searchCompleted,
+        boolean linearizabilityDecided,
         boolean tooManyFaulty,
-        Map<String, Long> probes,
-        List<FaultPlan.Decision> firedFaults,
+        Map<String, Long> probeHits,
+        List<FaultPlan.FiredFault> firedFaults,
         String trace) {
     /** The overall outcome of a run. */
     public enum Verdict {
@@ -68,12 +68,12 @@ public record SimResult(
         violations = List.copyOf(violations);
         traffic = Collections.unmodifiableSortedMap(new TreeMap<>(traffic));
         latenciesMicros = List.copyOf(latenciesMicros);
-        probes = Collections.unmodifiableMap(new TreeMap<>(probes));
+        probeHits = Collections.unmodifiableMap(new TreeMap<>(probeHits));
         firedFaults = List.copyOf(firedFaults);
     }
 
     /** Returns the command that reproduces this run. */
-    public String command() {
+    public String reproduceCommand() {
         return "./pbft sim " + options.toCommandLine();
     }
 
@@ -84,31 +84,31 @@ public record SimResult(
         json.put("f", options.quorum().faulty());
         json.put("verdict", verdict.label());
         ArrayNode found = json.putArray("violations");
-        for (Findings.Violation violation : violations) {
-            ObjectNode one = found.addObject();
-            one.put("check", violation.check().label());
-            one.put("atMillis", violation.atMicros() / 1_000.0);
-            one.put("text", violation.text());
+        for (ViolationCollector.Violation violation : violations) {
+            ObjectNode entry = found.addObject();
+            entry.put("check", violation.check().label());
+            entry.put("atMillis", violation.atMicros() / 1_000.0);
+            entry.put("text", violation.text());
         }
-        json.put("committed", committed);
+        json.put("committed", executedOperations);
         json.put("answered", replyCount);
-        json.put("operations", options.ops());
+        json.put("operations", options.operationCount());
         json.put("views", highestView);
         json.put("virtualMillis", virtualMillis);
         json.put("wallMillis", wallMillis);
-        json.put("messages", messages);
-        json.put("events", events);
+        json.put("messages", messageCount);
+        json.put("events", eventCount);
         json.put("traceHash", Long.toHexString(traceHash));
         json.put("moreThanFFaulty", tooManyFaulty);
         ObjectNode checks = json.putObject("checks");
         for (Check check : Check.values()) {
             checks.put(check.label(), violations.stream().noneMatch(violation -> violation.check() == check));
         }
-        json.put("linearizabilityDecided", searchCompleted);
+        json.put("linearizabilityDecided", linearizabilityDecided);
         ObjectNode counts = json.putObject("probes");
-        probes.forEach(counts::put);
+        probeHits.forEach(counts::put);
         json.put("faults", firedFaults.size());
-        json.put("command", command());
+        json.put("command", reproduceCommand());
         return json;
     }
 }

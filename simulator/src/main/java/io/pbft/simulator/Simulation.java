@@ -9,15 +9,15 @@ import io.pbft.simulator.byzantine.ByzantineClient;
 import io.pbft.simulator.byzantine.ByzantineReplica;
 import io.pbft.simulator.byzantine.CollusionState;
 import io.pbft.simulator.check.Check;
-import io.pbft.simulator.check.Checks;
+import io.pbft.simulator.check.RunCheckers;
 import io.pbft.simulator.node.AdministratorNode;
+import io.pbft.simulator.node.ClientKeyThief;
 import io.pbft.simulator.node.ClientNode;
-import io.pbft.simulator.node.KeyThief;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Application;
-import io.pbft.simulator.world.DecisionKind;
-import io.pbft.simulator.world.Keyed;
+import io.pbft.simulator.world.KeyedRandom;
+import io.pbft.simulator.world.RandomDecisionKind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -36,15 +36,15 @@ import java.util.function.Function;
  * <p>Not thread-safe. Each run uses one thread, and separate runs may execute in parallel.
  */
 public final class Simulation {
-    private static final long WAIT_STEP_EVENTS = 64;
+    private static final long EVENTS_PER_FINISH_CHECK = 64;
 
     private final SimOptions options;
     private final World world;
-    private final Checks checks;
+    private final RunCheckers checks;
     private final List<ReplicaNode> replicas = new ArrayList<>();
     private final List<ReplicaNode> twins = new ArrayList<>();
     private final List<ClientNode> clients = new ArrayList<>();
-    private final List<KeyThief> thieves = new ArrayList<>();
+    private final List<ClientKeyThief> keyThieves = new ArrayList<>();
     private final ReplicaProcesses processes;
 
     /** The administrators, if the run has any. */
@@ -59,21 +59,21 @@ public final class Simulation {
         this.timeoutFactor = timeoutFactor;
         this.world = world;
         SortedSet<Integer> faulty = new TreeSet<>(options.faultyReplicas());
-        faulty.addAll(options.permanentlyDown());
+        faulty.addAll(options.permanentlyDownReplicas());
         this.tooManyFaulty = faulty.size() > options.quorum().faulty();
-        this.checks = new Checks(world, this::disk);
+        this.checks = new RunCheckers(world, this::replicaNode);
         this.faultsEndMicros = options.faultsEndMicros();
         this.processes = new ReplicaProcesses(options, world, replicas);
-        build();
-        this.administrators = administrators();
+        createNodes();
+        this.administrators = createAdministrators();
     }
 
     /** Runs a simulation. The trace text is retained only if the options request a trace file or a report. */
     public static SimResult run(SimOptions options) {
         return run(
                 options,
-                options.output().trace().isPresent()
-                        || options.output().report().isPresent());
+                options.output().traceFile().isPresent()
+                        || options.output().reportFile().isPresent());
     }
 
     public static SimResult run(SimOptions options, boolean keepTrace) {
@@ -81,41 +81,42 @@ public final class Simulation {
     }
 
     /** Runs a simulation of a custom application. The workload in the options is ignored. */
-    public static SimResult run(SimOptions options, boolean keepTrace, Function<Keyed, Application> application) {
+    public static SimResult run(SimOptions options, boolean keepTrace, Function<KeyedRandom, Application> application) {
         return new Simulation(options, new World(options, keepTrace, application), 1).run();
     }
 
     /**
-     * Runs a simulation with {@code patience} times the liveness bound, to distinguish a slow cluster from a stuck one.
+     * Runs a simulation with {@code factor} times the liveness bound, to distinguish a slow cluster from a stuck one.
      */
-    static SimResult runWithLongerTimeout(SimOptions options, int patience) {
-        return new Simulation(options, new World(options, false), patience).run();
+    static SimResult runWithLongerTimeout(SimOptions options, int factor) {
+        return new Simulation(options, new World(options, false), factor).run();
     }
 
-    static SimResult runWithLongerTimeout(SimOptions options, int patience, Function<Keyed, Application> application) {
-        return new Simulation(options, new World(options, false, application), patience).run();
+    static SimResult runWithLongerTimeout(
+            SimOptions options, int factor, Function<KeyedRandom, Application> application) {
+        return new Simulation(options, new World(options, false, application), factor).run();
     }
 
-    private ReplicaNode disk(int replica) {
+    private ReplicaNode replicaNode(int replica) {
         return replicas.get(replica);
     }
 
-    private void build() {
-        CollusionState conspiracy = new CollusionState(
-                options.quorum(), about -> world.keyedRandom().randomBits(DecisionKind.TRUST, about, 0));
+    private void createNodes() {
+        CollusionState collusion = new CollusionState(
+                options.quorum(), about -> world.keyedRandom().randomBits(RandomDecisionKind.TRUST, about, 0));
         for (int i = 0; i < options.replicas(); i++) {
-            List<BehaviourSpec> specs = options.byzantine().getOrDefault(i, List.of());
+            List<BehaviourSpec> specs = options.byzantineReplicas().getOrDefault(i, List.of());
             Sealer sealer = world.takeSealer(NodeId.replica(i));
-            ReplicaNode node = replica(i, false, sealer, specs, conspiracy);
+            ReplicaNode node = createReplica(i, false, sealer, specs, collusion);
             replicas.add(node);
             if (specs.stream().anyMatch(spec -> spec.name().equals("twin"))) {
-                ReplicaNode twin = replica(i, true, sealer, specs, conspiracy);
+                ReplicaNode twin = createReplica(i, true, sealer, specs, collusion);
                 twins.add(twin);
                 splitTwinTraffic(node, twin);
             }
         }
         for (int i = options.replicas(); i < options.replicas() + options.spareReplicaCount(); i++) {
-            replicas.add(replica(i, false, world.takeSealer(NodeId.replica(i)), List.of(), conspiracy));
+            replicas.add(createReplica(i, false, world.takeSealer(NodeId.replica(i)), List.of(), collusion));
         }
         for (int i = 0; i < options.clients(); i++) {
             boolean correct = !options.byzantineClients().containsKey(i);
@@ -128,20 +129,20 @@ public final class Simulation {
         }
     }
 
-    private Optional<AdministratorNode> administrators() {
+    private Optional<AdministratorNode> createAdministrators() {
         if (!world.hasReplicatedRegistry()) {
             return Optional.empty();
         }
-        options.rotatedClients().forEach(client -> thieves.add(new KeyThief(world, clients.get(client))));
+        options.rotatedClients().forEach(client -> keyThieves.add(new ClientKeyThief(world, clients.get(client))));
         return Optional.of(new AdministratorNode(world, clients, processes, checks));
     }
 
-    private ReplicaNode replica(
-            int index, boolean second, Sealer sealer, List<BehaviourSpec> specs, CollusionState conspiracy) {
+    private ReplicaNode createReplica(
+            int index, boolean second, Sealer sealer, List<BehaviourSpec> specs, CollusionState collusion) {
         boolean correct = !options.faultyReplicas().contains(index);
         ReplicaNode node = new ReplicaNode(world, index, second, sealer, correct, checks);
         if (!specs.isEmpty()) {
-            ByzantineReplica.install(world, node, specs, conspiracy);
+            ByzantineReplica.install(world, node, specs, collusion);
         }
         return node;
     }
@@ -158,7 +159,7 @@ public final class Simulation {
     }
 
     private long twinSide(int from, long epoch, int pair) {
-        return world.keyedRandom().between(DecisionKind.TWIN_SIDE, epoch, (long) pair << 32 | from, 0, 2);
+        return world.keyedRandom().randomBetween(RandomDecisionKind.TWIN_SIDE, epoch, (long) pair << 32 | from, 0, 2);
     }
 
     private SimResult run() {
@@ -166,14 +167,14 @@ public final class Simulation {
         FaultSchedule schedule = new FaultSchedule(options, world, replicas, clients, administrators, processes);
         schedule.startReplicas();
         for (ReplicaNode twin : twins) {
-            processes.watchTwin(twin);
+            processes.registerTwin(twin);
             twin.start(false);
         }
         administrators.ifPresent(AdministratorNode::start);
-        thieves.forEach(KeyThief::start);
+        keyThieves.forEach(ClientKeyThief::start);
         schedule.scheduleFaults();
         runEventLoop();
-        checks.finish(replicas, faultsEndMicros);
+        checks.runFinalChecks(replicas, faultsEndMicros);
         long wallMillis = (System.nanoTime() - startedNanos) / 1_000_000;
         return result(wallMillis);
     }
@@ -181,11 +182,11 @@ public final class Simulation {
     private void runEventLoop() {
         long deadline = faultsEndMicros + timeoutFactor * livenessBoundMicros(options);
         boolean finished = false;
-        while (!finished && world.events().nextTime() <= deadline) {
-            for (int i = 0; i < WAIT_STEP_EVENTS && world.events().nextTime() <= deadline; i++) {
-                world.events().step();
+        while (!finished && world.eventQueue().nextEventMicros() <= deadline) {
+            for (int i = 0; i < EVENTS_PER_FINISH_CHECK && world.eventQueue().nextEventMicros() <= deadline; i++) {
+                world.eventQueue().runNextEvent();
             }
-            finished = checks.findings().anySafety() || (world.now() >= faultsEndMicros && isFinished());
+            finished = checks.findings().hasSafetyViolation() || (world.now() >= faultsEndMicros && isFinished());
         }
         if (!finished && !tooManyFaulty) {
             checks.findings().report(Check.LIVENESS, describeUnfinished(deadline));
@@ -205,7 +206,7 @@ public final class Simulation {
         for (ReplicaNode replica : replicas) {
             if (mustMakeProgress(replica)
                     && replica.report().map(ReplicaReport::lastExecuted).orElse(-1L)
-                            < checks.order().lastSeq()) {
+                            < checks.orderCheck().lastExecutedSeq()) {
                 return false;
             }
         }
@@ -214,7 +215,7 @@ public final class Simulation {
 
     /** Correct clients must receive their replies unless they are revoked. */
     private boolean mustMakeProgress(ClientNode client) {
-        return client.isCorrect() && options.isServed(client.index());
+        return client.isCorrect() && options.mustServeClient(client.index());
     }
 
     /** A client whose permissions change may be denied the events that it subscribes to. */
@@ -224,7 +225,7 @@ public final class Simulation {
 
     /** Returns whether the replica must catch up. This includes a replica that lost its disk and rejoined. */
     private boolean mustMakeProgress(ReplicaNode replica) {
-        return options.mustRecover(replica.index());
+        return options.mustBeLiveAtEnd(replica.index());
     }
 
     private String describeUnfinished(long deadline) {
@@ -259,7 +260,7 @@ public final class Simulation {
                 text.append(" executed ")
                         .append(r.lastExecuted())
                         .append('/')
-                        .append(checks.order().lastSeq());
+                        .append(checks.orderCheck().lastExecutedSeq());
                 text.append(" stable ").append(r.stableCheckpoint()).append(';');
             }
         }
@@ -281,8 +282,8 @@ public final class Simulation {
         long views = options.quorum().faulty() + 2L;
         long perView = 1_000L * (p.fairnessTimeoutMillis() + p.requestTimeoutMillis() + p.viewChangeTimeoutMaxMillis())
                 + 10 * latency;
-        long perOperation = options.thinkMicros() * 2 + 20 * latency + 2_000L * p.tickMillis();
-        long operations = (options.ops() + options.clients() - 1L) / options.clients() + 1;
+        long perOperation = options.thinkTimeMicros() * 2 + 20 * latency + 2_000L * p.tickMillis();
+        long operations = (options.operationCount() + options.clients() - 1L) / options.clients() + 1;
         long clientBackOff = 8_000L * p.requestTimeoutMillis();
         long catchUp = 20L * (1_000L * p.statusIntervalMillis() + 4 * latency);
         // An idle cluster reaches each era boundary with null requests, and the new era then starts like a new
@@ -296,7 +297,7 @@ public final class Simulation {
                 + clientBackOff
                 + catchUp
                 + options.eraChangeCount() * perBoundary
-                + administrationMicros(options);
+                + adminTasksBoundMicros(options);
     }
 
     /**
@@ -304,30 +305,30 @@ public final class Simulation {
      * after a failed attempt. A node whose key is rotated restarts. The first administrator may have to try both of its
      * keys, with increasing timeouts.
      */
-    private static long administrationMicros(SimOptions options) {
+    private static long adminTasksBoundMicros(SimOptions options) {
         long tasks = options.faults().stream()
                 .filter(fault -> fault.kind().needsAdministrators())
                 .count();
         long operationMicros = 1_000L * options.parameters().requestTimeoutMillis() + 20 * options.latencyMaxMicros();
         // An idle version 1 cluster uses null requests to reach the sequence number that activates administrators.
-        long begins = options.administratorsAfter() == 0
+        long begins = options.adminActivationSeq() == 0
                 ? 0
                 : 20
                         + Math.min(
-                                options.administratorsAfter(),
+                                options.adminActivationSeq(),
                                 2L * options.parameters().window());
         return tasks == 0 ? 0 : (tasks * 8 + begins) * operationMicros + 16 * AdministratorNode.timeoutMicros(options);
     }
 
     private SimResult result(long wallMillis) {
-        SimResult.Verdict verdict = checks.findings().anySafety()
+        SimResult.Verdict verdict = checks.findings().hasSafetyViolation()
                 ? SimResult.Verdict.SAFETY
-                : checks.findings().anyLiveness() ? SimResult.Verdict.LIVENESS : SimResult.Verdict.OK;
+                : checks.findings().hasLivenessViolation() ? SimResult.Verdict.LIVENESS : SimResult.Verdict.OK;
         return new SimResult(
                 options,
                 verdict,
                 checks.findings().violations(),
-                checks.order().operationCount(),
+                checks.orderCheck().operationCount(),
                 checks.history().replyCount(),
                 checks.highestView(),
                 world.now() / 1_000,
@@ -335,11 +336,11 @@ public final class Simulation {
                 world.network().sentCount(),
                 world.network().traffic(),
                 world.latenciesMicros(),
-                world.events().executedCount(),
+                world.eventQueue().executedCount(),
                 world.trace().hash(),
-                checks.searchCompleted(),
+                checks.isLinearizabilityDecided(),
                 tooManyFaulty,
-                world.probes(),
+                world.probeHits(),
                 world.faultPlan().fired(),
                 world.trace().text());
     }

@@ -11,7 +11,7 @@ class BroadcastRequestsTest {
     private static SimResult run(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of((line + " --spread 1 --codec").split(" "))), true);
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
         return result;
     }

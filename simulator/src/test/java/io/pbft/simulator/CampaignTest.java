@@ -32,7 +32,7 @@ class CampaignTest {
         CampaignResult result = run("--seeds 1.." + 60 * SCALE);
         assertThat(result.count("seeds")).isEqualTo(60 * SCALE);
         assertThat(result.count("viewChanges")).isGreaterThan(50 * SCALE / 4);
-        for (Swarm.Style style : Swarm.Style.values()) {
+        for (SwarmGenerator.Style style : SwarmGenerator.Style.values()) {
             assertThat(result.count("style " + style.name().toLowerCase(java.util.Locale.ROOT)))
                     .as(style.name())
                     .isPositive();
@@ -59,7 +59,7 @@ class CampaignTest {
     @Test
     void lostDiskInAdditionToFByzantineReplicasIsSafe() throws InterruptedException {
         List<Long> beyond = LongStream.rangeClosed(1, 600)
-                .filter(seed -> Swarm.generateMoreThanF(seed, SimOptions.defaults())
+                .filter(seed -> SwarmGenerator.generateMoreThanF(seed, SimOptions.defaults())
                                 .faultyReplicas()
                                 .size()
                         > 1)
@@ -142,9 +142,9 @@ class CampaignTest {
         CampaignOptions first = CampaignOptions.parse(List.of("--seeds", "5..9", "--shard", "1/3"));
         CampaignOptions third = CampaignOptions.parse(List.of("--seeds", "5..9", "--shard", "3/3"));
         assertThat(first.seedCount()).isEqualTo(2);
-        assertThat(first.seed(1)).isEqualTo(8);
+        assertThat(first.seedAt(1)).isEqualTo(8);
         assertThat(third.seedCount()).isEqualTo(1);
-        assertThat(third.seed(0)).isEqualTo(7);
+        assertThat(third.seedAt(0)).isEqualTo(7);
         assertThatThrownBy(() -> CampaignOptions.parse(List.of("--shard", "4/3")))
                 .isInstanceOf(OptionError.class)
                 .hasMessage("--shard: expected a whole number from 1 to 3, found '4'");

@@ -15,9 +15,9 @@ class DiskFaultsTest {
 
     private static void ok(SimResult result) {
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
-        assertThat(result.replyCount()).isEqualTo(result.options().ops());
+        assertThat(result.replyCount()).isEqualTo(result.options().operationCount());
     }
 
     private static List<String> lines(SimResult result, String... parts) {

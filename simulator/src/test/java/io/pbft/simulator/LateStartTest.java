@@ -16,7 +16,7 @@ class LateStartTest {
                         List.of(("--seed " + seed + " --ops 24 --crash 0@0 --restart 0@" + startMillis).split(" "))),
                 false);
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
         assertThat(result.replyCount()).isEqualTo(24);
         return result;
@@ -27,7 +27,7 @@ class LateStartTest {
     void latePrimaryKeepsItsView() {
         for (int seed = 1; seed <= 40; seed++) {
             SimResult late = run(seed, REQUEST_MILLIS * 17 / 10);
-            assertThat(late.highestView()).as(late.command()).isZero();
+            assertThat(late.highestView()).as(late.reproduceCommand()).isZero();
         }
     }
 
@@ -36,7 +36,7 @@ class LateStartTest {
     void absentPrimaryIsReplaced() {
         for (int seed = 1; seed <= 20; seed++) {
             SimResult gone = run(seed, REQUEST_MILLIS * 20);
-            assertThat(gone.highestView()).as(gone.command()).isPositive();
+            assertThat(gone.highestView()).as(gone.reproduceCommand()).isPositive();
         }
     }
 }

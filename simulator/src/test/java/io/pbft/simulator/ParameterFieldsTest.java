@@ -15,7 +15,8 @@ class ParameterFieldsTest {
         for (RecordComponent parameter : ProtocolParameters.class.getRecordComponents()) {
             parameters.put(parameter.getName(), parameter.getAccessor().invoke(ProtocolParameters.DEFAULT));
         }
-        assertThat(ParameterFields.of(ProtocolParameters.DEFAULT)).isEqualTo(parameters);
-        assertThat(ParameterFields.with(ProtocolParameters.DEFAULT, Map.of())).isEqualTo(ProtocolParameters.DEFAULT);
+        assertThat(ParameterFields.toMap(ProtocolParameters.DEFAULT)).isEqualTo(parameters);
+        assertThat(ParameterFields.withOverrides(ProtocolParameters.DEFAULT, Map.of()))
+                .isEqualTo(ProtocolParameters.DEFAULT);
     }
 }

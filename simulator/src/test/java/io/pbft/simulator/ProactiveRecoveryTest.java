@@ -3,7 +3,7 @@ package io.pbft.simulator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.simulator.check.Check;
-import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.check.ViolationCollector;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,7 +36,7 @@ class ProactiveRecoveryTest {
         SimResult result = run(seed, replicas, rounds, true, "");
 
         assertThat(result.violations()).isEmpty();
-        assertThat(result.probes()).containsKeys("an intruder forges a decision", "rejected BAD_SIGNATURE");
+        assertThat(result.probeHits()).containsKeys("an intruder forges a decision", "rejected BAD_SIGNATURE");
     }
 
     @ParameterizedTest
@@ -45,7 +45,9 @@ class ProactiveRecoveryTest {
         SimResult result = run(seed, replicas, 1, false, "");
 
         assertThat(result.verdict()).isEqualTo(SimResult.Verdict.SAFETY);
-        assertThat(result.violations()).extracting(Findings.Violation::check).contains(Check.AGREEMENT);
+        assertThat(result.violations())
+                .extracting(ViolationCollector.Violation::check)
+                .contains(Check.AGREEMENT);
     }
 
     @Test
@@ -53,7 +55,7 @@ class ProactiveRecoveryTest {
         SimResult result = run(4, 4, 1, true, " --codec --steal-recovery-key 0@0 --rotate-client 0@0");
 
         assertThat(result.violations()).isEmpty();
-        assertThat(result.probes()).containsKey("a thief abuses a recovery key");
+        assertThat(result.probeHits()).containsKey("a thief abuses a recovery key");
     }
 
     @Test

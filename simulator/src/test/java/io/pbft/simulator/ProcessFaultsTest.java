@@ -10,7 +10,7 @@ class ProcessFaultsTest {
     private static TracedRun ok(String line) {
         TracedRun run = TracedRun.run(line);
         assertThat(run.result().verdict())
-                .as("%s: %s", run.result().command(), run.result().violations())
+                .as("%s: %s", run.result().reproduceCommand(), run.result().violations())
                 .isEqualTo(SimResult.Verdict.OK);
         return run;
     }

@@ -280,7 +280,7 @@ class RegressionSeedsTest {
     void regressionsCompleteAllOperations(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
         assertThat(result.verdict()).as(result.violations().toString()).isEqualTo(SimResult.Verdict.OK);
-        assertThat(result.replyCount()).isEqualTo(result.options().ops());
+        assertThat(result.replyCount()).isEqualTo(result.options().operationCount());
         assertThat(result.tooManyFaulty()).isFalse();
     }
 }

@@ -27,25 +27,25 @@ class SimOptionsTest {
 
         assertThat(options.seed()).isEqualTo(7);
         assertThat(options.workload()).isEqualTo(Workload.COUNTER);
-        assertThat(options.byzantine().get(1))
+        assertThat(options.byzantineReplicas().get(1))
                 .containsExactly(
                         new BehaviourSpec("equivocate", "", 0, Long.MAX_VALUE),
                         new BehaviourSpec("delay", "200", 1_000_000, 2_000_000));
-        assertThat(options.byzantine().get(2))
+        assertThat(options.byzantineReplicas().get(2))
                 .containsExactly(
                         new BehaviourSpec("selective", "3,4", 0, Long.MAX_VALUE),
                         new BehaviourSpec("censor", "1", 0, Long.MAX_VALUE));
         assertThat(options.net().latencyMinMicros()).isEqualTo(1_000);
         assertThat(options.net().latencyMaxMicros()).isEqualTo(20_000);
         assertThat(options.net().partitions().get(0).groups()).hasToString("[[0, 1], [2, 3]]");
-        assertThat(options.net().cuts()).containsExactly(new LinkCut(5_000, 6_000, 0, 3));
+        assertThat(options.net().linkCuts()).containsExactly(new LinkCut(5_000, 6_000, 0, 3));
         assertThat(options.net().gstMicros()).isEqualTo(3_000_000);
         assertThat(options.faults()).contains(new NodeFault(NodeFault.Kind.PAUSE, 4, 1_000_000, 2_000_000));
         assertThat(options.clocks().skewMillis()).containsEntry(0, -50);
         assertThat(options.realCrypto()).isTrue();
         assertThat(options.faultyReplicas()).containsExactly(1, 2, 5, 6);
         assertThat(options.output().json()).isTrue();
-        assertThat(options.output().report()).contains("r.html");
+        assertThat(options.output().reportFile()).contains("r.html");
         assertThat(SimOptions.parse(options.toArguments())).isEqualTo(options);
     }
 
@@ -92,17 +92,17 @@ class SimOptionsTest {
 
     @Test
     void administrativeChangesImplyAdministrators() {
-        assertThat(SimOptions.defaults().administrators()).isZero();
-        assertThat(SimOptions.parse(List.of("--administrators", "3")).administrators())
+        assertThat(SimOptions.defaults().administratorCount()).isZero();
+        assertThat(SimOptions.parse(List.of("--administrators", "3")).administratorCount())
                 .isEqualTo(3);
         SimOptions options = SimOptions.parse(List.of(("--clients 5 --add-client 2@20 --add-client 3@10"
                         + " --revoke-client 0@30 --rotate-administrator 1@40")
                 .split(" ")));
-        assertThat(options.administrators()).isEqualTo(2);
+        assertThat(options.administratorCount()).isEqualTo(2);
         assertThat(options.initialClientCount()).isEqualTo(2);
         assertThat(options.joinTimeMicros(1)).isEmpty();
         assertThat(options.joinTimeMicros(4)).hasValue(20_000);
-        assertThat(options.isServed(0)).isFalse();
+        assertThat(options.mustServeClient(0)).isFalse();
         assertThat(SimOptions.parse(options.toArguments())).isEqualTo(options);
     }
 

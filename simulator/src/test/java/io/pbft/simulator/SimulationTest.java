@@ -20,7 +20,7 @@ class SimulationTest {
 
     private static void ok(SimResult result) {
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
     }
 
@@ -131,7 +131,7 @@ class SimulationTest {
     @Test
     void generatedOptionsRoundTrip() {
         for (long seed = 0; seed < 300; seed++) {
-            SimOptions drawn = Swarm.generate(seed, SimOptions.defaults());
+            SimOptions drawn = SwarmGenerator.generate(seed, SimOptions.defaults());
             assertThat(SimOptions.parse(drawn.toArguments())).isEqualTo(drawn);
             assertThat(drawn.faultyReplicas().size()).isLessThanOrEqualTo(1);
         }

@@ -19,7 +19,7 @@ class SlowPrimaryTest {
     private static SimResult run(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of((line + DEFAULTS).split(" "))), false);
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
         return result;
     }

@@ -17,7 +17,7 @@ class ThousandClientsTest {
                 + " --parameters batchOperationsMax=50,pipelineDepth=1,sessionWindow=4096";
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
         assertThat(result.highestView()).isZero();
         return result;
@@ -37,7 +37,9 @@ class ThousandClientsTest {
         SimResult among = run("");
         SimResult beside = run(" --byzantine-client 0=greedy");
 
-        assertThat(beside.committed()).as("its operations are executed, too").isGreaterThan(among.committed());
+        assertThat(beside.executedOperations())
+                .as("its operations are executed, too")
+                .isGreaterThan(among.executedOperations());
         assertThat(Collections.max(beside.latenciesMicros()))
                 .as("maximum latency in virtual time")
                 .isLessThan(Collections.max(among.latenciesMicros()) * 5 / 4);

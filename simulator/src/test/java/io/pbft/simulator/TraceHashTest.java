@@ -22,7 +22,7 @@ class TraceHashTest {
         List<String> words = new ArrayList<>(List.of(line.split(" ")));
         if (words.remove("swarm")) {
             long seed = Long.parseLong(words.remove(0));
-            return Swarm.generate(seed, SimOptions.parse(words));
+            return SwarmGenerator.generate(seed, SimOptions.parse(words));
         }
         return SimOptions.parse(words);
     }

@@ -33,7 +33,7 @@ class TransferRetargetTest {
         assertThat(transfers.get(1)).contains("STARTED");
         assertThat(transfers.get(transfers.size() - 1)).contains("FINISHED");
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
         assertThat(result.replyCount()).isEqualTo(400);
     }

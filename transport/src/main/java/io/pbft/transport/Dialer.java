@@ -49,13 +49,13 @@ final class Dialer {
     }
 
     void start() {
-        resolve();
+        resolveAndDial();
     }
 
     /** Dials a single time, without reconnecting. */
     void startOnce() {
         singleAttempt = true;
-        resolve();
+        resolveAndDial();
     }
 
     void stop() {
@@ -68,14 +68,14 @@ final class Dialer {
     }
 
     /** Resolves the host name for every attempt, because the node may have moved. */
-    private void resolve() {
-        submit(resolver, () -> {
+    private void resolveAndDial() {
+        executeUnlessClosing(resolver, () -> {
             InetSocketAddress resolved = new InetSocketAddress(address.getHostString(), address.getPort());
-            submit(eventLoop, () -> dial(resolved));
+            executeUnlessClosing(eventLoop, () -> dial(resolved));
         });
     }
 
-    private void submit(Executor executor, Runnable task) {
+    private void executeUnlessClosing(Executor executor, Runnable task) {
         try {
             executor.execute(task);
         } catch (RejectedExecutionException e) {
@@ -115,6 +115,6 @@ final class Dialer {
         if (stopped || singleAttempt || channel.eventLoop().isShuttingDown()) {
             return;
         }
-        channel.eventLoop().schedule(this::resolve, backoff.nextMillis(), TimeUnit.MILLISECONDS);
+        channel.eventLoop().schedule(this::resolveAndDial, backoff.nextMillis(), TimeUnit.MILLISECONDS);
     }
 }

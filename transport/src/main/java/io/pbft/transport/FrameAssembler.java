@@ -18,13 +18,13 @@ final class FrameAssembler {
 
     /**
      * @param size the size of the whole frame
-     * @param there the number of bytes that have already arrived
+     * @param availableBytes the number of bytes that have already arrived
      */
-    FrameAssembler(int size, int there) {
+    FrameAssembler(int size, int availableBytes) {
         this.size = size;
         // Derive the initial size from the final size, so that the array is never copied for only a few last bytes.
         int first = size;
-        while (first > Math.max(there, INITIAL_BYTES)) {
+        while (first > Math.max(availableBytes, INITIAL_BYTES)) {
             first = (first - 1) / GROWTH_FACTOR + 1;
         }
         this.bytes = new byte[first];

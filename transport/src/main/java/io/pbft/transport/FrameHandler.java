@@ -14,7 +14,7 @@ public interface FrameHandler {
      * Receives a non-empty frame. To apply backpressure, pause the connection through {@code from}. Frames then
      * accumulate in the sender's queue instead of local memory until the connection is resumed.
      */
-    void onFrame(Inbound from, Bytes frame);
+    void onFrame(InboundConnection from, Bytes frame);
 
     /**
      * Reports that a connection to {@code peer} came up, including an additional or replacement connection, or that its
@@ -22,10 +22,10 @@ public interface FrameHandler {
      * if the network goes silent, and only after resuming if reading is paused. Calls are serialized across event
      * loops.
      */
-    void onPeer(NodeId peer, boolean up);
+    void onPeerConnection(NodeId peer, boolean up);
 
     /**
-     * Receives the greeting from a new connection's handshake, before {@link #onPeer} reports the connection. The
+     * Receives the greeting from a new connection's handshake, before {@link #onPeerConnection} reports the connection. The
      * greeting is authenticated by the peer's key. It is empty if the peer sent none, as older releases do.
      */
     default void onGreeting(NodeId peer, Bytes greeting) {}

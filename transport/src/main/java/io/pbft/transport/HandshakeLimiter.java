@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class HandshakeLimiter {
     /** The maximum number of known addresses. The least recently authenticated address is evicted first. */
-    static final int KNOWN_ADDRESSES_MAX = 16_384;
+    static final int AUTHENTICATED_ADDRESSES_MAX = 16_384;
 
-    private final TransportConfig.Admission admission;
+    private final TransportConfig.AdmissionLimits admissionLimits;
     private final Object lock = new Object();
 
     @GuardedBy("lock")
@@ -32,12 +32,12 @@ final class HandshakeLimiter {
     private long rejectedCount;
 
     @GuardedBy("lock")
-    private final Set<InetAddress> knownAddresses = new LinkedHashSet<>();
+    private final Set<InetAddress> authenticatedAddresses = new LinkedHashSet<>();
 
     private volatile Set<InetAddress> replicaAddresses = Set.of();
 
-    HandshakeLimiter(TransportConfig.Admission admission) {
-        this.admission = admission;
+    HandshakeLimiter(TransportConfig.AdmissionLimits admissionLimits) {
+        this.admissionLimits = admissionLimits;
     }
 
     /** Acquires a slot and returns null, or returns the reason why none is available. */
@@ -45,12 +45,12 @@ final class HandshakeLimiter {
     Incident acquire(InetAddress address) {
         synchronized (lock) {
             int present = slotsByAddress.getOrDefault(address, 0);
-            long places = (knownAddresses.contains(address) ? 2L : 1L) * admission.handshakesMax();
+            long places = (authenticatedAddresses.contains(address) ? 2L : 1L) * admissionLimits.handshakesMax();
             if (slotsInUse >= places && !replicaAddresses.contains(address)) {
                 rejectedCount++;
                 return Incident.REFUSED_HANDSHAKES_FULL;
             }
-            if (present >= admission.handshakesPerAddressMax()) {
+            if (present >= admissionLimits.handshakesPerAddressMax()) {
                 rejectedCount++;
                 return Incident.REFUSED_ADDRESS_FULL;
             }
@@ -71,10 +71,10 @@ final class HandshakeLimiter {
     /** Records that a peer at {@code address} has authenticated. */
     void recordAuthenticated(InetAddress address) {
         synchronized (lock) {
-            knownAddresses.remove(address);
-            knownAddresses.add(address);
-            if (knownAddresses.size() > KNOWN_ADDRESSES_MAX) {
-                knownAddresses.remove(knownAddresses.iterator().next());
+            authenticatedAddresses.remove(address);
+            authenticatedAddresses.add(address);
+            if (authenticatedAddresses.size() > AUTHENTICATED_ADDRESSES_MAX) {
+                authenticatedAddresses.remove(authenticatedAddresses.iterator().next());
             }
         }
     }
@@ -90,7 +90,7 @@ final class HandshakeLimiter {
         }
     }
 
-    int size() {
+    int slotsInUse() {
         synchronized (lock) {
             return slotsInUse;
         }

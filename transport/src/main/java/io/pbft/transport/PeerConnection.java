@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 /**
  * An authenticated connection. It splits incoming data into frames, and drains its {@link SendQueue} while the channel
  * is writable. It is confined to the channel's event loop, except for {@link #send}, {@link #closeAsync} and the methods
- * of {@link Inbound}, which are thread-safe.
+ * of {@link InboundConnection}, which are thread-safe.
  *
  * <p><b>Writing.</b> {@code send} queues a frame and schedules a write pass unless one is already scheduled. A pass
  * packs small frames into buffers, writes until the channel is no longer writable, and flushes once. The next pass
@@ -34,26 +34,26 @@ import org.slf4j.LoggerFactory;
  * counts as connected only when that frame arrives, because in TLS 1.3 the client's handshake finishes before the
  * server has checked the client's certificate. The accepting side is therefore always up first.
  */
-final class PeerConnection extends ByteToMessageDecoder implements Inbound {
+final class PeerConnection extends ByteToMessageDecoder implements InboundConnection {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConnection.class);
     private static final int HEADER_BYTES = Integer.BYTES;
 
     /** Small frames are packed into buffers of this size, so that one TLS record carries many of them. */
-    private static final int PACK_BYTES = 16 << 10;
+    private static final int COALESCE_BYTES = 16 << 10;
 
     /** How long a connection with a retired key stays open to deliver replies. */
     private static final long RETIRED_KEY_GRACE_MILLIS = 1_000;
 
     private final NodeId peer;
-    private final boolean dialled;
+    private final boolean outgoing;
     private final int frameBytesMax;
     private final TransportConfig.Timing timing;
     private final SendQueue sendQueue;
 
     /** The backlog in bytes at which this node stops reading from the peer. */
-    private final long unreadBytesMax;
+    private final long sendBacklogBytesMax;
 
-    private final Connections connections;
+    private final ConnectionRegistry connections;
     private final TransportCounters counters;
     private final Bytes greeting;
 
@@ -69,10 +69,10 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     private boolean established;
     private volatile boolean closed;
-    private boolean paused;
+    private boolean readingPaused;
 
     /** Whether reading is suspended because the client has too many unread replies. */
-    private boolean backlogged;
+    private boolean sendBacklogged;
 
     /** The partially received frame, or null between frames. */
     private @Nullable FrameAssembler partialFrame;
@@ -87,20 +87,21 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     PeerConnection(
             NodeId peer,
-            boolean dialled,
+            boolean outgoing,
             TransportConfig config,
-            Connections connections,
+            ConnectionRegistry connections,
             TransportCounters counters,
-            SharedSendBudget room,
+            SharedSendBudget capacity,
             Bytes greeting,
             BooleanSupplier isKeyRegistered) {
         this.peer = peer;
-        this.dialled = dialled;
-        this.frameBytesMax = config.acceptedBytesMax(peer);
+        this.outgoing = outgoing;
+        this.frameBytesMax = config.acceptedFrameBytesMax(peer);
         this.timing = config.timing();
-        this.sendQueue = new SendQueue(config.queueTo(peer), room);
+        this.sendQueue = new SendQueue(config.queueLimitsFor(peer), capacity);
         // Only clients are throttled. Replicas always need each other's votes, and clients read from every replica.
-        this.unreadBytesMax = !dialled && peer.isClient() ? config.queueTo(peer).bytesMax() / 2 : Long.MAX_VALUE;
+        this.sendBacklogBytesMax =
+                !outgoing && peer.isClient() ? config.queueLimitsFor(peer).bytesMax() / 2 : Long.MAX_VALUE;
         this.connections = connections;
         this.counters = counters;
         this.greeting = greeting;
@@ -113,12 +114,12 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     }
 
     @Override
-    public void recordRequest(long question) {
-        requestIds.add(question);
+    public void recordRequest(long requestId) {
+        requestIds.add(requestId);
     }
 
-    boolean hasRequest(long question) {
-        return requestIds.contains(question);
+    boolean hasRequest(long requestId) {
+        return requestIds.contains(requestId);
     }
 
     /** Returns the {@link System#nanoTime} of the last read from the peer. */
@@ -138,7 +139,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             counters.count(
                     lane == Lane.PRIORITY ? Incident.DROPPED_PRIORITY_FULL : Incident.DROPPED_BULK_FULL, dropped);
         }
-        if (sendQueue.bulkBytes() >= unreadBytesMax) {
+        if (sendQueue.bulkBytes() >= sendBacklogBytesMax) {
             onEventLoop(this::pauseIfBacklogged);
         }
         scheduleFlush();
@@ -171,10 +172,10 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
                 break;
             }
             // Frames for clients are always copied, so that the unread data of many clients stays off the heap.
-            if (frame.size() > PACK_BYTES && peer.isReplica()) {
-                writeInPlace(current, frame);
+            if (frame.size() > COALESCE_BYTES && peer.isReplica()) {
+                writeWithoutCopy(current, frame);
             } else {
-                current.write(pack(current, frame));
+                current.write(coalesceFrames(current, frame));
             }
             wrote = true;
         }
@@ -183,39 +184,39 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             lastWriteNanos = System.nanoTime();
             current.flush();
         }
-        if (backlogged && sendQueue.bulkBytes() < unreadBytesMax / 2) {
-            backlogged = false;
+        if (sendBacklogged && sendQueue.bulkBytes() < sendBacklogBytesMax / 2) {
+            sendBacklogged = false;
             continueReading(current);
         }
     }
 
     private void pauseIfBacklogged() {
         ChannelHandlerContext current = context;
-        if (!backlogged && !closed && current != null && sendQueue.bulkBytes() >= unreadBytesMax) {
-            backlogged = true;
+        if (!sendBacklogged && !closed && current != null && sendQueue.bulkBytes() >= sendBacklogBytesMax) {
+            sendBacklogged = true;
             current.channel().config().setAutoRead(false);
         }
     }
 
     /** Passes a large frame to TLS without copying, except for the part that shares a record with the length. */
-    private void writeInPlace(ChannelHandlerContext current, Bytes frame) {
-        int first = PACK_BYTES - HEADER_BYTES;
-        ByteBuf beginning = current.alloc().buffer(PACK_BYTES).writeInt(frame.size());
+    private void writeWithoutCopy(ChannelHandlerContext current, Bytes frame) {
+        int first = COALESCE_BYTES - HEADER_BYTES;
+        ByteBuf beginning = current.alloc().buffer(COALESCE_BYTES).writeInt(frame.size());
         current.write(beginning.writeBytes(frame.view(0, first).asReadOnlyBuffer()));
         current.write(Unpooled.wrappedBuffer(frame.view(first, frame.size()).asReadOnlyBuffer()));
-        counters.frameOut(frame.size());
+        counters.countFrameOut(frame.size());
     }
 
-    /** Packs as many queued frames as fit into {@link #PACK_BYTES}. A larger first frame gets its own buffer. */
-    private ByteBuf pack(ChannelHandlerContext current, Bytes first) {
+    /** Packs as many queued frames as fit into {@link #COALESCE_BYTES}. A larger first frame gets its own buffer. */
+    private ByteBuf coalesceFrames(ChannelHandlerContext current, Bytes first) {
         Bytes frame = first;
-        ByteBuf packed = current.alloc().buffer(Math.max(PACK_BYTES, HEADER_BYTES + frame.size()));
+        ByteBuf packed = current.alloc().buffer(Math.max(COALESCE_BYTES, HEADER_BYTES + frame.size()));
         while (frame != null) {
             packed.writeInt(frame.size());
             packed.writeBytes(frame.asReadOnlyBuffer());
-            counters.frameOut(frame.size());
-            int room = PACK_BYTES - packed.readableBytes() - HEADER_BYTES;
-            frame = room > 0 ? sendQueue.poll(room) : null;
+            counters.countFrameOut(frame.size());
+            int capacity = COALESCE_BYTES - packed.readableBytes() - HEADER_BYTES;
+            frame = capacity > 0 ? sendQueue.poll(capacity) : null;
         }
         return packed;
     }
@@ -236,8 +237,9 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         context = added;
         lastReadNanos = System.nanoTime();
         keepAliveTask = added.executor()
-                .scheduleAtFixedRate(this::tick, timing.pingMillis(), timing.pingMillis(), TimeUnit.MILLISECONDS);
-        if (!dialled) {
+                .scheduleAtFixedRate(
+                        this::keepAliveTick, timing.pingMillis(), timing.pingMillis(), TimeUnit.MILLISECONDS);
+        if (!outgoing) {
             establish();
             if (!closed) {
                 added.writeAndFlush(emptyFrame());
@@ -259,7 +261,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     }
 
     /** Sends a keep-alive if nothing else was sent, and closes the connection if the peer is unresponsive. */
-    private void tick() {
+    private void keepAliveTick() {
         ChannelHandlerContext current = context;
         if (current == null || closed) {
             return;
@@ -272,14 +274,14 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         long silentMillis = TimeUnit.NANOSECONDS.toMillis(now - lastReadNanos);
         if (!established && silentMillis > timing.handshakeMillisMax()) {
             close(Incident.HANDSHAKE_TIMEOUT);
-        } else if (backlogged) {
+        } else if (sendBacklogged) {
             long unreadMillis = TimeUnit.NANOSECONDS.toMillis(now - lastWriteNanos);
             if (unreadMillis > timing.readIdleMillisMax()) {
                 close(Incident.CLOSED_UNREAD);
             } else if (unreadMillis >= timing.pingMillis()) {
                 connections.handler().onClientNotReading(peer);
             }
-        } else if (!paused && silentMillis > timing.readIdleMillisMax()) {
+        } else if (!readingPaused && silentMillis > timing.readIdleMillisMax()) {
             close(Incident.CLOSED_READ_IDLE);
         }
     }
@@ -292,7 +294,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
      * Stops delivering frames because the peer's key was retired. The connection stays open briefly for pending
      * replies, such as the reply to the request that rotated the key.
      */
-    void retireKey() {
+    void onKeyRetired() {
         keyRetired = true;
         ChannelHandlerContext current = context;
         if (current != null) {
@@ -380,7 +382,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             in.skipBytes(in.readableBytes());
             return;
         }
-        if (paused || backlogged) {
+        if (readingPaused || sendBacklogged) {
             return;
         }
         FrameAssembler frame = partialFrame;
@@ -412,7 +414,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
             establish();
         }
         if (frame.size() > 0 && !closed) {
-            counters.frameIn(frame.size());
+            counters.countFrameIn(frame.size());
             connections.handler().onFrame(this, Bytes.wrap(frame.completeFrame()));
         }
     }
@@ -421,8 +423,8 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
     public void pauseReading() {
         onEventLoop(() -> {
             ChannelHandlerContext current = context;
-            if (!paused && !closed && current != null) {
-                paused = true;
+            if (!readingPaused && !closed && current != null) {
+                readingPaused = true;
                 current.channel().config().setAutoRead(false);
             }
         });
@@ -444,16 +446,16 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
 
     private void resume() {
         ChannelHandlerContext current = context;
-        if (!paused || closed || current == null) {
+        if (!readingPaused || closed || current == null) {
             return;
         }
-        paused = false;
+        readingPaused = false;
         continueReading(current);
     }
 
     /** Decodes the buffered data and resumes reading, unless reading is still suspended for another reason. */
     private void continueReading(ChannelHandlerContext current) {
-        if (paused || backlogged) {
+        if (readingPaused || sendBacklogged) {
             return;
         }
         lastReadNanos = System.nanoTime();
@@ -462,7 +464,7 @@ final class PeerConnection extends ByteToMessageDecoder implements Inbound {
         } catch (Exception e) {
             exceptionCaught(current, e);
         }
-        if (!paused && !backlogged) {
+        if (!readingPaused && !sendBacklogged) {
             current.channel().config().setAutoRead(true);
         }
     }

@@ -20,7 +20,7 @@ final class ReplicaAddressResolver {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaAddressResolver.class);
 
     /** The minimum pause between lookups. Unauthenticated peers trigger them, and dialling needs the same thread. */
-    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long LOOKUP_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** Limits the addresses per host name, because a faulty replica's name could resolve to any number of them. */
     private static final int ADDRESSES_PER_HOST_MAX = 4;
@@ -45,7 +45,7 @@ final class ReplicaAddressResolver {
                 try {
                     onResolved.accept(resolve(replicas));
                 } finally {
-                    nextLookupNanos = System.nanoTime() + PAUSE_NANOS;
+                    nextLookupNanos = System.nanoTime() + LOOKUP_PAUSE_NANOS;
                     lookupInFlight.set(false);
                 }
             });

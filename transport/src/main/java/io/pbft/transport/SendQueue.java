@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class SendQueue {
     private final Object lock = new Object();
-    private final TransportConfig.Queue limits;
+    private final TransportConfig.QueueLimits limits;
     private final SharedSendBudget sharedBudget;
 
     @GuardedBy("lock")
-    private final ArrayDeque<Bytes> priority = new ArrayDeque<>();
+    private final ArrayDeque<Bytes> priorityFrames = new ArrayDeque<>();
 
     @GuardedBy("lock")
-    private final ArrayDeque<Bytes> bulk = new ArrayDeque<>();
+    private final ArrayDeque<Bytes> bulkFrames = new ArrayDeque<>();
 
     @GuardedBy("lock")
     private long priorityBytes;
@@ -33,7 +33,7 @@ final class SendQueue {
     private boolean closed;
 
     /** @param sharedBudget the memory budget that the bulk lane shares with other connections */
-    SendQueue(TransportConfig.Queue limits, SharedSendBudget sharedBudget) {
+    SendQueue(TransportConfig.QueueLimits limits, SharedSendBudget sharedBudget) {
         this.limits = limits;
         this.sharedBudget = sharedBudget;
         sharedBudget.register(this);
@@ -58,12 +58,12 @@ final class SendQueue {
     @GuardedBy("lock")
     private int offerPriority(Bytes frame) {
         int dropped = 0;
-        while (priority.size() >= limits.framesMax()
-                || (!priority.isEmpty() && priorityBytes + frame.size() > limits.bytesMax())) {
-            priorityBytes -= priority.removeFirst().size();
+        while (priorityFrames.size() >= limits.framesMax()
+                || (!priorityFrames.isEmpty() && priorityBytes + frame.size() > limits.bytesMax())) {
+            priorityBytes -= priorityFrames.removeFirst().size();
             dropped++;
         }
-        priority.addLast(frame);
+        priorityFrames.addLast(frame);
         priorityBytes += frame.size();
         return dropped;
     }
@@ -71,13 +71,14 @@ final class SendQueue {
     @GuardedBy("lock")
     private int offerBulk(Bytes frame) {
         int dropped = 0;
-        while (bulk.size() >= limits.framesMax() || (!bulk.isEmpty() && bulkBytes + frame.size() > limits.bytesMax())) {
-            removeBulk(bulk.removeFirst());
+        while (bulkFrames.size() >= limits.framesMax()
+                || (!bulkFrames.isEmpty() && bulkBytes + frame.size() > limits.bytesMax())) {
+            releaseBulkBytes(bulkFrames.removeFirst());
             dropped++;
         }
-        bulk.addLast(frame);
+        bulkFrames.addLast(frame);
         bulkBytes += frame.size();
-        sharedBudget.add(frame.size());
+        sharedBudget.adjustUsage(frame.size());
         return dropped;
     }
 
@@ -91,34 +92,34 @@ final class SendQueue {
     /** Drops the oldest bulk frame, and returns whether there was one. */
     boolean dropOldestBulk() {
         synchronized (lock) {
-            if (bulk.isEmpty()) {
+            if (bulkFrames.isEmpty()) {
                 return false;
             }
-            removeBulk(bulk.removeFirst());
+            releaseBulkBytes(bulkFrames.removeFirst());
             return true;
         }
     }
 
     @GuardedBy("lock")
-    private void removeBulk(Bytes frame) {
+    private void releaseBulkBytes(Bytes frame) {
         bulkBytes -= frame.size();
-        sharedBudget.add(-frame.size());
+        sharedBudget.adjustUsage(-frame.size());
     }
 
     /** Removes and returns the next frame, or null if there is none or it is larger than {@code sizeMax}. */
     @Nullable
     Bytes poll(int sizeMax) {
         synchronized (lock) {
-            boolean fromPriority = !priority.isEmpty();
-            Bytes next = fromPriority ? priority.peekFirst() : bulk.peekFirst();
+            boolean fromPriority = !priorityFrames.isEmpty();
+            Bytes next = fromPriority ? priorityFrames.peekFirst() : bulkFrames.peekFirst();
             if (next == null || next.size() > sizeMax) {
                 return null;
             }
             if (fromPriority) {
-                priority.removeFirst();
+                priorityFrames.removeFirst();
                 priorityBytes -= next.size();
             } else {
-                removeBulk(bulk.removeFirst());
+                releaseBulkBytes(bulkFrames.removeFirst());
             }
             return next;
         }
@@ -126,7 +127,7 @@ final class SendQueue {
 
     boolean isEmpty() {
         synchronized (lock) {
-            return priority.isEmpty() && bulk.isEmpty();
+            return priorityFrames.isEmpty() && bulkFrames.isEmpty();
         }
     }
 
@@ -138,12 +139,12 @@ final class SendQueue {
     int close() {
         sharedBudget.unregister(this);
         synchronized (lock) {
-            int waiting = priority.size() + bulk.size();
+            int waiting = priorityFrames.size() + bulkFrames.size();
             closed = true;
-            priority.clear();
-            bulk.clear();
+            priorityFrames.clear();
+            bulkFrames.clear();
             priorityBytes = 0;
-            sharedBudget.add(-bulkBytes);
+            sharedBudget.adjustUsage(-bulkBytes);
             bulkBytes = 0;
             return waiting;
         }

@@ -37,7 +37,7 @@ final class SharedSendBudget {
     }
 
     /** Adjusts the usage by a positive or negative number of bytes. */
-    void add(long bytes) {
+    void adjustUsage(long bytes) {
         usedBytes.addAndGet(bytes);
     }
 

@@ -17,7 +17,7 @@ import java.util.concurrent.ThreadFactory;
  * and 4.2 share.
  */
 final class Sockets {
-    private static final boolean EPOLL = epollMatchesNetty() && Epoll.isAvailable();
+    private static final boolean USE_EPOLL = epollMatchesNetty() && Epoll.isAvailable();
 
     private Sockets() {}
 
@@ -36,17 +36,17 @@ final class Sockets {
     }
 
     @SuppressWarnings("deprecation") // Their replacement, MultiThreadIoEventLoopGroup, is missing from Netty 4.1.
-    static EventLoopGroup eventLoops(int count, ThreadFactory threads) {
-        return EPOLL
+    static EventLoopGroup newEventLoopGroup(int count, ThreadFactory threads) {
+        return USE_EPOLL
                 ? new io.netty.channel.epoll.EpollEventLoopGroup(count, threads)
                 : new io.netty.channel.nio.NioEventLoopGroup(count, threads);
     }
 
-    static ServerChannel server() {
-        return EPOLL ? new EpollServerSocketChannel() : new NioServerSocketChannel();
+    static ServerChannel newServerChannel() {
+        return USE_EPOLL ? new EpollServerSocketChannel() : new NioServerSocketChannel();
     }
 
-    static Channel client() {
-        return EPOLL ? new EpollSocketChannel() : new NioSocketChannel();
+    static Channel newClientChannel() {
+        return USE_EPOLL ? new EpollSocketChannel() : new NioSocketChannel();
     }
 }

@@ -7,7 +7,7 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.crypto.Signer;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -71,7 +71,7 @@ final class Tls {
     private static final AlgorithmIdentifier ED25519 = new AlgorithmIdentifier(new ASN1ObjectIdentifier("1.3.101.112"));
 
     /** The private certificate extension for the greeting. Its OID is a UUID under arc 2.25 (ITU-T X.667). */
-    private static final ASN1ObjectIdentifier GREETING =
+    private static final ASN1ObjectIdentifier GREETING_OID =
             new ASN1ObjectIdentifier("2.25.180542637169126751259920706748495824072");
 
     private final NodeId self;
@@ -93,7 +93,7 @@ final class Tls {
     Tls(NodeId self, Bytes privateKey, Map<NodeId, PublicKey> keys, Bytes greeting, Set<NodeId> dialledNodes) {
         this.self = self;
         this.dialledNodes = dialledNodes;
-        this.nodesByKey = byKey(keys);
+        this.nodesByKey = indexByKey(keys);
         this.identity = new Identity(self, privateKey, greeting);
     }
 
@@ -118,12 +118,12 @@ final class Tls {
         }
 
         synchronized Credentials credentials() {
-            Credentials made = credentials;
-            if (made == null) {
-                made = createCredentials();
-                credentials = made;
+            Credentials current = credentials;
+            if (current == null) {
+                current = createCredentials();
+                credentials = current;
             }
-            return made;
+            return current;
         }
 
         private Credentials createCredentials() {
@@ -132,14 +132,14 @@ final class Tls {
                         KeyFactory.getInstance("Ed25519")
                                 .generatePrivate(new PKCS8EncodedKeySpec(
                                         KeyFiles.privateKeyDer(privateKey).toByteArray())),
-                        selfSigned(self, new Ed25519().signer(privateKey), greeting));
+                        selfSignedCertificate(self, new Ed25519().signer(privateKey), greeting));
             } catch (GeneralSecurityException e) {
                 throw new IllegalStateException("every Java platform from 15 on has Ed25519 and X.509", e);
             }
         }
     }
 
-    private static Map<Bytes, NodeId> byKey(Map<NodeId, PublicKey> keys) {
+    private static Map<Bytes, NodeId> indexByKey(Map<NodeId, PublicKey> keys) {
         Map<Bytes, NodeId> nodes = new TreeMap<>();
         keys.forEach((node, key) -> nodes.put(KeyFiles.publicKeyDer(key), node));
         return Collections.unmodifiableMap(nodes);
@@ -158,8 +158,8 @@ final class Tls {
     }
 
     /** Replaces the registered keys. */
-    void registerKeys(Map<NodeId, PublicKey> keys) {
-        nodesByKey = byKey(keys);
+    void setRegisteredKeys(Map<NodeId, PublicKey> keys) {
+        nodesByKey = indexByKey(keys);
     }
 
     /** Replaces this node's key, its greeting and the set of nodes that it dials. */
@@ -171,7 +171,7 @@ final class Tls {
     /** See {@link Transport#setRetiredKeyFrames}. */
     void setRetiredKeyFrames(Map<PublicKey, List<Bytes>> frames) {
         Map<Bytes, List<Bytes>> next = new TreeMap<>();
-        frames.forEach((key, said) -> next.put(KeyFiles.publicKeyDer(key), List.copyOf(said)));
+        frames.forEach((key, keyFrames) -> next.put(KeyFiles.publicKeyDer(key), List.copyOf(keyFrames)));
         retiredKeyFrames = Collections.unmodifiableMap(next);
     }
 
@@ -191,17 +191,17 @@ final class Tls {
     }
 
     /** Returns a factory of server engines, which accept any registered node that may dial this one. */
-    Supplier<SSLEngine> serverEngines() {
-        return engines(this::mayDialUs, false);
+    Supplier<SSLEngine> serverEngineFactory() {
+        return engineFactory(this::mayDialUs, false);
     }
 
     /** Returns a factory of client engines, which accept only {@code peer}. */
-    Supplier<SSLEngine> clientEngines(NodeId peer) {
-        return engines(peer::equals, true);
+    Supplier<SSLEngine> clientEngineFactory(NodeId peer) {
+        return engineFactory(peer::equals, true);
     }
 
     /** Avoids Netty's context builder, which loads the system trust store and tests an RSA key in every process. */
-    private Supplier<SSLEngine> engines(Predicate<NodeId> expected, boolean dials) {
+    private Supplier<SSLEngine> engineFactory(Predicate<NodeId> expected, boolean dials) {
         SSLContext context;
         try {
             context = SSLContext.getInstance("TLS");
@@ -241,7 +241,7 @@ final class Tls {
     private @Nullable NodeId keyOwner(Certificate presented) {
         NodeId owner = nodesByKey.get(Bytes.wrap(presented.getPublicKey().getEncoded()));
         return owner != null && owner.isReplica() && greeting(presented).startsWith(TransportConfig.PROOFS_ONLY_PREFIX)
-                ? NodeId.client(Learners.clientId(owner.index()))
+                ? NodeId.client(LearnerIds.clientId(owner.index()))
                 : owner;
     }
 
@@ -257,7 +257,7 @@ final class Tls {
     private static Bytes greeting(Certificate certificate) {
         try {
             byte[] value = certificate instanceof X509Certificate presented
-                    ? presented.getExtensionValue(GREETING.getId())
+                    ? presented.getExtensionValue(GREETING_OID.getId())
                     : null;
             if (value == null) {
                 return Bytes.EMPTY;
@@ -271,7 +271,8 @@ final class Tls {
     }
 
     /** Creates a node's certificate. The bytes are the same at every start for the same key and greeting. */
-    static X509Certificate selfSigned(NodeId node, Signer signer, Bytes greeting) throws CertificateException {
+    static X509Certificate selfSignedCertificate(NodeId node, Signer signer, Bytes greeting)
+            throws CertificateException {
         X500Name name = new X500Name("CN=" + node);
         X509v3CertificateBuilder builder = new X509v3CertificateBuilder(
                 name,
@@ -283,7 +284,7 @@ final class Tls {
                         KeyFiles.publicKeyDer(signer.publicKey()).toByteArray()));
         try {
             if (!greeting.isEmpty()) {
-                builder.addExtension(GREETING, false, new DEROctetString(greeting.toByteArray()));
+                builder.addExtension(GREETING_OID, false, new DEROctetString(greeting.toByteArray()));
             }
             byte[] der = builder.build(new CertificateSigner(signer)).getEncoded();
             return (X509Certificate)
@@ -377,10 +378,10 @@ final class Tls {
 
     /** Extends the extended trust manager, because the JDK wraps a plain one with host name and date checks. */
     private final class PinnedKeyTrustManager extends X509ExtendedTrustManager {
-        private final Predicate<NodeId> expected;
+        private final Predicate<NodeId> isExpectedPeer;
 
-        PinnedKeyTrustManager(Predicate<NodeId> expected) {
-            this.expected = expected;
+        PinnedKeyTrustManager(Predicate<NodeId> isExpectedPeer) {
+            this.isExpectedPeer = isExpectedPeer;
         }
 
         private void check(X509Certificate[] chain) throws UnknownKeyException {
@@ -396,7 +397,7 @@ final class Tls {
                 lastUnknownKey = Bytes.wrap(chain[0].getPublicKey().getEncoded());
                 throw new UnknownKeyException("the key in the certificate is not registered for any node");
             }
-            if (!expected.test(owner)) {
+            if (!isExpectedPeer.test(owner)) {
                 throw new UnknownKeyException("the key in the certificate belongs to " + owner
                         + ", which is not the expected peer of this connection");
             }

@@ -19,7 +19,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.wire.Addresses;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -51,13 +51,13 @@ import org.jspecify.annotations.Nullable;
  * cryptography runs on a separate thread, so a flood delays only new connections.
  *
  * <p><b>Limits.</b> Frames are limited to {@link Limits#FRAME_BYTES_MAX}, or less if they come from a client. {@link
- * TransportConfig.Queue} limits the send queues, and {@link TransportConfig.Admission} limits connections and
- * handshakes. Netty buffers at most {@value #WRITE_BYTES_HIGH} bytes plus one frame per connection. A full lane drops
+ * TransportConfig.QueueLimits} limits the send queues, and {@link TransportConfig.AdmissionLimits} limits connections and
+ * handshakes. Netty buffers at most {@value #WRITE_WATERMARK_HIGH} bytes plus one frame per connection. A full lane drops
  * its oldest frame.
  */
 public final class Transport implements AutoCloseable {
-    private static final int WRITE_BYTES_LOW = 128 << 10;
-    private static final int WRITE_BYTES_HIGH = 512 << 10;
+    private static final int WRITE_WATERMARK_LOW = 128 << 10;
+    private static final int WRITE_WATERMARK_HIGH = 512 << 10;
     private static final int CONNECT_MILLIS_MAX = 5_000;
     private static final int CLOSE_NOTIFY_MILLIS_MAX = 500;
     private static final int ACCEPT_BACKLOG = 1_024;
@@ -72,15 +72,15 @@ public final class Transport implements AutoCloseable {
     private final Tls tls;
     private final TransportCounters counters = new TransportCounters();
     private final SharedSendBudget clientSendBudget = new SharedSendBudget(TransportConfig.CLIENT_QUEUES_BYTES_MAX);
-    private final Connections connections;
-    private final HandshakeLimiter handshakes;
-    private final ReplicaAddressResolver replicaAddresses;
+    private final ConnectionRegistry connections;
+    private final HandshakeLimiter handshakeLimiter;
+    private final ReplicaAddressResolver addressResolver;
     private final TransportThreads threads;
     private final boolean ownsThreads;
     private final EventLoop homeEventLoop;
     private final ChannelGroup channels = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE, true);
 
-    private final Object lifecycle = new Object();
+    private final Object lifecycleLock = new Object();
 
     @GuardedBy("lifecycle")
     private State state = State.NEW;
@@ -97,11 +97,11 @@ public final class Transport implements AutoCloseable {
 
     /** Creates a transport with its own threads. It does not use the network until {@link #start}. */
     public Transport(TransportConfig config, FrameHandler handler) {
-        this(config, handler, new TransportThreads("pbft-" + config.self(), config.threads()), true);
+        this(config, handler, new TransportThreads("pbft-" + config.self(), config.eventLoopCount()), true);
     }
 
     /**
-     * Creates a transport on shared threads, which the caller must close. {@link TransportConfig#threads} is ignored.
+     * Creates a transport on shared threads, which the caller must close. {@link TransportConfig#eventLoopCount} is ignored.
      * If the node does not listen, all of its connections use the same event loop.
      */
     public Transport(TransportConfig config, FrameHandler handler, TransportThreads threads) {
@@ -112,9 +112,9 @@ public final class Transport implements AutoCloseable {
         this.config = config;
         this.tls = new Tls(config.self(), config.privateKey(), config.keys(), config.greeting(), config.dialledNodes());
         this.registeredKeys = config.keys();
-        this.connections = new Connections(config.admission(), handler);
-        this.handshakes = new HandshakeLimiter(config.admission());
-        this.replicaAddresses = new ReplicaAddressResolver(threads.resolver(), handshakes::setReplicaAddresses);
+        this.connections = new ConnectionRegistry(config.admission(), handler);
+        this.handshakeLimiter = new HandshakeLimiter(config.admission());
+        this.addressResolver = new ReplicaAddressResolver(threads.dnsExecutor(), handshakeLimiter::setReplicaAddresses);
         this.threads = threads;
         this.ownsThreads = ownsThreads;
         this.homeEventLoop = threads.eventLoops().next();
@@ -139,22 +139,23 @@ public final class Transport implements AutoCloseable {
      * @throws TransportException if the address cannot be bound, in which case the transport is closed
      */
     public void start() {
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             if (state != State.NEW) {
                 throw new IllegalStateException("a transport can be started only once, and this one is " + state);
             }
             state = State.STARTED;
-            config.listen().ifPresent(this::listen);
-            dial();
+            config.listenAddress().ifPresent(this::listen);
+            startMissingDialers();
         }
     }
 
     /** Starts a dialer for each replica that needs one and has none. */
     @GuardedBy("lifecycle")
-    private void dial() {
-        config.replicas().forEach((replica, address) -> {
-            if (config.dials(replica) && dialers.stream().noneMatch(dialer -> dialer.hasTarget(replica, address))) {
-                Dialer dialer = dialer(replica, address);
+    private void startMissingDialers() {
+        config.replicaAddresses().forEach((replica, address) -> {
+            if (config.shouldDial(replica)
+                    && dialers.stream().noneMatch(dialer -> dialer.hasTarget(replica, address))) {
+                Dialer dialer = newDialer(replica, address);
                 dialers.add(dialer);
                 dialer.start();
             }
@@ -163,7 +164,7 @@ public final class Transport implements AutoCloseable {
 
     /** Stops reconnecting to {@code peer}. An open connection stays open. */
     public void stopDialling(NodeId peer) {
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             dialers.stream().filter(dialer -> dialer.peer.equals(peer)).forEach(Dialer::stop);
         }
     }
@@ -173,11 +174,11 @@ public final class Transport implements AutoCloseable {
      * key responds with the frames given to {@link #setRetiredKeyFrames}; any other replica rejects the connection.
      */
     public void probeUndialledReplicas() {
-        synchronized (lifecycle) {
-            config.replicas().forEach((replica, address) -> {
-                boolean undialled = !replica.equals(config.self()) && !config.dials(replica);
+        synchronized (lifecycleLock) {
+            config.replicaAddresses().forEach((replica, address) -> {
+                boolean undialled = !replica.equals(config.self()) && !config.shouldDial(replica);
                 if (state == State.STARTED && undialled && !isConnected(replica)) {
-                    dialer(replica, address).startOnce();
+                    newDialer(replica, address).startOnce();
                 }
             });
         }
@@ -203,7 +204,7 @@ public final class Transport implements AutoCloseable {
      * @throws IllegalArgumentException if {@code next} is for a different node
      */
     public void reconfigure(TransportConfig next) {
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             if (!next.self().equals(config.self())) {
                 throw new IllegalArgumentException(config.self() + " cannot change its identity to " + next.self());
             }
@@ -214,21 +215,21 @@ public final class Transport implements AutoCloseable {
             config = next;
             setClients(clients);
             dialers.removeIf(dialer -> {
-                boolean stays = next.dials(dialer.peer)
-                        && dialer.hasTarget(dialer.peer, next.replicas().get(dialer.peer));
-                if (!stays) {
+                boolean keepDialer = next.shouldDial(dialer.peer)
+                        && dialer.hasTarget(dialer.peer, next.replicaAddresses().get(dialer.peer));
+                if (!keepDialer) {
                     dialer.stop();
                 }
-                return !stays;
+                return !keepDialer;
             });
             if (newKey) {
-                next.replicas()
+                next.replicaAddresses()
                         .keySet()
                         .forEach(replica -> connections
                                 .of(replica)
                                 .forEach(connection -> connection.closeAsync(Incident.CLOSED_KEY_RETIRED)));
             }
-            dial();
+            startMissingDialers();
         }
     }
 
@@ -242,9 +243,12 @@ public final class Transport implements AutoCloseable {
         return send(to, lane, frame, connection -> true);
     }
 
-    /** Works like {@link #send}, but only on the connections that received the request. See {@link Inbound#recordRequest}. */
-    public boolean respond(NodeId to, long question, Lane lane, Bytes frame) {
-        return send(to, lane, frame, connection -> connection.hasRequest(question));
+    /**
+     * Works like {@link #send}, but only on the connections that received the request. See
+     * {@link InboundConnection#recordRequest}.
+     */
+    public boolean respond(NodeId to, long requestId, Lane lane, Bytes frame) {
+        return send(to, lane, frame, connection -> connection.hasRequest(requestId));
     }
 
     private boolean send(NodeId to, Lane lane, Bytes frame, Predicate<PeerConnection> over) {
@@ -268,7 +272,7 @@ public final class Transport implements AutoCloseable {
      * connections are closed. Replica keys are not affected.
      */
     public void setClients(Map<NodeId, PublicKey> clients) {
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             Map<NodeId, PublicKey> before = registeredKeys;
             Map<NodeId, PublicKey> all = new TreeMap<>(clients);
             config.keys().forEach((node, key) -> {
@@ -278,15 +282,15 @@ public final class Transport implements AutoCloseable {
                     all.put(node, key);
                 }
             });
-            tls.registerKeys(all);
+            tls.setRegisteredKeys(all);
             registeredKeys = all;
             before.forEach((node, key) -> {
                 if (!key.equals(all.get(node))) {
-                    connections.of(node).forEach(PeerConnection::retireKey);
+                    connections.of(node).forEach(PeerConnection::onKeyRetired);
                     if (node.isReplica()) {
                         connections
-                                .of(NodeId.client(Learners.clientId(node.index())))
-                                .forEach(PeerConnection::retireKey);
+                                .of(NodeId.client(LearnerIds.clientId(node.index())))
+                                .forEach(PeerConnection::onKeyRetired);
                     }
                 }
             });
@@ -300,7 +304,7 @@ public final class Transport implements AutoCloseable {
 
     /** Returns the bound address, with the actual port if port 0 was configured. */
     public InetSocketAddress listenAddress() {
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             if (serverChannel == null) {
                 throw new IllegalStateException(config.self() + " does not listen");
             }
@@ -317,7 +321,7 @@ public final class Transport implements AutoCloseable {
     }
 
     public TransportStats stats() {
-        return counters.snapshot(connections.size(), handshakes.size());
+        return counters.snapshot(connections.size(), handshakeLimiter.slotsInUse());
     }
 
     /**
@@ -327,7 +331,7 @@ public final class Transport implements AutoCloseable {
     @Override
     public void close() {
         boolean first;
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             first = state != State.CLOSED;
             state = State.CLOSED;
             dialers.forEach(Dialer::stop);
@@ -347,17 +351,17 @@ public final class Transport implements AutoCloseable {
     // Accepting
 
     private void listen(InetSocketAddress address) {
-        Supplier<SSLEngine> engines = tls.serverEngines();
+        Supplier<SSLEngine> engines = tls.serverEngineFactory();
         ServerBootstrap bootstrap = new ServerBootstrap()
                 .group(threads.eventLoops())
-                .channelFactory(Sockets::server)
+                .channelFactory(Sockets::newServerChannel)
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .childOption(ChannelOption.TCP_NODELAY, true)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
                 .childOption(
                         ChannelOption.WRITE_BUFFER_WATER_MARK,
-                        new WriteBufferWaterMark(WRITE_BYTES_LOW, WRITE_BYTES_HIGH))
+                        new WriteBufferWaterMark(WRITE_WATERMARK_LOW, WRITE_WATERMARK_HIGH))
                 .childHandler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel channel) {
@@ -367,15 +371,15 @@ public final class Transport implements AutoCloseable {
         ChannelFuture bound = bootstrap.bind(address).awaitUninterruptibly();
         if (!bound.isSuccess()) {
             close();
-            throw listenFailure(address, bound.cause());
+            throw listenException(address, bound.cause());
         }
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             serverChannel = bound.channel();
         }
         channels.add(bound.channel());
     }
 
-    private TransportException listenFailure(InetSocketAddress address, Throwable cause) {
+    private TransportException listenException(InetSocketAddress address, Throwable cause) {
         // Match the message, because the NIO and epoll transports throw different exception types.
         String advice = String.valueOf(cause.getMessage()).contains("in use")
                 ? "Another process, perhaps an earlier " + config.self() + ", holds this port: stop it, or give "
@@ -392,11 +396,11 @@ public final class Transport implements AutoCloseable {
 
     private void accept(SocketChannel channel, Supplier<SSLEngine> engines) {
         InetAddress address = channel.remoteAddress().getAddress();
-        Incident refused = handshakes.acquire(address);
+        Incident refused = handshakeLimiter.acquire(address);
         if (refused != null) {
             counters.count(refused);
             if (refused == Incident.REFUSED_HANDSHAKES_FULL) {
-                replicaAddresses.lookUp(config.replicas().values());
+                addressResolver.lookUp(config.replicaAddresses().values());
             }
             channel.close();
             return;
@@ -404,46 +408,47 @@ public final class Transport implements AutoCloseable {
         AtomicBoolean inside = new AtomicBoolean(true);
         Runnable leave = () -> {
             if (inside.compareAndSet(true, false)) {
-                handshakes.release(address);
+                handshakeLimiter.release(address);
             }
         };
-        long refusedBefore = handshakes.rejectedCount();
-        Runnable inVain = () -> {
+        long refusedBefore = handshakeLimiter.rejectedCount();
+        Runnable onTimeout = () -> {
             leave.run();
-            if (handshakes.rejectedCount() > refusedBefore) {
+            if (handshakeLimiter.rejectedCount() > refusedBefore) {
                 connections.handler().onHandshakeSlotAbuse(address);
             }
         };
-        var timeIsUp =
-                channel.eventLoop().schedule(inVain, config.timing().handshakeMillisMax(), TimeUnit.MILLISECONDS);
+        var timeoutTask =
+                channel.eventLoop().schedule(onTimeout, config.timing().handshakeMillisMax(), TimeUnit.MILLISECONDS);
         channels.add(channel);
-        Predicate<NodeId> welcome = peer -> {
-            boolean may = tls.mayDialUs(peer);
-            if (may) {
-                handshakes.recordAuthenticated(address);
+        Predicate<NodeId> admitPeer = peer -> {
+            boolean mayDial = tls.mayDialUs(peer);
+            if (mayDial) {
+                handshakeLimiter.recordAuthenticated(address);
             }
-            return may;
+            return mayDial;
         };
-        installPipeline(channel, engines, welcome, false, () -> {
-            timeIsUp.cancel(false);
+        installPipeline(channel, engines, admitPeer, false, () -> {
+            timeoutTask.cancel(false);
             leave.run();
         });
     }
 
     // Dialling
 
-    private Dialer dialer(NodeId peer, InetSocketAddress address) {
-        Supplier<SSLEngine> engines = tls.clientEngines(peer);
-        EventLoop eventLoop = config.listen().isPresent() ? threads.eventLoops().next() : homeEventLoop;
+    private Dialer newDialer(NodeId peer, InetSocketAddress address) {
+        Supplier<SSLEngine> engines = tls.clientEngineFactory(peer);
+        EventLoop eventLoop =
+                config.listenAddress().isPresent() ? threads.eventLoops().next() : homeEventLoop;
         Bootstrap bootstrap = new Bootstrap()
                 .group(eventLoop)
-                .channelFactory(Sockets::client)
+                .channelFactory(Sockets::newClientChannel)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS_MAX)
                 .option(ChannelOption.TCP_NODELAY, true)
                 .option(ChannelOption.SO_KEEPALIVE, true)
                 .option(
                         ChannelOption.WRITE_BUFFER_WATER_MARK,
-                        new WriteBufferWaterMark(WRITE_BYTES_LOW, WRITE_BYTES_HIGH))
+                        new WriteBufferWaterMark(WRITE_WATERMARK_LOW, WRITE_WATERMARK_HIGH))
                 .handler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel channel) {
@@ -451,7 +456,7 @@ public final class Transport implements AutoCloseable {
                         installPipeline(channel, engines, peer::equals, true, () -> {});
                     }
                 });
-        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads.resolver(), eventLoop);
+        return new Dialer(peer, address, bootstrap, config.timing(), counters, threads.dnsExecutor(), eventLoop);
     }
 
     private void installPipeline(
@@ -460,14 +465,14 @@ public final class Transport implements AutoCloseable {
             Predicate<NodeId> expected,
             boolean dialled,
             Runnable authenticated) {
-        SslHandler ssl = new TlsHandler(engines.get(), threads.handshaker());
+        SslHandler ssl = new TlsHandler(engines.get(), threads.handshakeExecutor());
         ssl.setHandshakeTimeoutMillis(config.timing().handshakeMillisMax());
         ssl.setCloseNotifyFlushTimeoutMillis(CLOSE_NOTIFY_MILLIS_MAX);
         channel.pipeline()
                 .addLast("tls", ssl)
                 .addLast(
                         "authentication",
-                        new Authentication(
+                        new AuthenticationHandler(
                                 ssl,
                                 tls,
                                 counters,

@@ -6,8 +6,8 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.membership.Learners;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import java.net.InetSocketAddress;
 import java.util.Collections;
 import java.util.Map;
@@ -21,25 +21,25 @@ import java.util.stream.Collectors;
  *
  * @param self this node's ID
  * @param privateKey its Ed25519 private key (seed)
- * @param listen the address to listen on, with port 0 for any free port; empty for a client
- * @param replicas the replicas' addresses. Host names are resolved for every connection attempt. {@link Transport}
+ * @param listenAddress the address to listen on, with port 0 for any free port; empty for a client
+ * @param replicaAddresses the replicas' addresses. Host names are resolved for every connection attempt. {@link Transport}
  *     describes which side dials
  * @param keys the public keys of all nodes, including {@code self}
- * @param threads the number of event loop threads
+ * @param eventLoopCount the number of event loop threads
  * @param greeting up to {@link #GREETING_BYTES_MAX} bytes to send in every handshake, or empty for none. See {@link
  *     FrameHandler#onGreeting}
  */
 public record TransportConfig(
         NodeId self,
         Bytes privateKey,
-        Optional<InetSocketAddress> listen,
-        Map<NodeId, InetSocketAddress> replicas,
+        Optional<InetSocketAddress> listenAddress,
+        Map<NodeId, InetSocketAddress> replicaAddresses,
         Map<NodeId, PublicKey> keys,
         Timing timing,
-        Admission admission,
-        Queue replicaQueue,
-        Queue clientQueue,
-        int threads,
+        AdmissionLimits admission,
+        QueueLimits replicaQueue,
+        QueueLimits clientQueue,
+        int eventLoopCount,
         Bytes greeting) {
 
     /**
@@ -49,7 +49,7 @@ public record TransportConfig(
 
     /**
      * The start of the greeting with which a replica connects only to fetch era transition proofs. Its peer treats such a
-     * connection as one from the client {@link Learners#clientId}, so that either replica of a pair may dial it and it does not
+     * connection as one from the client {@link LearnerIds#clientId}, so that either replica of a pair may dial it and it does not
      * replace their regular connection.
      */
     public static final Bytes PROOFS_ONLY_PREFIX = Bytes.utf8("purpose=proofs\n");
@@ -98,11 +98,11 @@ public record TransportConfig(
      * @param connectionsPerClientMax the number of connections per client, and thus of processes that can share a key
      * @param connectionsMax the total number of authenticated client connections, excluding replicas
      */
-    public record Admission(
+    public record AdmissionLimits(
             int handshakesMax, int handshakesPerAddressMax, int connectionsPerClientMax, int connectionsMax) {
-        public static final Admission DEFAULT = new Admission(256, 64, 4, 16_384);
+        public static final AdmissionLimits DEFAULT = new AdmissionLimits(256, 64, 4, 16_384);
 
-        public Admission {
+        public AdmissionLimits {
             require(handshakesMax > 0, "admission.handshakesMax", "positive");
             require(handshakesPerAddressMax > 0, "admission.handshakesPerAddressMax", "positive");
             require(connectionsPerClientMax > 0, "admission.connectionsPerClientMax", "positive");
@@ -116,25 +116,25 @@ public record TransportConfig(
      * @param bytesMax the total size of the queued frames. A larger frame displaces all others
      * @param framesMax the number of queued frames
      */
-    public record Queue(int bytesMax, int framesMax) {
-        static final Queue REPLICA_DEFAULT = new Queue(2 * Limits.FRAME_BYTES_MAX, 65_536);
-        static final Queue CLIENT_DEFAULT = new Queue(4 << 20, 8_192);
+    public record QueueLimits(int bytesMax, int framesMax) {
+        static final QueueLimits REPLICA_DEFAULT = new QueueLimits(2 * Limits.FRAME_BYTES_MAX, 65_536);
+        static final QueueLimits CLIENT_DEFAULT = new QueueLimits(4 << 20, 8_192);
 
         /** The default from a client to a replica, which exceeds the size of the requests in flight. */
-        static final Queue FROM_CLIENT_DEFAULT = new Queue(16 << 20, 8_192);
+        static final QueueLimits FROM_CLIENT_DEFAULT = new QueueLimits(16 << 20, 8_192);
 
-        public Queue {
+        public QueueLimits {
             require(bytesMax > 0, "queue.bytesMax", "positive");
             require(framesMax > 0, "queue.framesMax", "positive");
         }
     }
 
     public TransportConfig {
-        replicas = Collections.unmodifiableMap(new TreeMap<>(replicas));
+        replicaAddresses = Collections.unmodifiableMap(new TreeMap<>(replicaAddresses));
         keys = Collections.unmodifiableMap(new TreeMap<>(keys));
-        require(threads > 0, "threads", "positive");
+        require(eventLoopCount > 0, "threads", "positive");
         require(greeting.size() <= GREETING_BYTES_MAX, "greeting", "at most " + GREETING_BYTES_MAX + " bytes");
-        for (NodeId replica : replicas.keySet()) {
+        for (NodeId replica : replicaAddresses.keySet()) {
             require(replica.isReplica(), "replicas", "addresses of replicas only, not of " + replica);
             require(keys.containsKey(replica), "keys", "with a key for " + replica);
         }
@@ -143,9 +143,9 @@ public record TransportConfig(
             NodeId other = owners.putIfAbsent(key, node);
             require(other == null, "keys", "different for every node; " + other + " and " + node + " share one");
         });
-        PublicKey own = new Ed25519().signer(privateKey).publicKey();
+        PublicKey derivedKey = new Ed25519().signer(privateKey).publicKey();
         require(
-                own.equals(keys.get(self)),
+                derivedKey.equals(keys.get(self)),
                 "privateKey",
                 "the one that belongs to the public key registered for " + self);
     }
@@ -154,25 +154,25 @@ public record TransportConfig(
     TransportConfig(
             NodeId self,
             Bytes privateKey,
-            Optional<InetSocketAddress> listen,
-            Map<NodeId, InetSocketAddress> replicas,
+            Optional<InetSocketAddress> listenAddress,
+            Map<NodeId, InetSocketAddress> replicaAddresses,
             Map<NodeId, PublicKey> keys,
             Timing timing,
-            Admission admission,
-            Queue replicaQueue,
-            Queue clientQueue,
-            int threads) {
+            AdmissionLimits admission,
+            QueueLimits replicaQueue,
+            QueueLimits clientQueue,
+            int eventLoopCount) {
         this(
                 self,
                 privateKey,
-                listen,
-                replicas,
+                listenAddress,
+                replicaAddresses,
                 keys,
                 timing,
                 admission,
                 replicaQueue,
                 clientQueue,
-                threads,
+                eventLoopCount,
                 Bytes.EMPTY);
     }
 
@@ -196,7 +196,7 @@ public record TransportConfig(
     public static TransportConfig client(
             NodeId self, Bytes privateKey, Map<NodeId, InetSocketAddress> replicas, Map<NodeId, PublicKey> keys) {
         return withDefaults(self, privateKey, Optional.empty(), replicas, keys)
-                .withQueues(Queue.FROM_CLIENT_DEFAULT, Queue.CLIENT_DEFAULT);
+                .withQueues(QueueLimits.FROM_CLIENT_DEFAULT, QueueLimits.CLIENT_DEFAULT);
     }
 
     /**
@@ -240,9 +240,9 @@ public record TransportConfig(
                 replicas,
                 keys,
                 Timing.DEFAULT,
-                Admission.DEFAULT,
-                Queue.REPLICA_DEFAULT,
-                Queue.CLIENT_DEFAULT,
+                AdmissionLimits.DEFAULT,
+                QueueLimits.REPLICA_DEFAULT,
+                QueueLimits.CLIENT_DEFAULT,
                 1);
     }
 
@@ -250,34 +250,44 @@ public record TransportConfig(
         return new TransportConfig(
                 self,
                 privateKey,
-                listen,
-                replicas,
+                listenAddress,
+                replicaAddresses,
                 keys,
                 other,
                 admission,
                 replicaQueue,
                 clientQueue,
-                threads,
+                eventLoopCount,
                 greeting);
     }
 
-    TransportConfig withAdmission(Admission other) {
-        return new TransportConfig(
-                self, privateKey, listen, replicas, keys, timing, other, replicaQueue, clientQueue, threads, greeting);
-    }
-
-    TransportConfig withQueues(Queue otherReplicaQueue, Queue otherClientQueue) {
+    TransportConfig withAdmission(AdmissionLimits other) {
         return new TransportConfig(
                 self,
                 privateKey,
-                listen,
-                replicas,
+                listenAddress,
+                replicaAddresses,
+                keys,
+                timing,
+                other,
+                replicaQueue,
+                clientQueue,
+                eventLoopCount,
+                greeting);
+    }
+
+    TransportConfig withQueues(QueueLimits otherReplicaQueue, QueueLimits otherClientQueue) {
+        return new TransportConfig(
+                self,
+                privateKey,
+                listenAddress,
+                replicaAddresses,
                 keys,
                 timing,
                 admission,
                 otherReplicaQueue,
                 otherClientQueue,
-                threads,
+                eventLoopCount,
                 greeting);
     }
 
@@ -285,8 +295,8 @@ public record TransportConfig(
         return new TransportConfig(
                 self,
                 privateKey,
-                listen,
-                replicas,
+                listenAddress,
+                replicaAddresses,
                 keys,
                 timing,
                 admission,
@@ -298,12 +308,22 @@ public record TransportConfig(
 
     public TransportConfig withGreeting(Bytes other) {
         return new TransportConfig(
-                self, privateKey, listen, replicas, keys, timing, admission, replicaQueue, clientQueue, threads, other);
+                self,
+                privateKey,
+                listenAddress,
+                replicaAddresses,
+                keys,
+                timing,
+                admission,
+                replicaQueue,
+                clientQueue,
+                eventLoopCount,
+                other);
     }
 
     /** Returns whether this node dials {@code peer}. A member dials lesser replicas, and a non-member dials all. */
-    boolean dials(NodeId peer) {
-        return replicas.containsKey(peer) && (!replicas.containsKey(self) || peer.compareTo(self) < 0);
+    boolean shouldDial(NodeId peer) {
+        return replicaAddresses.containsKey(peer) && (!replicaAddresses.containsKey(self) || peer.compareTo(self) < 0);
     }
 
     /**
@@ -311,13 +331,13 @@ public record TransportConfig(
      * may already consider it a member and dial it.
      */
     Set<NodeId> dialledNodes() {
-        return !replicas.containsKey(self)
+        return !replicaAddresses.containsKey(self)
                 ? Set.of()
-                : replicas.keySet().stream().filter(this::dials).collect(Collectors.toUnmodifiableSet());
+                : replicaAddresses.keySet().stream().filter(this::shouldDial).collect(Collectors.toUnmodifiableSet());
     }
 
     /** Returns the lane limits for {@code peer}. */
-    Queue queueTo(NodeId peer) {
+    QueueLimits queueLimitsFor(NodeId peer) {
         return peer.isReplica() ? replicaQueue : clientQueue;
     }
 
@@ -327,8 +347,8 @@ public record TransportConfig(
     }
 
     /** Returns the largest frame that this node accepts from {@code peer}, in bytes. */
-    int acceptedBytesMax(NodeId peer) {
-        return self.isClient() && RecoveryAgents.isAgent(self.index())
+    int acceptedFrameBytesMax(NodeId peer) {
+        return self.isClient() && RecoveryAgentIds.isAgent(self.index())
                 ? TO_AGENT_FRAME_BYTES_MAX
                 : frameBytesMaxFrom(peer);
     }
@@ -336,8 +356,8 @@ public record TransportConfig(
     /** Describes the configuration. The private key is deliberately omitted. */
     @Override
     public String toString() {
-        return "TransportConfig[" + self + ", listen=" + listen + ", replicas=" + replicas + ", keys of "
+        return "TransportConfig[" + self + ", listen=" + listenAddress + ", replicas=" + replicaAddresses + ", keys of "
                 + keys.size() + " nodes, " + timing + ", " + admission + ", " + replicaQueue + ", " + clientQueue
-                + ", threads=" + threads + "]";
+                + ", threads=" + eventLoopCount + "]";
     }
 }

@@ -30,12 +30,12 @@ final class TransportCounters {
         }
     }
 
-    void frameIn(int bytes) {
+    void countFrameIn(int bytes) {
         framesIn.increment();
         bytesIn.add(bytes);
     }
 
-    void frameOut(int bytes) {
+    void countFrameOut(int bytes) {
         framesOut.increment();
         bytesOut.add(bytes);
     }

@@ -21,8 +21,8 @@ public final class TransportThreads implements AutoCloseable {
     private static final long HANDSHAKE_STEP_SECONDS_MAX = 2;
 
     private final EventLoopGroup eventLoops;
-    private final ExecutorService resolver;
-    private final ExecutorService handshaker;
+    private final ExecutorService dnsExecutor;
+    private final ExecutorService handshakeExecutor;
 
     /**
      * Creates the threads.
@@ -31,33 +31,33 @@ public final class TransportThreads implements AutoCloseable {
      * @param eventLoops the number of event loops, at least 1
      */
     public TransportThreads(String name, int eventLoops) {
-        this.eventLoops = Sockets.eventLoops(eventLoops, new DefaultThreadFactory(name + "-net", true));
-        this.resolver = onDemandExecutor(name + "-dns");
-        this.handshaker = onDemandExecutor(name + "-tls");
+        this.eventLoops = Sockets.newEventLoopGroup(eventLoops, new DefaultThreadFactory(name + "-net", true));
+        this.dnsExecutor = onDemandExecutor(name + "-dns");
+        this.handshakeExecutor = onDemandExecutor(name + "-tls");
     }
 
     private static ExecutorService onDemandExecutor(String name) {
-        ThreadPoolExecutor one = new ThreadPoolExecutor(
+        ThreadPoolExecutor executor = new ThreadPoolExecutor(
                 1,
                 1,
                 IDLE_SECONDS_MAX,
                 TimeUnit.SECONDS,
                 new LinkedBlockingQueue<>(),
                 new DefaultThreadFactory(name, true));
-        one.allowCoreThreadTimeOut(true);
-        return one;
+        executor.allowCoreThreadTimeOut(true);
+        return executor;
     }
 
     EventLoopGroup eventLoops() {
         return eventLoops;
     }
 
-    ExecutorService resolver() {
-        return resolver;
+    ExecutorService dnsExecutor() {
+        return dnsExecutor;
     }
 
-    ExecutorService handshaker() {
-        return handshaker;
+    ExecutorService handshakeExecutor() {
+        return handshakeExecutor;
     }
 
     /**
@@ -66,8 +66,8 @@ public final class TransportThreads implements AutoCloseable {
      */
     @Override
     public void close() {
-        resolver.shutdownNow();
-        handshaker.shutdown();
+        dnsExecutor.shutdownNow();
+        handshakeExecutor.shutdown();
         boolean mayWait = !inEventLoop();
         if (mayWait) {
             // Running handshake tasks pass their results to an event loop, so they must finish first.
@@ -77,12 +77,12 @@ public final class TransportThreads implements AutoCloseable {
         if (mayWait) {
             ended.awaitUninterruptibly(3, TimeUnit.SECONDS);
         }
-        handshaker.shutdownNow();
+        handshakeExecutor.shutdownNow();
     }
 
     private void awaitHandshaker() {
         try {
-            var unused = handshaker.awaitTermination(HANDSHAKE_STEP_SECONDS_MAX, TimeUnit.SECONDS);
+            var unused = handshakeExecutor.awaitTermination(HANDSHAKE_STEP_SECONDS_MAX, TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -33,7 +33,7 @@ class CrowdTest {
         return net.start(
                 R0,
                 handler,
-                config -> config.withAdmission(new TransportConfig.Admission(1, 64, 4, 100))
+                config -> config.withAdmission(new TransportConfig.AdmissionLimits(1, 64, 4, 100))
                         .withTiming(new TransportConfig.Timing(handshakeMillis, 500, 30_000, 10, 100)));
     }
 

@@ -32,7 +32,7 @@ class HalfFrameTest {
                 peer,
                 false,
                 config,
-                new Connections(config.admission(), new RecordingHandler()),
+                new ConnectionRegistry(config.admission(), new RecordingHandler()),
                 new TransportCounters(),
                 new SharedSendBudget(FRAME_BYTES),
                 Bytes.EMPTY,

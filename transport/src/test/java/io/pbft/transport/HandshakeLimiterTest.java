@@ -8,7 +8,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class HandshakeLimiterTest {
-    private final HandshakeLimiter handshakes = new HandshakeLimiter(new TransportConfig.Admission(5, 2, 1, 1));
+    private final HandshakeLimiter handshakes = new HandshakeLimiter(new TransportConfig.AdmissionLimits(5, 2, 1, 1));
 
     @Test
     void enforcesPerAddressAndTotalLimits() throws Exception {
@@ -19,7 +19,7 @@ class HandshakeLimiterTest {
         }
         assertThat(handshakes.acquire(address(3))).isNull();
         assertThat(handshakes.acquire(address(4))).isEqualTo(Incident.REFUSED_HANDSHAKES_FULL);
-        assertThat(handshakes.size()).isEqualTo(5);
+        assertThat(handshakes.slotsInUse()).isEqualTo(5);
     }
 
     @Test
@@ -30,7 +30,7 @@ class HandshakeLimiterTest {
             handshakes.release(address(1));
             handshakes.release(address(1));
         }
-        assertThat(handshakes.size()).isZero();
+        assertThat(handshakes.slotsInUse()).isZero();
     }
 
     @Test
@@ -55,7 +55,7 @@ class HandshakeLimiterTest {
         for (int host = 1; host <= 5; host++) {
             assertThat(handshakes.acquire(address(host))).isNull();
         }
-        for (int host = 1; host <= HandshakeLimiter.KNOWN_ADDRESSES_MAX; host++) {
+        for (int host = 1; host <= HandshakeLimiter.AUTHENTICATED_ADDRESSES_MAX; host++) {
             handshakes.recordAuthenticated(address(host));
         }
         handshakes.recordAuthenticated(address(1));

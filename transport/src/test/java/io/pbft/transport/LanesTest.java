@@ -27,7 +27,7 @@ class LanesTest {
         private boolean stalled;
 
         @Override
-        public void onFrame(Inbound from, Bytes frame) {
+        public void onFrame(InboundConnection from, Bytes frame) {
             if (!stalled) {
                 stalled = true;
                 from.pauseReading();
@@ -83,7 +83,7 @@ class LanesTest {
         RecordingHandler sending = new RecordingHandler();
         net.start(R0, slow);
         net.start(R1, quick);
-        TransportConfig.Queue small = new TransportConfig.Queue(16 * CHUNK_BYTES, 1_000);
+        TransportConfig.QueueLimits small = new TransportConfig.QueueLimits(16 * CHUNK_BYTES, 1_000);
         Transport sender = net.start(R2, sending, config -> config.withQueues(small, small));
         sending.awaitUp(R0, R1);
         assertThat(sender.send(R0, Lane.BULK, chunk(0))).isTrue();
@@ -112,14 +112,14 @@ class LanesTest {
     /** Replies to each frame with the chunk that has the same number. */
     private static final class RespondingHandler extends RecordingHandler {
         @Override
-        public void onFrame(Inbound from, Bytes frame) {
+        public void onFrame(InboundConnection from, Bytes frame) {
             from.respond(Lane.BULK, chunk(number(frame)));
         }
     }
 
     @Test
     void slowClientReceivesAllReplies() throws Exception {
-        TransportConfig.Queue small = new TransportConfig.Queue(16 * CHUNK_BYTES, 1_000);
+        TransportConfig.QueueLimits small = new TransportConfig.QueueLimits(16 * CHUNK_BYTES, 1_000);
         Transport replica = net.start(R0, new RespondingHandler(), config -> config.withQueues(small, small));
         StallingHandler late = new StallingHandler();
         Transport client = net.start(C0, late);

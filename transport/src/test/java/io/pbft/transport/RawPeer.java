@@ -60,7 +60,7 @@ final class RawPeer implements AutoCloseable {
             PrivateKey key = KeyFactory.getInstance("Ed25519")
                     .generatePrivate(
                             new PKCS8EncodedKeySpec(KeyFiles.privateKeyDer(seed).toByteArray()));
-            X509Certificate certificate = Tls.selfSigned(name, new Ed25519().signer(seed), Bytes.EMPTY);
+            X509Certificate certificate = Tls.selfSignedCertificate(name, new Ed25519().signer(seed), Bytes.EMPTY);
             KeyStore store = KeyStore.getInstance("PKCS12");
             store.load(null, null);
             store.setKeyEntry("key", key, new char[0], new X509Certificate[] {certificate});

@@ -26,16 +26,16 @@ class RecordingHandler implements FrameHandler {
     final BlockingQueue<Frame> greetings = new LinkedBlockingQueue<>();
     final Set<InetAddress> strangers = ConcurrentHashMap.newKeySet();
     final Set<NodeId> deaf = ConcurrentHashMap.newKeySet();
-    final AtomicReference<Inbound> lastInbound = new AtomicReference<>();
+    final AtomicReference<InboundConnection> lastInbound = new AtomicReference<>();
 
     @Override
-    public void onFrame(Inbound from, Bytes frame) {
+    public void onFrame(InboundConnection from, Bytes frame) {
         lastInbound.set(from);
         frames.add(new Frame(from.peer(), frame));
     }
 
     @Override
-    public void onPeer(NodeId peer, boolean up) {
+    public void onPeerConnection(NodeId peer, boolean up) {
         news.add(new PeerEvent(peer, up));
     }
 

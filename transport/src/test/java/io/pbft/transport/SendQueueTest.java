@@ -8,7 +8,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class SendQueueTest {
-    private final SendQueue outbox = new SendQueue(new TransportConfig.Queue(10, 3), SharedSendBudget.unlimited());
+    private final SendQueue outbox =
+            new SendQueue(new TransportConfig.QueueLimits(10, 3), SharedSendBudget.unlimited());
 
     @Test
     void priorityOvertakesBulkAndEachLaneKeepsItsOrder() {
@@ -64,7 +65,7 @@ class SendQueueTest {
         SharedSendBudget room = new SharedSendBudget(100L * kilobyte);
         List<SendQueue> unread = new ArrayList<>();
         for (int i = 0; i < 40; i++) {
-            SendQueue outbox = new SendQueue(new TransportConfig.Queue(100 * kilobyte, 1_000), room);
+            SendQueue outbox = new SendQueue(new TransportConfig.QueueLimits(100 * kilobyte, 1_000), room);
             for (int j = 0; j < 100; j++) {
                 outbox.offer(Lane.BULK, frame);
             }
@@ -72,7 +73,7 @@ class SendQueueTest {
         }
         assertThat(room.usedBytes()).as("usage is capped by the budget").isEqualTo(100L * kilobyte);
 
-        SendQueue read = new SendQueue(new TransportConfig.Queue(100 * kilobyte, 1_000), room);
+        SendQueue read = new SendQueue(new TransportConfig.QueueLimits(100 * kilobyte, 1_000), room);
         for (int i = 0; i < 200; i++) {
             read.offer(Lane.BULK, frame);
             assertThat(read.poll(kilobyte)).isEqualTo(frame);
@@ -87,8 +88,8 @@ class SendQueueTest {
     @Test
     void frameLargerThanTheSharedBudgetDisplacesAllOthers() {
         SharedSendBudget room = new SharedSendBudget(10);
-        SendQueue one = new SendQueue(new TransportConfig.Queue(1_000, 10), room);
-        SendQueue other = new SendQueue(new TransportConfig.Queue(1_000, 10), room);
+        SendQueue one = new SendQueue(new TransportConfig.QueueLimits(1_000, 10), room);
+        SendQueue other = new SendQueue(new TransportConfig.QueueLimits(1_000, 10), room);
         one.offer(Lane.BULK, Bytes.utf8("1"));
         assertThat(other.offer(Lane.BULK, Bytes.utf8("0123456789+"))).isEqualTo(1);
         assertThat(one.isEmpty()).isTrue();

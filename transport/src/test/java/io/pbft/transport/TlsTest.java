@@ -15,14 +15,15 @@ class TlsTest {
 
     @Test
     void theCertificateIsTheSameAtEveryStart() throws Exception {
-        assertThat(Tls.selfSigned(TransportFixture.R0, signer, Bytes.EMPTY).getEncoded())
-                .isEqualTo(
-                        Tls.selfSigned(TransportFixture.R0, signer, Bytes.EMPTY).getEncoded());
+        assertThat(Tls.selfSignedCertificate(TransportFixture.R0, signer, Bytes.EMPTY)
+                        .getEncoded())
+                .isEqualTo(Tls.selfSignedCertificate(TransportFixture.R0, signer, Bytes.EMPTY)
+                        .getEncoded());
     }
 
     @Test
     void theCertificateNamesItsNodeCarriesItsKeyAndIsSignedByIt() throws Exception {
-        X509Certificate certificate = Tls.selfSigned(TransportFixture.R0, signer, Bytes.EMPTY);
+        X509Certificate certificate = Tls.selfSignedCertificate(TransportFixture.R0, signer, Bytes.EMPTY);
         assertThat(certificate.getSubjectX500Principal().getName()).isEqualTo("CN=replica-0");
         assertThat(certificate.getPublicKey().getEncoded())
                 .isEqualTo(KeyFiles.publicKeyDer(signer.publicKey()).toByteArray());

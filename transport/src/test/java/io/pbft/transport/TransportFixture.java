@@ -59,9 +59,9 @@ final class TransportFixture implements AutoCloseable {
                 addresses,
                 keys,
                 TIMING,
-                TransportConfig.Admission.DEFAULT,
-                TransportConfig.Queue.REPLICA_DEFAULT,
-                TransportConfig.Queue.CLIENT_DEFAULT,
+                TransportConfig.AdmissionLimits.DEFAULT,
+                TransportConfig.QueueLimits.REPLICA_DEFAULT,
+                TransportConfig.QueueLimits.CLIENT_DEFAULT,
                 1);
     }
 

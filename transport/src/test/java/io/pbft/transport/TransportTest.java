@@ -11,7 +11,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -41,7 +41,7 @@ class TransportTest {
     private static RecordingHandler pausing() {
         return new RecordingHandler() {
             @Override
-            public void onFrame(Inbound from, Bytes frame) {
+            public void onFrame(InboundConnection from, Bytes frame) {
                 from.pauseReading();
                 super.onFrame(from, frame);
             }
@@ -162,7 +162,7 @@ class TransportTest {
         CompletableFuture<Void> changed = new CompletableFuture<>();
         RecordingHandler slow = new RecordingHandler() {
             @Override
-            public void onFrame(Inbound from, Bytes frame) {
+            public void onFrame(InboundConnection from, Bytes frame) {
                 super.onFrame(from, frame);
                 hears.countDown();
                 changed.join();
@@ -322,7 +322,7 @@ class TransportTest {
         at1.awaitUp(R0);
         assertThat(replica1.send(R0, Lane.BULK, Bytes.utf8("frame"))).isTrue();
         pausing.takeFrame();
-        Inbound paused = pausing.lastInbound.get();
+        InboundConnection paused = pausing.lastInbound.get();
         assertThat(paused.isClosed()).isFalse();
         replica1.close();
         pausing.await(R1, false);
@@ -334,7 +334,7 @@ class TransportTest {
         Transport replica0 = net.start(R0, at0);
         net.start(C0, at1);
         at1.await(R0, true);
-        Bytes large = patterned(TransportConfig.Queue.CLIENT_DEFAULT.bytesMax() + 1);
+        Bytes large = patterned(TransportConfig.QueueLimits.CLIENT_DEFAULT.bytesMax() + 1);
         assertThat(replica0.send(C0, Lane.BULK, large)).isTrue();
         assertThat(at1.takeFrame().content()).isEqualTo(large);
     }
@@ -343,7 +343,7 @@ class TransportTest {
     void handlerExceptionClosesOnlyTheConnection() throws Exception {
         RecordingHandler failing = new RecordingHandler() {
             @Override
-            public void onFrame(Inbound from, Bytes frame) {
+            public void onFrame(InboundConnection from, Bytes frame) {
                 if (frame.equals(Bytes.utf8("poison"))) {
                     throw new IllegalStateException("a planted failure: the log is to show it");
                 }
@@ -381,7 +381,7 @@ class TransportTest {
 
     @Test
     void recoveryAgentAcceptsOnlyFramesThatFitItsSmallHeap() throws Exception {
-        NodeId self = NodeId.client(RecoveryAgents.clientId(0));
+        NodeId self = NodeId.client(RecoveryAgentIds.clientId(0));
         net.keys.put(self, TransportFixture.publicKey(TransportFixture.seed(self)));
         Transport replica0 = net.start(R0, at0);
         Transport agent = net.start(self, at1);

@@ -185,7 +185,7 @@ class UnauthenticatedPeersTest {
         Transport replica0 = net.start(
                 R0,
                 at0,
-                config -> config.withAdmission(new TransportConfig.Admission(places, places, 4, 100))
+                config -> config.withAdmission(new TransportConfig.AdmissionLimits(places, places, 4, 100))
                         .withTiming(new TransportConfig.Timing(3_000, 500, 30_000, 10, 100)));
         List<Socket> sockets = new ArrayList<>();
         try {
@@ -217,8 +217,8 @@ class UnauthenticatedPeersTest {
     @Test
     void failedHandshakeHoldsItsSlotUntilTheTimeout() throws Exception {
         int places = 8;
-        Transport replica0 =
-                net.start(R0, at0, config -> config.withAdmission(new TransportConfig.Admission(256, places, 4, 100)));
+        Transport replica0 = net.start(
+                R0, at0, config -> config.withAdmission(new TransportConfig.AdmissionLimits(256, places, 4, 100)));
         SSLContext nameless = SSLContext.getInstance("TLSv1.3");
         nameless.init(null, new javax.net.ssl.TrustManager[] {RawPeer.trustingAll()}, null);
         int attempts = 3 * places;
@@ -343,7 +343,7 @@ class UnauthenticatedPeersTest {
     @Test
     void excessClientConnectionEvictsTheLongestIdleOne() throws Exception {
         Transport replica0 =
-                net.start(R0, at0, config -> config.withAdmission(new TransportConfig.Admission(64, 64, 2, 100)));
+                net.start(R0, at0, config -> config.withAdmission(new TransportConfig.AdmissionLimits(64, 64, 2, 100)));
         try (RawPeer first = RawPeer.accepted(address0(), C0);
                 RawPeer second = RawPeer.accepted(address0(), C0)) {
             first.frame(new byte[] {1});
@@ -361,7 +361,7 @@ class UnauthenticatedPeersTest {
     @Test
     void connectionLimitAppliesToClientsButNotReplicas() throws Exception {
         Transport replica0 =
-                net.start(R0, at0, config -> config.withAdmission(new TransportConfig.Admission(64, 64, 2, 1)));
+                net.start(R0, at0, config -> config.withAdmission(new TransportConfig.AdmissionLimits(64, 64, 2, 1)));
         try (RawPeer client = RawPeer.accepted(address0(), C0);
                 RawPeer late =
                         RawPeer.dial(address0(), TransportFixture.C1, TransportFixture.seed(TransportFixture.C1));

@@ -1,8 +1,8 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment.SplitTransaction;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.CleaningPolicy;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
@@ -28,7 +28,7 @@ import org.lmdbjava.Txn;
  */
 final class CheckpointWriter {
     /** LMDB buffers a transaction in native memory, so a large checkpoint commits its blocks in parts. */
-    private static final PartSize PART_SIZE = new PartSize(8 << 20, () -> {});
+    private static final TransactionLimit TRANSACTION_LIMIT = new TransactionLimit(8 << 20, () -> {});
 
     /** An estimate of the log bytes that a change needs besides its key and value. */
     private static final int NODE_BYTES_PER_CHANGE = 700;
@@ -40,30 +40,30 @@ final class CheckpointWriter {
 
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final StateInstaller installs;
+    private final StateInstaller installer;
     private final SpaceReclaimer reclaimer;
-    private final long indexPartBytes;
+    private final long indexTransactionBytesMax;
     private final Consumer<Runnable> growMap;
 
     /** See {@link TreeUpdate#changedNodeBytes}. It is known only afterwards, so it paces the next checkpoint. */
-    private long lastNodeBytes;
+    private long lastChangedNodeBytes;
 
     /**
-     * @param indexPartBytes the limit for the index pages changed in each transaction
+     * @param indexTransactionBytesMax the limit for the index pages changed in each transaction
      * @param growMap enlarges the map while no read transaction is open
      */
     CheckpointWriter(
             LmdbEnvironment env,
             StateTables tables,
-            StateInstaller installs,
+            StateInstaller installer,
             SpaceReclaimer reclaimer,
-            long indexPartBytes,
+            long indexTransactionBytesMax,
             Consumer<Runnable> growMap) {
         this.env = env;
         this.tables = tables;
-        this.installs = installs;
+        this.installer = installer;
         this.reclaimer = reclaimer;
-        this.indexPartBytes = indexPartBytes;
+        this.indexTransactionBytesMax = indexTransactionBytesMax;
         this.growMap = growMap;
     }
 
@@ -75,7 +75,7 @@ final class CheckpointWriter {
      * @param onCorrupt receives corrupt records that the checkpoint did not need
      */
     Digest write(long seq, List<Change> changes, long firstKept, Consumer<CorruptRecord> onCorrupt) {
-        Change.sort(changes);
+        Change.sortInTreeOrder(changes);
         return new PendingWrite(seq, changes, firstKept, onCorrupt).run();
     }
 
@@ -83,7 +83,7 @@ final class CheckpointWriter {
     private final class PendingWrite {
         private final long seq;
         private final List<Change> changes;
-        private final long firstRetained;
+        private final long firstRetainedSeq;
         private final Consumer<CorruptRecord> onCorrupt;
         private final long changedBytes;
         private int attempts;
@@ -91,15 +91,15 @@ final class CheckpointWriter {
         // The results of the last attempt to append.
         private final List<IndexChange> indexChanges = new ArrayList<>();
         private long liveBytesAdded;
-        private @Nullable StoredCheckpoints nextVersions;
+        private @Nullable StoredCheckpoints nextCheckpoints;
 
-        PendingWrite(long seq, List<Change> changes, long firstRetained, Consumer<CorruptRecord> onCorrupt) {
+        PendingWrite(long seq, List<Change> changes, long firstRetainedSeq, Consumer<CorruptRecord> onCorrupt) {
             this.seq = seq;
             this.changes = changes;
-            this.firstRetained = firstRetained;
+            this.firstRetainedSeq = firstRetainedSeq;
             this.onCorrupt = onCorrupt;
             this.changedBytes = changes.stream()
-                    .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.bytes())
+                    .mapToLong(change -> NODE_BYTES_PER_CHANGE + change.sizeBytes())
                     .sum();
         }
 
@@ -107,9 +107,9 @@ final class CheckpointWriter {
             long indexBytes =
                     Math.min(env.read(tables::indexBytes), (long) changes.size() * SplitTransaction.PAGE_BYTES);
             Digest root = reclaimer.withSpace(
-                    firstRetained,
+                    firstRetainedSeq,
                     changedBytes + indexBytes,
-                    () -> env.read(tables::versions).shrinks(liveBytesAdded),
+                    () -> env.read(tables::checkpoints).isShrinking(liveBytesAdded),
                     () -> attempt(indexBytes));
             reclaimer.growReserve(changedBytes);
             return root;
@@ -117,18 +117,18 @@ final class CheckpointWriter {
 
         private Digest attempt(long indexBytes) {
             attempts++;
-            append(attempts == 1 && reclaimer.spareBytes() > CLEANING_FACTOR * changedBytes + indexBytes);
-            StoredCheckpoints versions = Objects.requireNonNull(nextVersions);
+            appendTree(attempts == 1 && reclaimer.availableBytes() > CLEANING_FACTOR * changedBytes + indexBytes);
+            StoredCheckpoints versions = Objects.requireNonNull(nextCheckpoints);
             if (!keysFitOneTransaction()) {
                 // After its first commit, a failed switch cannot be repeated while the replica runs.
-                reclaimer.useReserveIfShrinking(liveBytesAdded);
-                installs.switchWhileReading(parts -> {
+                reclaimer.releaseReserveIfShrinking(liveBytesAdded);
+                installer.switchWhileReading(parts -> {
                     tables.putSwitchTarget(parts.txn(), versions);
                     for (IndexChange key : indexChanges) {
-                        write(parts.txn(), key);
-                        parts.recordWrite(KeyIndex.pagesChanged(key.key()), 0);
+                        writeIndexChange(parts.txn(), key);
+                        parts.countWriteAndMaybeCommit(KeyIndex.estimatePagesChanged(key.key()), 0);
                     }
-                    tables.putVersions(parts.txn(), versions);
+                    tables.putCheckpoints(parts.txn(), versions);
                     tables.deleteSwitchTarget(parts.txn());
                 });
             }
@@ -137,53 +137,59 @@ final class CheckpointWriter {
 
         private boolean keysFitOneTransaction() {
             long pages = indexChanges.stream()
-                    .mapToLong(key -> KeyIndex.pagesChanged(key.key()))
+                    .mapToLong(key -> KeyIndex.estimatePagesChanged(key.key()))
                     .sum();
-            return pages * SplitTransaction.PAGE_BYTES <= indexPartBytes;
+            return pages * SplitTransaction.PAGE_BYTES <= indexTransactionBytesMax;
         }
 
-        private void write(Txn<ByteBuffer> txn, IndexChange key) {
-            tables.keys().write(txn, key.key(), key.record(), false);
+        private void writeIndexChange(Txn<ByteBuffer> txn, IndexChange key) {
+            tables.keyIndex().write(txn, key.key(), key.record(), false);
         }
 
         /** Appends the new tree, and completes the checkpoint in the same transaction if its keys fit. */
-        private void append(boolean cleans) {
+        private void appendTree(boolean cleans) {
             // Without separate transactions, the file would have to be larger by the size of two checkpoints.
-            boolean freesFirst = changedBytes >= PART_SIZE.bytes();
+            boolean freesFirst = changedBytes >= TRANSACTION_LIMIT.bytes();
             if (freesFirst) {
-                reclaimer.commitAndFreePages(txn -> reclaimer.discard(txn, firstRetained, changedBytes));
+                reclaimer.commitAndFreePages(
+                        txn -> reclaimer.discardOldCheckpoints(txn, firstRetainedSeq, changedBytes));
             }
-            env.writeInParts(
-                    PART_SIZE,
+            env.writeInTransactions(
+                    TRANSACTION_LIMIT,
                     parts -> {
                         if (!freesFirst) {
-                            reclaimer.discard(parts.txn(), firstRetained, changedBytes);
+                            reclaimer.discardOldCheckpoints(parts.txn(), firstRetainedSeq, changedBytes);
                         }
-                        StoredCheckpoints versions = update(parts, cleans);
-                        nextVersions = versions;
+                        StoredCheckpoints versions = updateTree(parts, cleans);
+                        nextCheckpoints = versions;
                         if (keysFitOneTransaction()) {
-                            indexChanges.forEach(key -> write(parts.txn(), key));
-                            tables.putVersions(parts.txn(), versions);
+                            indexChanges.forEach(key -> writeIndexChange(parts.txn(), key));
+                            tables.putCheckpoints(parts.txn(), versions);
                         }
                     },
                     growMap);
         }
 
-        private StoredCheckpoints update(SplitTransaction parts, boolean cleans) {
-            StoredCheckpoints retained = tables.versions(parts.txn());
+        private StoredCheckpoints updateTree(SplitTransaction parts, boolean cleans) {
+            StoredCheckpoints retained = tables.checkpoints(parts.txn());
             StoredCheckpoint before = retained.current();
             CleaningPolicy cleaning = cleans
-                    ? tables.log()
-                            .planCleaning(parts.txn(), before.root(), retained.liveBytes(), changedBytes, lastNodeBytes)
+                    ? tables.nodeLog()
+                            .planCleaning(
+                                    parts.txn(),
+                                    before.root(),
+                                    retained.maxLiveBytes(),
+                                    changedBytes,
+                                    lastChangedNodeBytes)
                     : CleaningPolicy.NONE;
             indexChanges.clear();
             try (Txn<ByteBuffer> old = env.read()) {
-                LogWriter log = new LogWriter(tables.log(), parts);
+                LogWriter log = new LogWriter(tables.nodeLog(), parts);
                 TreeUpdate update = new TreeUpdate(
                         tables.tree(old),
                         log,
                         cleaning,
-                        KeyIndex.changes((key, record) -> indexChanges.add(new IndexChange(key, record))),
+                        KeyIndex.keyChangeAdapter((key, record) -> indexChanges.add(new IndexChange(key, record))),
                         onCorrupt);
                 NodeRef root;
                 try {
@@ -192,11 +198,11 @@ final class CheckpointWriter {
                     liveBytesAdded = update.liveBytesAdded();
                 }
                 log.flush();
-                lastNodeBytes = update.changedNodeBytes();
+                lastChangedNodeBytes = update.changedNodeBytes();
                 indexChanges.sort(Comparator.comparing(IndexChange::key));
                 return retained.withCurrent(new StoredCheckpoint(seq, root, before.liveBytes() + liveBytesAdded));
             } catch (CorruptRecord corrupt) {
-                throw env.corruption(corrupt.getMessage());
+                throw env.corruptionFailure(corrupt.getMessage());
             }
         }
     }

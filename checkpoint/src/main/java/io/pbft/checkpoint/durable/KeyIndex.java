@@ -1,9 +1,9 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.lmdb.CheckedRecords;
+import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LongKeys;
-import io.pbft.checkpoint.nodelog.KeyChanges;
+import io.pbft.checkpoint.nodelog.KeyChangeListener;
 import io.pbft.crypto.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -20,7 +20,7 @@ import org.lmdbjava.Txn;
 /**
  * The keys of the current checkpoint in ascending order. The tree orders entries by hash, so scans need this index. It
  * changes only if a key is added or removed. {@link IndexKeys} describes the LMDB keys. Each value is a {@linkplain
- * CheckedRecords checked record} that is empty, except that the last part of a long key contains the whole key. Not
+ * ChecksummedRecords checked record} that is empty, except that the last part of a long key contains the whole key. Not
  * thread-safe.
  */
 final class KeyIndex {
@@ -29,7 +29,7 @@ final class KeyIndex {
 
     private final LmdbEnvironment env;
     private final Dbi<ByteBuffer> table;
-    private final LmdbEnvironment.KeyBuffer buffer = new LmdbEnvironment.KeyBuffer();
+    private final LmdbEnvironment.KeyBuffer keyBuffer = new LmdbEnvironment.KeyBuffer();
 
     /** Whether this instance has written a long key, whose nested groups sort after all keys that follow. */
     private boolean hasNestedGroups;
@@ -42,31 +42,31 @@ final class KeyIndex {
     }
 
     /** Translates key changes into the arguments of {@link #write}. */
-    static KeyChanges changes(BiConsumer<Bytes, @Nullable Bytes> sink) {
-        return new KeyChanges() {
+    static KeyChangeListener keyChangeAdapter(BiConsumer<Bytes, @Nullable Bytes> sink) {
+        return new KeyChangeListener() {
             @Override
-            public void added(Bytes key) {
-                sink.accept(key, record(key));
+            public void onKeyAdded(Bytes key) {
+                sink.accept(key, encodeRecord(key));
             }
 
             @Override
-            public void removed(Bytes key) {
+            public void onKeyRemoved(Bytes key) {
                 sink.accept(key, null);
             }
         };
     }
 
-    private static Bytes record(Bytes key) {
-        return CheckedRecords.encode(IndexKeys.lastPartKey(key), LongKeys.isLong(key) ? key : Bytes.EMPTY);
+    private static Bytes encodeRecord(Bytes key) {
+        return ChecksummedRecords.encode(IndexKeys.lastPartKey(key), LongKeys.isLong(key) ? key : Bytes.EMPTY);
     }
 
     /** Returns the key that a record stands for, an empty key for a link, or null if the record is corrupt. */
     static @Nullable Bytes keyOf(ByteBuffer lmdbKey, ByteBuffer record) {
-        return keyOf(LmdbEnvironment.copy(lmdbKey), record);
+        return keyOf(LmdbEnvironment.copyToBytes(lmdbKey), record);
     }
 
     private static @Nullable Bytes keyOf(Bytes stored, ByteBuffer record) {
-        Bytes content = CheckedRecords.decode(stored, LmdbEnvironment.copy(record));
+        Bytes content = ChecksummedRecords.decode(stored, LmdbEnvironment.copyToBytes(record));
         if (content == null) {
             return null;
         }
@@ -74,15 +74,16 @@ final class KeyIndex {
             return Bytes.EMPTY;
         }
         Bytes key = content.isEmpty() ? stored : content;
-        return stored.equals(IndexKeys.isHashed(stored) ? LongKeys.lmdbKey(key) : IndexKeys.lastPartKey(key))
+        return stored.equals(
+                        IndexKeys.isLegacyHashedKey(stored) ? LongKeys.legacyLmdbKey(key) : IndexKeys.lastPartKey(key))
                 ? key
                 : null;
     }
 
-    private Bytes checkedKey(Bytes stored, ByteBuffer record) {
+    private Bytes requireKeyOf(Bytes stored, ByteBuffer record) {
         Bytes key = keyOf(stored, record);
         if (key == null) {
-            throw env.corruption("key " + stored + " of the key index", "its checksum is wrong");
+            throw env.corruptionFailure("key " + stored + " of the key index", "its checksum is wrong");
         }
         return key;
     }
@@ -94,19 +95,19 @@ final class KeyIndex {
      *     pages completely
      */
     void write(Txn<ByteBuffer> txn, Bytes key, @Nullable Bytes record, boolean append) {
-        List<Bytes> path = IndexKeys.path(key);
+        List<Bytes> path = IndexKeys.lmdbKeysOf(key);
         int last = path.size() - 1;
         if (record == null) {
-            table.delete(txn, buffer.of(path.get(last)));
-            for (int i = last - 1; i >= 0 && isEmpty(txn, IndexKeys.linkTarget(path.get(i))); i--) {
-                table.delete(txn, buffer.of(path.get(i)));
+            table.delete(txn, keyBuffer.of(path.get(last)));
+            for (int i = last - 1; i >= 0 && isEmpty(txn, IndexKeys.linkedGroup(path.get(i))); i--) {
+                table.delete(txn, keyBuffer.of(path.get(i)));
             }
             return;
         }
         hasNestedGroups |= last > 0;
         for (Bytes link : path.subList(0, last)) {
-            if (!exists(txn, link)) {
-                put(txn, link, CheckedRecords.encode(link, Bytes.EMPTY));
+            if (!hasLmdbKey(txn, link)) {
+                put(txn, link, ChecksummedRecords.encode(link, Bytes.EMPTY));
             }
         }
         if (append && !hasNestedGroups) {
@@ -117,30 +118,30 @@ final class KeyIndex {
     }
 
     /** Returns the approximate number of pages that writing a key changes. A long key has a record for each part. */
-    static int pagesChanged(Bytes key) {
+    static int estimatePagesChanged(Bytes key) {
         return LongKeys.isLong(key) ? 2 + key.size() / LongKeys.PREFIX_BYTES : 1;
     }
 
     private void put(Txn<ByteBuffer> txn, Bytes lmdbKey, Bytes record, PutFlags... flags) {
-        table.reserve(txn, buffer.of(lmdbKey), record.size(), flags).put(record.asReadOnlyBuffer());
+        table.reserve(txn, keyBuffer.of(lmdbKey), record.size(), flags).put(record.asReadOnlyBuffer());
     }
 
     void add(Txn<ByteBuffer> txn, Bytes key) {
-        write(txn, key, record(key), false);
+        write(txn, key, encodeRecord(key), false);
     }
 
     boolean contains(Txn<ByteBuffer> txn, Bytes key) {
-        return IndexKeys.path(key).stream().allMatch(lmdbKey -> exists(txn, lmdbKey));
+        return IndexKeys.lmdbKeysOf(key).stream().allMatch(lmdbKey -> hasLmdbKey(txn, lmdbKey));
     }
 
-    private boolean exists(Txn<ByteBuffer> txn, Bytes lmdbKey) {
-        return table.get(txn, buffer.of(lmdbKey)) != null;
+    private boolean hasLmdbKey(Txn<ByteBuffer> txn, Bytes lmdbKey) {
+        return table.get(txn, keyBuffer.of(lmdbKey)) != null;
     }
 
     private boolean isEmpty(Txn<ByteBuffer> txn, Bytes group) {
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-            return !cursor.get(buffer.of(group), GetOp.MDB_SET_RANGE)
-                    || !LmdbEnvironment.copy(cursor.key()).startsWith(group);
+            return !cursor.get(keyBuffer.of(group), GetOp.MDB_SET_RANGE)
+                    || !LmdbEnvironment.copyToBytes(cursor.key()).startsWith(group);
         }
     }
 
@@ -168,17 +169,17 @@ final class KeyIndex {
         Bytes wanted = IndexKeys.firstPartKey(group, prefix);
         Bytes start = IndexKeys.firstPartKey(group, first);
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-            for (boolean found = cursor.get(buffer.of(start), GetOp.MDB_SET_RANGE); found; found = cursor.next()) {
+            for (boolean found = cursor.get(keyBuffer.of(start), GetOp.MDB_SET_RANGE); found; found = cursor.next()) {
                 recordsScanned++;
-                Bytes stored = LmdbEnvironment.copy(cursor.key());
+                Bytes stored = LmdbEnvironment.copyToBytes(cursor.key());
                 // Check even the record that ends the scan, because a corrupt key could end it too early.
-                Bytes key = checkedKey(stored, cursor.val());
+                Bytes key = requireKeyOf(stored, cursor.val());
                 if (!stored.startsWith(wanted)) {
                     break;
                 }
                 Bytes rest = stored.equals(start) ? IndexKeys.remainingParts(first) : Bytes.EMPTY;
                 boolean more = IndexKeys.isLink(stored)
-                        ? scan(txn, IndexKeys.linkTarget(stored), IndexKeys.remainingParts(prefix), rest, sink)
+                        ? scan(txn, IndexKeys.linkedGroup(stored), IndexKeys.remainingParts(prefix), rest, sink)
                         : sink.test(key);
                 if (!more) {
                     return false;
@@ -196,23 +197,23 @@ final class KeyIndex {
      * Moves the long keys that release 0.3.0 indexed by their hash into the trie. Each key moves within one transaction,
      * so the index stays complete, and an interrupted conversion continues at the next start.
      */
-    void convertHashedKeys(LmdbEnvironment.SplitTransaction parts) {
+    void convertLegacyHashedKeys(LmdbEnvironment.SplitTransaction parts) {
         for (Bytes next = Bytes.wrap(new byte[1]); next != null; ) {
             List<Bytes> hashed = new ArrayList<>();
             try (Cursor<ByteBuffer> cursor = table.openCursor(parts.txn())) {
-                boolean found = cursor.get(buffer.of(next), GetOp.MDB_SET_RANGE);
+                boolean found = cursor.get(keyBuffer.of(next), GetOp.MDB_SET_RANGE);
                 for (; found && hashed.size() < CONVERSION_BATCH_KEYS; found = cursor.next()) {
-                    Bytes stored = LmdbEnvironment.copy(cursor.key());
-                    if (IndexKeys.isHashed(stored)) {
-                        hashed.add(checkedKey(stored, cursor.val()));
+                    Bytes stored = LmdbEnvironment.copyToBytes(cursor.key());
+                    if (IndexKeys.isLegacyHashedKey(stored)) {
+                        hashed.add(requireKeyOf(stored, cursor.val()));
                     }
                 }
-                next = found ? LmdbEnvironment.copy(cursor.key()) : null;
+                next = found ? LmdbEnvironment.copyToBytes(cursor.key()) : null;
             }
             for (Bytes key : hashed) {
-                table.delete(parts.txn(), buffer.of(LongKeys.lmdbKey(key)));
+                table.delete(parts.txn(), keyBuffer.of(LongKeys.legacyLmdbKey(key)));
                 add(parts.txn(), key);
-                parts.recordWrite(1 + IndexKeys.path(key).size(), key.size());
+                parts.countWriteAndMaybeCommit(1 + IndexKeys.lmdbKeysOf(key).size(), key.size());
             }
         }
     }

@@ -3,12 +3,12 @@ package io.pbft.checkpoint.durable;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.durable.CurrentVersionReader.View;
+import io.pbft.checkpoint.durable.CurrentCheckpointReader.ReadView;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.lmdb.LmdbFileCheck;
 import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
@@ -57,34 +57,34 @@ import org.slf4j.LoggerFactory;
  * <p><b>Growth.</b> LMDB's map may be enlarged only while no read transaction is open. The store has one long-lived
  * read transaction, for the last durable checkpoint, which it closes and reopens for this purpose.
  *
- * <p><b>Repair.</b> {@link #scrub} checks for corruption while the state is in use. Individual records are repaired and
+ * <p><b>Repair.</b> {@link #scrubber} checks for corruption while the state is in use. Individual records are repaired and
  * verified against the tree, so their source need not be trusted. Corrupt pages are not repaired in place.
  *
  * <p><b>Threads.</b> One thread calls the store. The owner's executor must run the callbacks on that thread. Writes run
- * on the {@link StateWriterThread}, and reads go through the {@link CurrentVersionReader}.
+ * on the {@link StateWriterThread}, and reads go through the {@link CurrentCheckpointReader}.
  */
 public final class LmdbStateStore implements StateStore {
     private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
 
-    static final long MAP_BYTES = 64L << 30;
+    static final long INITIAL_MAP_BYTES = 64L << 30;
 
     /** The approximate size of one transaction of an install or of the key index, which LMDB buffers outside the Java heap. */
-    static final long PART_BYTES = 32L << 20;
+    static final long TRANSACTION_BYTES = 32L << 20;
 
     private final LmdbEnvironment env;
-    private final Executor callbacks;
+    private final Executor callbackExecutor;
     private final StateWriterThread writer;
-    private final CurrentVersionReader currentReader;
+    private final CurrentCheckpointReader currentReader;
 
     // Confined to the owner's thread.
-    private final WriteOverlay state;
-    private final RetainedCheckpoints retained;
-    private long lastTakenSeq;
+    private final WriteOverlay overlay;
+    private final RetainedCheckpoints retainedCheckpoints;
+    private long lastCheckpointSeq;
     private int checkpointsInFlight;
-    private @Nullable TreeInstall install;
+    private @Nullable TreeInstall activeInstall;
 
     /** The first checkpoint that became stable since the store was opened, or negative if there is none yet. */
-    private long firstStable = -1;
+    private long firstStableSeq = -1;
 
     /** The last certified checkpoint. */
     private @Nullable CheckpointId lastCertified;
@@ -104,57 +104,66 @@ public final class LmdbStateStore implements StateStore {
     private final StateTables writerTables;
     private final CheckpointWriter checkpointWriter;
     private final SpaceReclaimer reclaimer;
-    private final CorruptRecords corruptRecords;
+    private final CorruptRecordRepairer corruptRecords;
     private final StagingArea staging;
     private final StateInstaller installer;
 
     // Confined to the scrub thread.
-    private final StateScrubber scrub;
+    private final StateScrubber scrubber;
 
     /** Held while the scrub has a read transaction open. Acquired before the lock of {@link #currentReader}. */
     private final ReentrantLock scrubLock = new ReentrantLock();
 
     private LmdbStateStore(
-            StateTables.Databases databases, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
+            StateTables.Databases databases,
+            TransactionLimit part,
+            Executor callbackExecutor,
+            Consumer<StorageFailure> onFailure) {
         this.env = databases.env();
-        this.callbacks = callbacks;
-        this.writer = new StateWriterThread(callbacks, onFailure);
-        this.currentReader = new CurrentVersionReader(databases);
+        this.callbackExecutor = callbackExecutor;
+        this.writer = new StateWriterThread(callbackExecutor, onFailure);
+        this.currentReader = new CurrentCheckpointReader(databases);
         this.writerTables = new StateTables(databases);
         this.reclaimer = new SpaceReclaimer(env, writerTables, this::growMap, currentReader::refresh);
-        this.corruptRecords = new CorruptRecords(env, writerTables, this::growMap, currentReader::refresh);
-        this.state = new WriteOverlay(currentReader);
-        this.staging = new StagingArea(writer::submit, this::stage);
+        this.corruptRecords = new CorruptRecordRepairer(env, writerTables, this::growMap, currentReader::refresh);
+        this.overlay = new WriteOverlay(currentReader);
+        this.staging = new StagingArea(writer::submit, this::writeStagedNodes);
         this.installer = new StateInstaller(env, writerTables, part, this::growMap, () -> pauseHook.run());
         this.checkpointWriter =
                 new CheckpointWriter(env, writerTables, installer, reclaimer, part.bytes(), this::growMap);
-        this.scrub = new StateScrubber(env, new StateTables(databases));
+        this.scrubber = new StateScrubber(env, new StateTables(databases));
         currentReader.refresh();
-        StoredCheckpoints found = currentReader.read(View::versions);
-        this.lastTakenSeq = found.current().seq();
-        this.retained = new RetainedCheckpoints(
+        StoredCheckpoints found = currentReader.read(ReadView::checkpoints);
+        this.lastCheckpointSeq = found.current().seq();
+        this.retainedCheckpoints = new RetainedCheckpoints(
                 found.all().stream().map(StoredCheckpoint::seq).toList());
     }
 
     /**
      * Opens the state in a replica's data directory, or creates an empty state.
      *
-     * @param folder the data directory, whose {@code state} subdirectory contains the state
+     * @param directory the data directory, whose {@code state} subdirectory contains the state
      * @param callbacks runs completions and the failure callback in order, on the thread that calls the store
      * @param onFailure called once if a checkpoint cannot be written
      * @throws StorageFailure if the state cannot be opened, is in use, is corrupt or has an unsupported format
      */
-    public static LmdbStateStore open(Path folder, Executor callbacks, Consumer<StorageFailure> onFailure) {
-        return open(folder, MAP_BYTES, new PartSize(PART_BYTES, () -> {}), callbacks, onFailure);
+    public static LmdbStateStore open(Path directory, Executor callbacks, Consumer<StorageFailure> onFailure) {
+        return open(
+                directory, INITIAL_MAP_BYTES, new TransactionLimit(TRANSACTION_BYTES, () -> {}), callbacks, onFailure);
     }
 
     static LmdbStateStore open(
-            Path folder, long mapBytes, PartSize part, Executor callbacks, Consumer<StorageFailure> onFailure) {
-        StateCheck check = new StateCheck();
+            Path directory,
+            long mapBytes,
+            TransactionLimit part,
+            Executor callbacks,
+            Consumer<StorageFailure> onFailure) {
+        StateFileCheck check = new StateFileCheck();
         LmdbEnvironment env =
-                LmdbEnvironment.open(directory(folder), "the state", mapBytes, StateTables.TABLES_MAX, check);
+                LmdbEnvironment.open(directory(directory), "the state", mapBytes, StateTables.TABLES_MAX, check);
         try {
-            LmdbStateStore store = new LmdbStateStore(StateSetup.prepare(env, check, part), part, callbacks, onFailure);
+            LmdbStateStore store =
+                    new LmdbStateStore(StateFileSetup.prepare(env, check, part), part, callbacks, onFailure);
             store.writer.start();
             return store;
         } catch (RuntimeException e) {
@@ -165,7 +174,7 @@ public final class LmdbStateStore implements StateStore {
 
     /** Releases part of the reserved space if the disk is full. Call this before anything writes to the directory. */
     public static void freeSpaceForStartup(Path replica) {
-        new SpaceReserve(directory(replica)).releaseFirstIfDiskIsFull();
+        new DiskSpaceReserve(directory(replica)).releaseFirstIfDiskIsFull();
     }
 
     /**
@@ -175,7 +184,7 @@ public final class LmdbStateStore implements StateStore {
      * @throws StorageFailure if the state cannot be moved
      */
     public static void quarantine(Path replica) {
-        new SpaceReserve(directory(replica)).delete();
+        new DiskSpaceReserve(directory(replica)).delete();
         Directories.quarantine(directory(replica), "the state", file -> file.endsWith(LmdbEnvironment.DATA_FILE), null);
     }
 
@@ -196,31 +205,32 @@ public final class LmdbStateStore implements StateStore {
      */
     @SuppressWarnings("try")
     public static StateSummary inspect(Path replica) {
-        Path own = directory(replica);
-        Path data = own.resolve(LmdbEnvironment.DATA_FILE);
-        StateCheck check = new StateCheck();
+        Path stateDirectory = directory(replica);
+        Path data = stateDirectory.resolve(LmdbEnvironment.DATA_FILE);
+        StateFileCheck check = new StateFileCheck();
         List<String> damages = new ArrayList<>();
-        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(own, "the state")) {
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(stateDirectory, "the state")) {
             long bytes = Files.exists(data) ? Files.size(data) : 0;
             try {
                 LmdbFileCheck.check(data, check);
                 if (check.hasTree()) {
-                    inspectTree(own, check).ifPresent(damages::add);
+                    inspectTree(stateDirectory, check).ifPresent(damages::add);
                 }
             } catch (LmdbFileCheck.CorruptionException damage) {
                 damages.add(data.toAbsolutePath() + ": " + damage.getMessage());
             }
-            return new StateSummary(bytes, check.seq(), check.root(), check.entries(), damages);
+            return new StateSummary(bytes, check.seq(), check.root(), check.entryCount(), damages);
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the state " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
+                    "the state " + stateDirectory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk",
                     e);
         }
     }
 
-    private static Optional<String> inspectTree(Path folder, StateCheck check) {
-        try (LmdbEnvironment stopped = LmdbEnvironment.openStopped(folder, "the state", StateTables.TABLES_MAX)) {
+    private static Optional<String> inspectTree(Path directory, StateFileCheck check) {
+        try (LmdbEnvironment stopped =
+                LmdbEnvironment.openWithoutLock(directory, "the state", StateTables.TABLES_MAX)) {
             check.verifyTree(StateTables.Databases.open(stopped));
             return Optional.empty();
         } catch (StorageFailure failure) {
@@ -239,12 +249,12 @@ public final class LmdbStateStore implements StateStore {
     public record RepairCounts(long found, long repaired) {}
 
     /** Returns the repair counters. Thread-safe. */
-    public RepairCounts repairs() {
-        return corruptRecords.repairs();
+    public RepairCounts repairCounts() {
+        return corruptRecords.repairCounts();
     }
 
-    long recordsRead() {
-        return currentReader.recordsRead();
+    long recordReadCount() {
+        return currentReader.recordReadCount();
     }
 
     long fileBytes() throws IOException {
@@ -259,13 +269,13 @@ public final class LmdbStateStore implements StateStore {
      * @throws StorageFailure if the page structure is corrupt, so that its contents cannot be trusted
      */
     public boolean scrub() {
-        List<RecordLocation> found;
+        List<CorruptRecordId> found;
         scrubLock.lock();
         try {
             if (writer.isStopped()) {
                 return true;
             }
-            found = scrub.step();
+            found = scrubber.checkNextPages();
         } catch (LmdbException e) {
             throw env.operationFailure("cannot be read", e);
         } finally {
@@ -274,7 +284,7 @@ public final class LmdbStateStore implements StateStore {
         if (!found.isEmpty()) {
             writer.submit(() -> corruptRecords.reportCorrupt(found));
         }
-        return scrub.isAtEnd();
+        return scrubber.isPassComplete();
     }
 
     @Override
@@ -286,40 +296,40 @@ public final class LmdbStateStore implements StateStore {
     public void restoreNode(StateNodes.Node node) {
         requireHealthy();
         writer.submit(() -> {
-            reclaimer.discardSweep();
+            reclaimer.cancelSweep();
             corruptRecords.repairFromPeer(node);
         });
     }
 
     @Override
     public State state() {
-        return state;
+        return overlay;
     }
 
     @Override
-    public void mark() {
-        state.mark();
+    public void setUndoMark() {
+        overlay.mark();
     }
 
     @Override
-    public void undo() {
-        state.undo();
+    public void undoToMark() {
+        overlay.undo();
     }
 
     @Override
-    public long seq() {
-        return currentReader.read(view -> view.versions().current().seq());
+    public long durableSeq() {
+        return currentReader.read(view -> view.checkpoints().current().seq());
     }
 
     @Override
-    public Digest root() {
+    public Digest durableRoot() {
         return currentReader.read(view -> view.root().digest());
     }
 
     @Override
     public List<StateView.Entry> systemEntries() {
         List<StateView.Entry> entries = new ArrayList<>();
-        Bytes prefix = StateTree.key(StateTree.SYSTEM, Bytes.EMPTY);
+        Bytes prefix = StateTree.prefixedKey(StateTree.SYSTEM_KEYSPACE, Bytes.EMPTY);
         currentReader.scan(
                 prefix,
                 prefix,
@@ -329,52 +339,53 @@ public final class LmdbStateStore implements StateStore {
 
     @Override
     public Optional<Bytes> systemEntry(Bytes key) {
-        return currentReader.get(StateTree.key(StateTree.SYSTEM, key));
+        return currentReader.get(StateTree.prefixedKey(StateTree.SYSTEM_KEYSPACE, key));
     }
 
     @Override
-    public void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
+    public void takeCheckpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
         requireHealthy();
-        if (install != null && !install.isFetching() && !install.isFinished()) {
+        if (activeInstall != null && !activeInstall.isFetching() && !activeInstall.isFinished()) {
             throw new IllegalStateException("checkpoint " + seq + " while a state is being installed");
         }
-        if (seq <= lastTakenSeq) {
-            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + lastTakenSeq);
+        if (seq <= lastCheckpointSeq) {
+            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + lastCheckpointSeq);
         }
-        WriteSet written = state.sealWriteSet();
+        WriteSet written = overlay.sealWriteSet();
         List<Change> changes = new ArrayList<>(written.changes());
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
-            changes.add(new Change(StateTree.SYSTEM, key, value.orElse(null)));
+            changes.add(new Change(StateTree.SYSTEM_KEYSPACE, key, value.orElse(null)));
         });
-        long first = retained.oldest();
-        lastTakenSeq = seq;
+        long first = retainedCheckpoints.oldestSeq();
+        lastCheckpointSeq = seq;
         checkpointsInFlight++;
         writer.submit(() -> {
-            List<RecordLocation> corrupt = new ArrayList<>();
-            Digest root = checkpointWriter.write(seq, changes, first, record -> corrupt.add(RecordLocation.of(record)));
+            List<CorruptRecordId> corrupt = new ArrayList<>();
+            Digest root =
+                    checkpointWriter.write(seq, changes, first, record -> corrupt.add(CorruptRecordId.of(record)));
             currentReader.refresh();
             env.clearStaleReaders();
-            callbacks.execute(() -> {
+            callbackExecutor.execute(() -> {
                 if (closed) {
                     return;
                 }
                 checkpointsInFlight--;
-                retained.add(seq);
-                state.dropDurable(written);
-                if (install != null) {
-                    install.replan();
+                retainedCheckpoints.add(seq);
+                overlay.dropPersistedWriteSet(written);
+                if (activeInstall != null) {
+                    activeInstall.onLocalTreeChanged();
                 }
                 onDurable.accept(root);
             });
-            corruptRecords.afterChange(corrupt);
+            corruptRecords.recheckAfterStateChange(corrupt);
         });
     }
 
     private void growMap(Runnable enlarge) {
         scrubLock.lock();
         try {
-            currentReader.whileClosed(enlarge);
+            currentReader.runWithTransactionClosed(enlarge);
         } finally {
             scrubLock.unlock();
         }
@@ -383,8 +394,8 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public boolean hasCheckpoint(long seq) {
         // A full disk can discard a checkpoint earlier than the retention policy does.
-        return retained.contains(seq)
-                && currentReader.read(view -> view.versions().findBySeq(seq, null) != null);
+        return retainedCheckpoints.contains(seq)
+                && currentReader.read(view -> view.checkpoints().findBySeq(seq, null) != null);
     }
 
     @Override
@@ -395,13 +406,14 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
         return currentReader.read(view -> {
-            StoredCheckpoint version = retained.contains(seq) ? view.versions().findBySeq(seq, lastCertified) : null;
+            StoredCheckpoint version =
+                    retainedCheckpoints.contains(seq) ? view.checkpoints().findBySeq(seq, lastCertified) : null;
             try {
-                return Optional.ofNullable(version == null ? null : view.tree().content(version.root(), path))
+                return Optional.ofNullable(version == null ? null : view.tree().verifiedContent(version.root(), path))
                         .map(content -> new StateNodes.Node(path, content));
             } catch (CorruptRecord corrupt) {
-                if (isInCurrentVersion(view, corrupt)) {
-                    writer.submit(() -> corruptRecords.reportCorrupt(List.of(RecordLocation.of(corrupt))));
+                if (isCorruptInCurrent(view, corrupt)) {
+                    writer.submit(() -> corruptRecords.reportCorrupt(List.of(CorruptRecordId.of(corrupt))));
                 } else {
                     // It is not repaired, because the checkpoint will expire.
                     LOG.warn("Cannot serve part of checkpoint {} to peers: {}", seq, corrupt.getMessage());
@@ -411,27 +423,27 @@ public final class LmdbStateStore implements StateStore {
         });
     }
 
-    private static boolean isInCurrentVersion(View view, CorruptRecord corrupt) {
+    private static boolean isCorruptInCurrent(ReadView view, CorruptRecord corrupt) {
         try {
-            view.tree().content(view.root(), corrupt.path());
+            view.tree().verifiedContent(view.root(), corrupt.path());
             return false;
-        } catch (CorruptRecord too) {
+        } catch (CorruptRecord alsoCorrupt) {
             return true;
         }
     }
 
     @Override
     public Optional<StateNodes.Node> fetchedNode(long seq, Bytes path) {
-        return install == null ? Optional.empty() : install.fetchedNode(seq, path);
+        return activeInstall == null ? Optional.empty() : activeInstall.fetchedNode(seq, path);
     }
 
     @Override
-    public void release(long seq, Set<Long> served) {
-        retained.release(seq, served);
+    public void markStable(long seq, Set<Long> served) {
+        retainedCheckpoints.markStable(seq, served);
         reclaimer.setStableSeq(seq);
         if (hasQuarantinedStates) {
-            firstStable = firstStable < 0 ? seq : firstStable;
-            long first = firstStable;
+            firstStableSeq = firstStableSeq < 0 ? seq : firstStableSeq;
+            long first = firstStableSeq;
             writer.submit(() -> hasQuarantinedStates = QuarantinedStates.deleteSuperseded(env.directory(), first, seq));
         }
     }
@@ -439,16 +451,16 @@ public final class LmdbStateStore implements StateStore {
     @Override
     public StateInstall install(long seq, Digest root) {
         requireHealthy();
-        TreeInstall before = install;
+        TreeInstall before = activeInstall;
         if (before != null) {
             before.abandon();
         }
-        if (quarantineReader == null && seq() == 0) {
+        if (quarantineReader == null && durableSeq() == 0) {
             quarantineReader = new QuarantineReader(env.directory());
         }
-        TreeInstall begun = new TreeInstall(seq, root, new InstallTarget(), before);
-        install = begun;
-        return begun;
+        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(), before);
+        activeInstall = newInstall;
+        return newInstall;
     }
 
     @Override
@@ -487,7 +499,7 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Returns the number of quarantined states that are ready for lookups. */
-    int searchableCopyCount() {
+    int indexedQuarantineCount() {
         return quarantineReader == null ? 0 : quarantineReader.indexedCopyCount();
     }
 
@@ -499,8 +511,8 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Runs on the writer thread. */
-    private void stage(Map<Bytes, Bytes> nodes) {
-        transferStep(StagingArea.GROUP_BYTES, () -> {
+    private void writeStagedNodes(Map<Bytes, Bytes> nodes) {
+        transferStep(StagingArea.FLUSH_THRESHOLD_BYTES, () -> {
             env.write(txn -> nodes.forEach((path, content) -> writerTables.stage(txn, path, content)), this::growMap);
             return true;
         });
@@ -511,7 +523,7 @@ public final class LmdbStateStore implements StateStore {
     /** A transfer may use the reserve, because it is how a lagging replica receives the deletions of its peers. */
     private boolean transferStep(long bytes, BooleanSupplier step) {
         return reclaimer.withSpace(0, bytes, () -> true, () -> {
-            reclaimer.discardSweep();
+            reclaimer.cancelSweep();
             return step.getAsBoolean();
         });
     }
@@ -520,25 +532,25 @@ public final class LmdbStateStore implements StateStore {
         @Override
         public boolean hasCheckpoint(long seq, Digest root) {
             CheckpointId wanted = new CheckpointId(seq, root);
-            return retained.contains(seq)
-                    && currentReader.read(view -> view.versions().find(wanted) != null);
+            return retainedCheckpoints.contains(seq)
+                    && currentReader.read(view -> view.checkpoints().find(wanted) != null);
         }
 
         @Override
-        public @Nullable TreeNode node(Bytes path) {
+        public @Nullable TreeNode localNode(Bytes path) {
             return currentReader
-                    .read(view -> Optional.ofNullable(view.tree().content(view.root(), path)))
-                    .map(TreeInstall::decodeChecked)
+                    .read(view -> Optional.ofNullable(view.tree().verifiedContent(view.root(), path)))
+                    .map(TreeInstall::decodeValidated)
                     .orElse(null);
         }
 
         @Override
-        public @Nullable Bytes value(Bytes key) {
+        public @Nullable Bytes localValue(Bytes key) {
             return currentReader.get(key).orElse(null);
         }
 
         @Override
-        public @Nullable Bytes staged(Bytes path) {
+        public @Nullable Bytes stagedContent(Bytes path) {
             Bytes waiting = staging.bufferedNode(path);
             if (waiting != null) {
                 return waiting;
@@ -553,18 +565,18 @@ public final class LmdbStateStore implements StateStore {
         }
 
         @Override
-        public @Nullable Bytes salvaged(Digest digest, boolean value) {
+        public @Nullable Bytes salvagedContent(Digest digest, boolean value) {
             return quarantineReader == null ? null : quarantineReader.find(digest, value);
         }
 
         @Override
         public int indexedCopyCount() {
-            return searchableCopyCount();
+            return indexedQuarantineCount();
         }
 
         @Override
         public boolean isIndexingQuarantine() {
-            return quarantineReader != null && quarantineReader.isReading();
+            return quarantineReader != null && quarantineReader.isIndexing();
         }
 
         @Override
@@ -579,7 +591,7 @@ public final class LmdbStateStore implements StateStore {
         }
 
         @Override
-        public boolean isIdle() {
+        public boolean hasNoCheckpointInFlight() {
             return checkpointsInFlight == 0;
         }
 
@@ -594,20 +606,21 @@ public final class LmdbStateStore implements StateStore {
             boolean goesBack = hasCheckpoint(complete.seq(), complete.root());
             writer.submit(() -> {
                 CheckpointId target = new CheckpointId(complete.seq(), complete.root());
-                reclaimer.discardSweep();
-                long liveBefore = env.read(writerTables::versions).liveBytes();
+                reclaimer.cancelSweep();
+                long liveBefore = env.read(writerTables::checkpoints).maxLiveBytes();
                 boolean installed = goesBack
                         ? installer.rollBack(target)
                         : transferStep(env.read(writerTables::stagingBytes), () -> installer.installStaged(target));
                 long workBytes = installer.bytesImported()
                         + Math.max(
-                                0, liveBefore - env.read(writerTables::versions).liveBytes());
-                callbacks.execute(() -> {
+                                0,
+                                liveBefore - env.read(writerTables::checkpoints).maxLiveBytes());
+                callbackExecutor.execute(() -> {
                     if (!closed) {
                         if (installed) {
-                            makeCurrent(complete, goesBack, workBytes);
+                            switchToInstalledState(complete, goesBack, workBytes);
                         } else if (goesBack) {
-                            retained.resetTo(seq());
+                            retainedCheckpoints.resetTo(durableSeq());
                         }
                         complete.onCommitEnded(installed);
                     }
@@ -617,17 +630,17 @@ public final class LmdbStateStore implements StateStore {
     }
 
     /** Switches reads to the installed state, which is now durable. Until this point, reads saw the old state. */
-    private void makeCurrent(TreeInstall installed, boolean wentBack, long workBytes) {
+    private void switchToInstalledState(TreeInstall installed, boolean wentBack, long workBytes) {
         currentReader.refresh();
         if (!wentBack) {
             // Earlier checkpoints diverge from the certified history or are far behind it.
-            retained.resetTo(installed.seq());
-            writer.submit(() -> reclaimer.afterInstall(workBytes));
+            retainedCheckpoints.resetTo(installed.seq());
+            writer.submit(() -> reclaimer.reclaimAfterInstall(workBytes));
         }
-        state.clear();
-        lastTakenSeq = installed.seq();
-        install = null;
+        overlay.clear();
+        lastCheckpointSeq = installed.seq();
+        activeInstall = null;
         closeQuarantineReader();
-        writer.submit(() -> corruptRecords.afterChange(List.of()));
+        writer.submit(() -> corruptRecords.recheckAfterStateChange(List.of()));
     }
 }

@@ -28,7 +28,7 @@ final class QuarantineReader {
     private static final Logger LOG = LoggerFactory.getLogger(QuarantineReader.class);
 
     /** The indexes may use a quarter of the heap. The per-node size below includes the peak while a table grows. */
-    private static final int HEAP_DIVISOR = 4;
+    private static final int HEAP_SHARE_DIVISOR = 4;
 
     private static final int BYTES_PER_NODE = 64;
 
@@ -38,23 +38,23 @@ final class QuarantineReader {
     /** The fully indexed copies, published by the background thread. */
     private volatile List<SalvageIndex> indexedCopies = List.of();
 
-    private final Thread readerThread;
+    private final Thread indexerThread;
 
     /** Starts indexing the quarantined copies of the directory {@code stateDirectory}. */
     QuarantineReader(Path stateDirectory) {
         this.stateDirectory = stateDirectory.toAbsolutePath();
-        this.readerThread = new Thread(this::indexAll, "pbft-copies");
-        readerThread.setDaemon(true);
-        readerThread.start();
+        this.indexerThread = new Thread(this::indexAll, "pbft-copies");
+        indexerThread.setDaemon(true);
+        indexerThread.start();
     }
 
     private void indexAll() {
-        long nodesMax = Math.min(Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / BYTES_PER_NODE, 1 << 29);
+        long nodesMax = Math.min(Runtime.getRuntime().maxMemory() / HEAP_SHARE_DIVISOR / BYTES_PER_NODE, 1 << 29);
         try {
-            for (Path folder : Directories.quarantinedCopies(stateDirectory)
+            for (Path directory : Directories.quarantinedCopies(stateDirectory)
                     .descendingMap()
                     .values()) {
-                Path data = folder.resolve(LmdbEnvironment.DATA_FILE);
+                Path data = directory.resolve(LmdbEnvironment.DATA_FILE);
                 if (nodesMax > 0 && !stopping.get() && Files.isRegularFile(data)) {
                     nodesMax -= indexCopy(data, (int) nodesMax);
                 }
@@ -72,7 +72,7 @@ final class QuarantineReader {
             LOG.info(
                     "{}: salvaged {} nodes and large values for state transfer; {} pages are unreadable",
                     data,
-                    copy.count(),
+                    copy.nodeCount(),
                     unreadable);
             if (copy.isFull()) {
                 LOG.warn("{}: not enough memory to index all nodes. Restart with a larger heap (-Xmx)", data);
@@ -80,15 +80,15 @@ final class QuarantineReader {
             List<SalvageIndex> more = new ArrayList<>(indexedCopies);
             more.add(copy);
             indexedCopies = List.copyOf(more);
-            return copy.count();
+            return copy.nodeCount();
         } catch (IOException e) {
             LOG.warn("Cannot read the quarantined state {} ({})", data, IoErrors.reason(e));
             return 0;
         }
     }
 
-    boolean isReading() {
-        return readerThread.isAlive();
+    boolean isIndexing() {
+        return indexerThread.isAlive();
     }
 
     /** Returns the number of usable copies. If it increases, earlier lookups are worth repeating. */
@@ -114,7 +114,7 @@ final class QuarantineReader {
 
     void close() {
         stopping.set(true);
-        Threads.joinUninterruptibly(readerThread);
+        Threads.joinUninterruptibly(indexerThread);
         for (SalvageIndex copy : indexedCopies) {
             try {
                 copy.close();

@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
-import io.pbft.checkpoint.io.CheckedFile;
 import io.pbft.checkpoint.io.Directories;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbFileCheck;
@@ -37,11 +37,15 @@ final class QuarantinedStates {
         try {
             TreeMap<Integer, Path> all = Directories.quarantinedCopies(state);
             all.pollLastEntry();
-            for (Path folder : all.values()) {
-                long seq = seq(folder).orElse(firstStable + Limits.WINDOW_MAX);
+            for (Path directory : all.values()) {
+                long seq = readCheckpointSeq(directory).orElse(firstStable + Limits.WINDOW_MAX);
                 if (seq <= stable) {
-                    LOG.info("Deleting {}: it ends at or before {}, and checkpoint {} is stable", folder, seq, stable);
-                    Directories.delete(folder);
+                    LOG.info(
+                            "Deleting {}: it ends at or before {}, and checkpoint {} is stable",
+                            directory,
+                            seq,
+                            stable);
+                    Directories.delete(directory);
                 } else {
                     left = true;
                 }
@@ -53,17 +57,17 @@ final class QuarantinedStates {
     }
 
     /** Returns the sequence number of a copy's checkpoint, or empty if it cannot be read. */
-    private static OptionalLong seq(Path folder) throws IOException {
-        Path data = folder.resolve(LmdbEnvironment.DATA_FILE);
+    private static OptionalLong readCheckpointSeq(Path directory) throws IOException {
+        Path data = directory.resolve(LmdbEnvironment.DATA_FILE);
         if (!Files.isRegularFile(data)) {
             return OptionalLong.empty();
         }
-        StateCheck check = new StateCheck();
-        try (CheckedFile file = CheckedFile.openCached(data)) {
+        StateFileCheck check = new StateFileCheck();
+        try (IntegrityCheckReader file = IntegrityCheckReader.openCached(data)) {
             LmdbFileCheck.checkPartially(
                     file,
-                    LmdbFileCheck.transaction(file),
-                    StateTables.META,
+                    LmdbFileCheck.lastTransactionId(file),
+                    StateTables.META_TABLE,
                     Bytes.EMPTY,
                     StateScrubber.PAGES_PER_STEP,
                     check);

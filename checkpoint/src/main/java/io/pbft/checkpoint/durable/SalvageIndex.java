@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.format1.Format1Salvage;
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.lmdb.PageSalvage;
 import io.pbft.checkpoint.nodelog.LogSalvage;
 import io.pbft.crypto.Bytes;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * through a digest from the certified tree.
  *
  * <p><b>Memory.</b> Each node needs two longs in a hash table that is at most three quarters full, or 22 to 43 bytes.
- * There is one node per two to eight entries, plus one per large value. At most {@link #countMax} nodes are indexed.
+ * There is one node per two to eight entries, plus one per large value. At most {@link #nodeCountMax} nodes are indexed.
  *
  * <p>Not thread-safe. The thread that builds the index passes ownership to its user.
  */
@@ -28,37 +28,37 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
     private static final int INITIAL_SLOTS = 1 << 10;
 
     private final Path path;
-    private final CheckedFile file;
-    private final LogSalvage log;
-    private final int countMax;
+    private final IntegrityCheckReader file;
+    private final LogSalvage logSalvage;
+    private final int nodeCountMax;
 
     /** The offset of the digest bytes used as hash key. It is random, so clients cannot craft colliding values. */
     private final int digestOffset = ThreadLocalRandom.current().nextInt(Digest.SIZE - Long.BYTES);
 
-    private long[] digests = new long[INITIAL_SLOTS];
+    private long[] digestKeys = new long[INITIAL_SLOTS];
 
     /** The packed file offset and length, or 0 for an empty slot. A patch has the length 0. */
-    private long[] locations = new long[INITIAL_SLOTS];
+    private long[] fileLocations = new long[INITIAL_SLOTS];
 
-    private int count;
+    private int nodeCount;
 
-    SalvageIndex(Path path, int countMax) throws IOException {
+    SalvageIndex(Path path, int nodeCountMax) throws IOException {
         this.path = path;
-        this.file = CheckedFile.openCached(path);
-        this.log = new LogSalvage(file, countMax);
-        this.countMax = countMax;
+        this.file = IntegrityCheckReader.openCached(path);
+        this.logSalvage = new LogSalvage(file, nodeCountMax);
+        this.nodeCountMax = nodeCountMax;
     }
 
     Path path() {
         return path;
     }
 
-    int count() {
-        return count;
+    int nodeCount() {
+        return nodeCount;
     }
 
     boolean isFull() {
-        return count >= countMax;
+        return nodeCount >= nodeCountMax;
     }
 
     /**
@@ -68,7 +68,7 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
      */
     long indexFile(BooleanSupplier stopped) throws IOException {
         BooleanSupplier done = () -> stopped.getAsBoolean() || isFull();
-        log.search(this, done);
+        logSalvage.search(this, done);
         PageSalvage pages = new PageSalvage(file, Format1Salvage.RECORD_BYTES_MAX);
         pages.forEach(new Format1Salvage(this), done);
         return pages.unreadablePageCount();
@@ -84,27 +84,27 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
         if (isFull()) {
             return;
         }
-        if (4L * (count + 1) > 3L * locations.length) {
+        if (4L * (nodeCount + 1) > 3L * fileLocations.length) {
             grow();
         }
-        count += put(digestKey(digest), offset << LENGTH_BITS | size) ? 1 : 0;
+        nodeCount += put(digestKey(digest), offset << LENGTH_BITS | size) ? 1 : 0;
     }
 
     private boolean put(long digest, long place) {
-        int slot = slot(digest);
-        boolean isNew = locations[slot] == 0;
+        int slot = findSlot(digest);
+        boolean isNew = fileLocations[slot] == 0;
         if (isNew) {
-            digests[slot] = digest;
-            locations[slot] = place;
+            digestKeys[slot] = digest;
+            fileLocations[slot] = place;
         }
         return isNew;
     }
 
     private void grow() {
-        long[] digestsBefore = digests;
-        long[] placesBefore = locations;
-        digests = new long[2 * digestsBefore.length];
-        locations = new long[2 * placesBefore.length];
+        long[] digestsBefore = digestKeys;
+        long[] placesBefore = fileLocations;
+        digestKeys = new long[2 * digestsBefore.length];
+        fileLocations = new long[2 * placesBefore.length];
         for (int i = 0; i < placesBefore.length; i++) {
             if (placesBefore[i] != 0) {
                 put(digestsBefore[i], placesBefore[i]);
@@ -113,10 +113,10 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
     }
 
     /** Returns the slot that contains the digest, or the empty slot for it. */
-    private int slot(long digest) {
-        int slot = (int) digest & locations.length - 1;
-        while (locations[slot] != 0 && digests[slot] != digest) {
-            slot = slot + 1 & locations.length - 1;
+    private int findSlot(long digest) {
+        int slot = (int) digest & fileLocations.length - 1;
+        while (fileLocations[slot] != 0 && digestKeys[slot] != digest) {
+            slot = slot + 1 & fileLocations.length - 1;
         }
         return slot;
     }
@@ -128,13 +128,13 @@ final class SalvageIndex implements LogSalvage.Sink, AutoCloseable {
     /** Returns a candidate for this digest, which the caller must verify, or null if there is none. */
     @Nullable
     Bytes find(Digest digest) throws IOException {
-        long place = locations[slot(digestKey(digest))];
+        long place = fileLocations[findSlot(digestKey(digest))];
         if (place == 0) {
             return null;
         }
         ByteBuffer content = ByteBuffer.allocate((int) (place & (1 << LENGTH_BITS) - 1));
         if (!content.hasRemaining()) {
-            return log.patchedContent(place >>> LENGTH_BITS);
+            return logSalvage.patchedContent(place >>> LENGTH_BITS);
         }
         file.read(place >>> LENGTH_BITS, content);
         return Bytes.wrap(content.array());

@@ -1,15 +1,15 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.FullDisk;
+import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
-import io.pbft.checkpoint.nodelog.BlockSweep;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.CleaningPolicy;
 import io.pbft.checkpoint.nodelog.LogWriter;
 import io.pbft.checkpoint.nodelog.NodeRef;
 import io.pbft.checkpoint.nodelog.StoredTree;
-import io.pbft.checkpoint.nodelog.TreeMove;
+import io.pbft.checkpoint.nodelog.TreeRelocation;
+import io.pbft.checkpoint.nodelog.UnusedBlockSweep;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -28,7 +28,7 @@ final class SpaceReclaimer {
     private static final Logger LOG = LoggerFactory.getLogger(SpaceReclaimer.class);
 
     /** The free space that is left to the journal, which is two of its segments. */
-    private static final long JOURNAL_BYTES = 32L << 20;
+    private static final long JOURNAL_HEADROOM_BYTES = 32L << 20;
 
     /** Moving records needs free space itself, so this fraction of the file is kept available. */
     private static final int HEADROOM_DIVISOR = 16;
@@ -37,31 +37,31 @@ final class SpaceReclaimer {
     private static final int MOVES_IN_HEADROOM = 4;
 
     /** Scattered overwrites leave no block unused, so a sweep gets only this fraction of their work. */
-    private static final int SWEEP_DIVISOR = 4;
+    private static final int SWEEP_WORK_DIVISOR = 4;
 
     /** On a nearly full disk, a sweep reads up to this multiple of the space that is needed. */
-    private static final int SWEEP_FACTOR = 16;
+    private static final int FULL_DISK_SWEEP_FACTOR = 16;
 
     /** Rewriting the log is not worthwhile for less garbage than this fraction of the file. */
-    private static final int GARBAGE_DIVISOR = 64;
+    private static final int MIN_GARBAGE_DIVISOR = 64;
 
-    /** The size limit of one move, which also bounds the memory of its {@link TreeMove}. */
+    /** The size limit of one move, which also bounds the memory of its {@link TreeRelocation}. */
     private static final long MOVE_BYTES_MAX = 16L << 20;
 
     /** The size of a block, which is the least that a move frees. */
     private static final long MOVE_BYTES_MIN = 64L << 10;
 
-    private static final PartSize ONE_TRANSACTION = new PartSize(Long.MAX_VALUE, () -> {});
+    private static final TransactionLimit ONE_TRANSACTION = new TransactionLimit(Long.MAX_VALUE, () -> {});
 
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final SpaceReserve reserve;
+    private final DiskSpaceReserve reserve;
     private final Consumer<Runnable> growMap;
     private final Runnable refreshReader;
-    private @Nullable BlockSweep sweep;
+    private @Nullable UnusedBlockSweep sweep;
 
     /** The garbage that the last rewrite of the whole log could not reclaim. */
-    private long garbageLeft;
+    private long unreclaimedBytes;
 
     private volatile long stableSeq;
 
@@ -72,7 +72,7 @@ final class SpaceReclaimer {
     SpaceReclaimer(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable refreshReader) {
         this.env = env;
         this.tables = tables;
-        this.reserve = new SpaceReserve(env.directory());
+        this.reserve = new DiskSpaceReserve(env.directory());
         this.growMap = growMap;
         this.refreshReader = refreshReader;
     }
@@ -82,8 +82,8 @@ final class SpaceReclaimer {
         stableSeq = seq;
     }
 
-    /** Must precede every repair and install; see {@link BlockSweep}. */
-    void discardSweep() {
+    /** Must precede every repair and install; see {@link UnusedBlockSweep}. */
+    void cancelSweep() {
         sweep = null;
     }
 
@@ -91,12 +91,12 @@ final class SpaceReclaimer {
      * Discards the checkpoints before {@code firstKept}, and continues the sweep if the log is too large. The sweep
      * reads a fraction of {@code workBytes}, plus the size of the data that only the discarded checkpoints contained.
      */
-    void discard(Txn<ByteBuffer> txn, long firstKept, long workBytes) {
-        StoredCheckpoints before = tables.versions(txn);
+    void discardOldCheckpoints(Txn<ByteBuffer> txn, long firstKept, long workBytes) {
+        StoredCheckpoints before = tables.checkpoints(txn);
         StoredCheckpoints retained = before.retainFrom(firstKept);
-        tables.putVersions(txn, retained);
-        if (CleaningPolicy.isDue(tables.log().bytes(txn), retained.liveBytes())) {
-            sweep(txn, retained, workBytes / SWEEP_DIVISOR + before.liveBytes() - retained.liveBytes());
+        tables.putCheckpoints(txn, retained);
+        if (CleaningPolicy.isCleaningDue(tables.nodeLog().sizeBytes(txn), retained.maxLiveBytes())) {
+            sweep(txn, retained, workBytes / SWEEP_WORK_DIVISOR + before.maxLiveBytes() - retained.maxLiveBytes());
         }
     }
 
@@ -106,11 +106,11 @@ final class SpaceReclaimer {
                 retained.all().stream().map(StoredCheckpoint::root).toList();
         try (Txn<ByteBuffer> old = env.read()) {
             StoredTree tree = tables.tree(old);
-            BlockSweep current = sweep;
-            long left = current == null ? bytes : current.advance(tree, roots, tables.log(), txn, bytes);
+            UnusedBlockSweep current = sweep;
+            long left = current == null ? bytes : current.advance(tree, roots, tables.nodeLog(), txn, bytes);
             if (current == null || (current.isDone() && left > 0)) {
-                current = new BlockSweep(retained.lastAddress());
-                current.advance(tree, roots, tables.log(), txn, left);
+                current = new UnusedBlockSweep(retained.lastAddress());
+                current.advance(tree, roots, tables.nodeLog(), txn, left);
             }
             sweep = current.isDone() ? null : current;
         }
@@ -123,7 +123,7 @@ final class SpaceReclaimer {
     }
 
     private void releaseFreedPages() {
-        env.write(tables::touch, growMap);
+        env.write(tables::writeNoOp, growMap);
         refreshReader.run();
     }
 
@@ -132,12 +132,12 @@ final class SpaceReclaimer {
      *
      * @param workBytes the bytes that the install appended or deleted
      */
-    void afterInstall(long workBytes) {
-        commitAndFreePages(txn -> discard(txn, 0, workBytes));
+    void reclaimAfterInstall(long workBytes) {
+        commitAndFreePages(txn -> discardOldCheckpoints(txn, 0, workBytes));
         long left = env.read(txn -> CleaningPolicy.bytesToFree(
-                tables.log().bytes(txn), tables.versions(txn).liveBytes(), workBytes, 0));
+                tables.nodeLog().sizeBytes(txn), tables.checkpoints(txn).maxLiveBytes(), workBytes, 0));
         while (left > 0
-                && spareBytes() > 2 * Math.min(left, MOVE_BYTES_MAX)
+                && availableBytes() > 2 * Math.min(left, MOVE_BYTES_MAX)
                 && moveOldestBlocks(Math.min(left, MOVE_BYTES_MAX))) {
             left -= MOVE_BYTES_MAX;
         }
@@ -149,12 +149,12 @@ final class SpaceReclaimer {
     }
 
     /** Returns the space that the state can use, inside its file and outside, without endangering the journal. */
-    long spareBytes() {
-        return reusableBytes() + Math.max(0, reserve.freeBytes() - JOURNAL_BYTES);
+    long availableBytes() {
+        return reusableBytes() + Math.max(0, reserve.diskFreeBytes() - JOURNAL_HEADROOM_BYTES);
     }
 
     private long reusableBytes() {
-        return env.fileBytes() - env.read(tables::bytes);
+        return env.fileBytes() - env.read(tables::usedBytes);
     }
 
     private long headroomBytes() {
@@ -162,26 +162,28 @@ final class SpaceReclaimer {
     }
 
     private long garbageBytes() {
-        return env.read(txn -> tables.log().bytes(txn) - tables.versions(txn).liveBytes());
+        return env.read(
+                txn -> tables.nodeLog().sizeBytes(txn) - tables.checkpoints(txn).maxLiveBytes());
     }
 
     /** Reclaims space ahead of a write of about {@code bytes}, if the disk is nearly full. */
     private void reclaimIfNearlyFull(long firstKept, long bytes) {
         long headroom = headroomBytes();
-        if (spareBytes() >= bytes + headroom) {
+        if (availableBytes() >= bytes + headroom) {
             return;
         }
-        useReserveIfShrinking(0);
-        commitAndFreePages(txn -> discard(txn, firstKept, bytes));
-        garbageLeft = Math.min(garbageLeft, garbageBytes());
-        if (spareBytes() < bytes + headroom && garbageBytes() - garbageLeft > env.fileBytes() / GARBAGE_DIVISOR) {
-            reclaimSpace(bytes + 2 * headroom, SWEEP_FACTOR * (bytes + headroom));
+        releaseReserveIfShrinking(0);
+        commitAndFreePages(txn -> discardOldCheckpoints(txn, firstKept, bytes));
+        unreclaimedBytes = Math.min(unreclaimedBytes, garbageBytes());
+        if (availableBytes() < bytes + headroom
+                && garbageBytes() - unreclaimedBytes > env.fileBytes() / MIN_GARBAGE_DIVISOR) {
+            reclaimSpace(bytes + 2 * headroom, FULL_DISK_SWEEP_FACTOR * (bytes + headroom));
         }
     }
 
     /** Releases the reserve if the disk is nearly full and the state shrinks with a checkpoint of this growth. */
-    void useReserveIfShrinking(long liveBytesAdded) {
-        if (env.read(tables::versions).shrinks(liveBytesAdded)) {
+    void releaseReserveIfShrinking(long liveBytesAdded) {
+        if (env.read(tables::checkpoints).isShrinking(liveBytesAdded)) {
             reserve.releaseIfDiskIsFull();
         }
     }
@@ -202,11 +204,11 @@ final class SpaceReclaimer {
                 }
                 return write.get();
             } catch (StorageFailure failure) {
-                if (!FullDisk.isCauseOf(failure)
+                if (!FullDiskDetector.isCauseOf(failure)
                         || env.read(tables::switchTarget).isPresent()) {
                     throw failure;
                 }
-                StoredCheckpoints stored = env.read(tables::versions);
+                StoredCheckpoints stored = env.read(tables::checkpoints);
                 StoredCheckpoints retained = stored.retainFrom(firstRetained);
                 if (isUrgent.getAsBoolean()) {
                     reserve.release();
@@ -223,25 +225,25 @@ final class SpaceReclaimer {
     }
 
     private void recoverFromFullDisk(StoredCheckpoints retained, long bytes) {
-        discardSweep();
+        cancelSweep();
         commitAndFreePages(txn -> {
-            tables.putVersions(txn, retained);
-            tables.log().dropAfter(txn, retained.lastAddress());
+            tables.putCheckpoints(txn, retained);
+            tables.nodeLog().deleteBlocksAfter(txn, retained.lastAddress());
         });
         // The spare pages did not suffice, for example because a block needs consecutive ones.
-        reclaimSpace(spareBytes() + bytes + headroomBytes(), Long.MAX_VALUE);
+        reclaimSpace(availableBytes() + bytes + headroomBytes(), Long.MAX_VALUE);
     }
 
     /** Sweeps, and then moves the oldest records until {@code wanted} bytes are spare or the whole log has moved. */
     private void reclaimSpace(long wanted, long sweepBytes) {
-        commitAndFreePages(txn -> sweep(txn, tables.versions(txn), sweepBytes));
-        long end = env.read(tables.log()::nextBlock);
-        while (spareBytes() < wanted) {
-            long bytes = Math.min(MOVE_BYTES_MAX, (reusableBytes() + reserve.freeBytes()) / MOVES_IN_HEADROOM);
-            if (garbageBytes() < env.fileBytes() / GARBAGE_DIVISOR
-                    || env.read(tables::versions).oldestBlock() >= end
+        commitAndFreePages(txn -> sweep(txn, tables.checkpoints(txn), sweepBytes));
+        long end = env.read(tables.nodeLog()::nextBlock);
+        while (availableBytes() < wanted) {
+            long bytes = Math.min(MOVE_BYTES_MAX, (reusableBytes() + reserve.diskFreeBytes()) / MOVES_IN_HEADROOM);
+            if (garbageBytes() < env.fileBytes() / MIN_GARBAGE_DIVISOR
+                    || env.read(tables::checkpoints).oldestBlock() >= end
                     || !moveOldestBlocks(bytes)) {
-                garbageLeft = garbageBytes();
+                unreclaimedBytes = garbageBytes();
                 return;
             }
         }
@@ -256,7 +258,7 @@ final class SpaceReclaimer {
             try {
                 return moveInOneTransaction(step);
             } catch (StorageFailure failure) {
-                if (!FullDisk.isCauseOf(failure)) {
+                if (!FullDiskDetector.isCauseOf(failure)) {
                     throw failure;
                 }
                 if (step <= MOVE_BYTES_MIN) {
@@ -267,20 +269,21 @@ final class SpaceReclaimer {
     }
 
     private boolean moveInOneTransaction(long bytes) {
-        StoredCheckpoints before = env.read(tables::versions);
-        env.writeInParts(
+        StoredCheckpoints before = env.read(tables::checkpoints);
+        env.writeInTransactions(
                 ONE_TRANSACTION,
                 parts -> {
                     try (Txn<ByteBuffer> old = env.read()) {
-                        LogWriter log = new LogWriter(tables.log(), parts);
-                        long end = tables.log().blockAfter(old, before.oldestBlock(), bytes);
-                        StoredCheckpoints moved = before.withRoots(new TreeMove(tables.tree(old), log, end)::move);
+                        LogWriter log = new LogWriter(tables.nodeLog(), parts);
+                        long end = tables.nodeLog().blockAfterBytes(old, before.oldestBlock(), bytes);
+                        StoredCheckpoints moved =
+                                before.withMovedRoots(new TreeRelocation(tables.tree(old), log, end)::move);
                         log.flush();
-                        tables.putVersions(parts.txn(), moved);
+                        tables.putCheckpoints(parts.txn(), moved);
                     }
                 },
                 growMap);
         releaseFreedPages();
-        return env.read(tables::versions).oldestBlock() > before.oldestBlock();
+        return env.read(tables::checkpoints).oldestBlock() > before.oldestBlock();
     }
 }

@@ -17,13 +17,13 @@ final class StagingArea {
     static final long QUEUED_BYTES_MAX = 16L << 20;
 
     /** The size at which a group is written. */
-    static final long GROUP_BYTES = 4L << 20;
+    static final long FLUSH_THRESHOLD_BYTES = 4L << 20;
 
-    private final Consumer<Runnable> writer;
+    private final Consumer<Runnable> writerExecutor;
     private final Consumer<Map<Bytes, Bytes>> writeNodes;
     private final ConcurrentSkipListMap<Bytes, Bytes> bufferedNodes = new ConcurrentSkipListMap<>();
-    private TreeMap<Bytes, Bytes> group = new TreeMap<>();
-    private long groupBytes;
+    private TreeMap<Bytes, Bytes> openGroup = new TreeMap<>();
+    private long openGroupBytes;
 
     /** The size of the groups that are queued for the writer. */
     private final AtomicLong queuedBytes = new AtomicLong();
@@ -31,19 +31,19 @@ final class StagingArea {
     /**
      * Creates the buffer.
      *
-     * @param writer runs tasks on the writer thread, in order
+     * @param writerExecutor runs tasks on the writer thread, in order
      * @param writeNodes persists nodes, on the writer thread
      */
-    StagingArea(Consumer<Runnable> writer, Consumer<Map<Bytes, Bytes>> writeNodes) {
-        this.writer = writer;
+    StagingArea(Consumer<Runnable> writerExecutor, Consumer<Map<Bytes, Bytes>> writeNodes) {
+        this.writerExecutor = writerExecutor;
         this.writeNodes = writeNodes;
     }
 
     void add(Bytes path, Bytes content) {
         bufferedNodes.put(path, content);
-        group.put(path, content);
-        groupBytes += content.size();
-        if (groupBytes >= GROUP_BYTES) {
+        openGroup.put(path, content);
+        openGroupBytes += content.size();
+        if (openGroupBytes >= FLUSH_THRESHOLD_BYTES) {
             flush();
         }
     }
@@ -61,15 +61,15 @@ final class StagingArea {
 
     /** Queues the current group for writing. */
     void flush() {
-        if (group.isEmpty()) {
+        if (openGroup.isEmpty()) {
             return;
         }
-        TreeMap<Bytes, Bytes> full = group;
-        long bytes = groupBytes;
-        group = new TreeMap<>();
-        groupBytes = 0;
+        TreeMap<Bytes, Bytes> full = openGroup;
+        long bytes = openGroupBytes;
+        openGroup = new TreeMap<>();
+        openGroupBytes = 0;
         queuedBytes.addAndGet(bytes);
-        writer.accept(() -> {
+        writerExecutor.accept(() -> {
             writeNodes.accept(full);
             full.keySet().forEach(bufferedNodes::remove);
             queuedBytes.addAndGet(-bytes);

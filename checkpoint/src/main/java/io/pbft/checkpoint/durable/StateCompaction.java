@@ -4,7 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.StoredTree;
 import io.pbft.checkpoint.tree.CheckpointId;
 import java.io.IOException;
@@ -30,7 +30,7 @@ public final class StateCompaction {
     /** The subdirectory of the state in which the new file is built. */
     static final String WORK_DIRECTORY = "compacting";
 
-    private static final String DESCRIPTION = "the state";
+    private static final String DISPLAY_NAME = "the state";
 
     /** The sizes of the state file, and the current checkpoint, which is unchanged. */
     public record Result(long bytesBefore, long bytesAfter, long seq, long entries) {}
@@ -43,42 +43,43 @@ public final class StateCompaction {
      * @throws StorageFailure if the state is missing, in use or corrupt, or if the disk has no space for the copy
      */
     public static Result run(Path replica) {
-        return run(replica, new PartSize(LmdbStateStore.PART_BYTES, () -> {}));
+        return run(replica, new TransactionLimit(LmdbStateStore.TRANSACTION_BYTES, () -> {}));
     }
 
-    static Result run(Path replica, PartSize part) {
-        Path folder = LmdbStateStore.directory(replica);
-        if (!Files.exists(folder.resolve(LmdbEnvironment.DATA_FILE))) {
-            throw new StorageFailure("cannot compact " + folder.toAbsolutePath()
+    static Result run(Path replica, TransactionLimit part) {
+        Path directory = LmdbStateStore.directory(replica);
+        if (!Files.exists(directory.resolve(LmdbEnvironment.DATA_FILE))) {
+            throw new StorageFailure("cannot compact " + directory.toAbsolutePath()
                     + ", because it contains no state. Run this on the replica's machine, as the replica's user");
         }
-        StateCheck check = new StateCheck();
-        try (LmdbEnvironment old = open(folder, check)) {
-            if (!StateTables.format(old).equals(Optional.of(StateTables.FORMAT_VERSION))) {
-                throw new StorageFailure("cannot compact " + folder.toAbsolutePath()
+        StateFileCheck check = new StateFileCheck();
+        try (LmdbEnvironment old = open(directory, check)) {
+            if (!StateTables.readFormatVersion(old).equals(Optional.of(StateTables.FORMAT_VERSION))) {
+                throw new StorageFailure("cannot compact " + directory.toAbsolutePath()
                         + ", because an earlier release wrote it. Start the replica once with this release, and retry");
             }
-            StateTables tables = new StateTables(StateSetup.prepare(old, check, part));
+            StateTables tables = new StateTables(StateFileSetup.prepare(old, check, part));
             long bytesBefore = old.fileBytes();
             try {
                 // The first check releases the reserve, without which a full disk has no block for the directory.
                 requireSpace(old, tables);
-                requireOwner(old);
-                copy(old, tables, part);
-                replace(old);
+                requireSameOwner(old);
+                writeCompactedCopy(old, tables, part);
+                replaceWithCopy(old);
             } finally {
-                deleteUnfinished(folder);
+                deleteUnfinished(directory);
             }
-            return new Result(bytesBefore, old.fileBytes(), check.seq(), check.entries());
+            return new Result(bytesBefore, old.fileBytes(), check.seq(), check.entryCount());
         }
     }
 
-    private static LmdbEnvironment open(Path folder, StateCheck check) {
-        return LmdbEnvironment.open(folder, DESCRIPTION, LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
+    private static LmdbEnvironment open(Path directory, StateFileCheck check) {
+        return LmdbEnvironment.open(
+                directory, DISPLAY_NAME, LmdbStateStore.INITIAL_MAP_BYTES, StateTables.TABLES_MAX, check);
     }
 
     /** The replica could not open a file that a different user created. */
-    private static void requireOwner(LmdbEnvironment old) {
+    private static void requireSameOwner(LmdbEnvironment old) {
         String action = "cannot compact " + old.directory().toAbsolutePath();
         try {
             UserPrincipal owner = Files.getOwner(old.dataFile());
@@ -93,9 +94,9 @@ public final class StateCompaction {
 
     /** The estimate omits the differences between the checkpoints, so the copy can still fail for lack of space. */
     private static void requireSpace(LmdbEnvironment old, StateTables tables) {
-        long needed = old.read(txn -> tables.versions(txn).liveBytes() + tables.indexBytes(txn));
-        SpaceReserve reserve = new SpaceReserve(old.directory());
-        long available = reserve.freeBytes() + reserve.bytes();
+        long needed = old.read(txn -> tables.checkpoints(txn).maxLiveBytes() + tables.indexBytes(txn));
+        DiskSpaceReserve reserve = new DiskSpaceReserve(old.directory());
+        long available = reserve.diskFreeBytes() + reserve.reservedBytes();
         if (available < needed) {
             throw new StorageFailure("cannot compact " + old.directory().toAbsolutePath()
                     + ", because the copy needs about "
@@ -106,29 +107,29 @@ public final class StateCompaction {
         reserve.delete();
     }
 
-    private static void copy(LmdbEnvironment old, StateTables tables, PartSize part) {
+    private static void writeCompactedCopy(LmdbEnvironment old, StateTables tables, TransactionLimit part) {
         Path target = old.file(WORK_DIRECTORY);
-        try (LmdbEnvironment fresh = open(target, new StateCheck());
+        try (LmdbEnvironment fresh = open(target, new StateFileCheck());
                 Txn<ByteBuffer> txn = old.read()) {
-            StoredCheckpoints versions = tables.versions(txn);
+            StoredCheckpoints versions = tables.checkpoints(txn);
             StoredTree tree = tables.tree(txn);
             List<CheckpointId> ids =
                     versions.all().stream().map(StoredCheckpoint::id).toList();
-            StateSetup.fill(
+            StateFileSetup.fillNewFile(
                     fresh,
                     part,
                     ids,
-                    (id, unused) -> tree.source(
+                    (id, unused) -> tree.asTreeSource(
                             Objects.requireNonNull(versions.find(id)).root()));
         }
-        StateCheck check = new StateCheck();
+        StateFileCheck check = new StateFileCheck();
         try (LmdbEnvironment fresh = open(target, check)) {
             check.verifyTree(StateTables.Databases.open(fresh));
         }
     }
 
     /** Runs while the old environment still locks the directory. */
-    private static void replace(LmdbEnvironment old) {
+    private static void replaceWithCopy(LmdbEnvironment old) {
         try {
             // A backup may still be reading the old file, and would keep that file's transaction ID in the lock file.
             for (String name : List.of(LmdbEnvironment.LOCK_FILE, LmdbEnvironment.DATA_FILE)) {
@@ -145,11 +146,11 @@ public final class StateCompaction {
     }
 
     /** Deletes the remains of a compaction. The caller must have locked the state. */
-    static void deleteUnfinished(Path folder) {
+    static void deleteUnfinished(Path directory) {
         try {
-            Directories.delete(folder.resolve(WORK_DIRECTORY));
+            Directories.delete(directory.resolve(WORK_DIRECTORY));
         } catch (IOException e) {
-            LOG.warn("Cannot delete {} ({}). Delete it by hand", folder.resolve(WORK_DIRECTORY), IoErrors.reason(e));
+            LOG.warn("Cannot delete {} ({}). Delete it by hand", directory.resolve(WORK_DIRECTORY), IoErrors.reason(e));
         }
     }
 }

@@ -2,7 +2,7 @@ package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.nodelog.LogWriter;
 import io.pbft.checkpoint.nodelog.NodeRef;
@@ -40,17 +40,17 @@ final class StateInstaller {
     private static final Logger LOG = LoggerFactory.getLogger(StateInstaller.class);
 
     /** The address space reserved for a switch, as a multiple of the space in use when it starts. */
-    private static final int SWITCH_GROWTH = 4;
+    private static final int SWITCH_MAP_FACTOR = 4;
 
     /** The temporary file for sorting the changes of the key index. */
     static final String SORT_FILE = "transfer.sort";
 
     private final LmdbEnvironment env;
     private final StateTables tables;
-    private final PartSize partSize;
+    private final TransactionLimit transactionLimit;
     private final Consumer<Runnable> growMap;
     private final Runnable pauseHook;
-    private final InstallProgress progress = new InstallProgress();
+    private final InstallProgressEstimate progress = new InstallProgressEstimate();
 
     /** The number of nodes in the last import, which predicts the work of the comparison. */
     private long nodesImported;
@@ -66,12 +66,12 @@ final class StateInstaller {
     StateInstaller(
             LmdbEnvironment env,
             StateTables tables,
-            PartSize partSize,
+            TransactionLimit transactionLimit,
             Consumer<Runnable> growMap,
             Runnable pauseHook) {
         this.env = env;
         this.tables = tables;
-        this.partSize = partSize;
+        this.transactionLimit = transactionLimit;
         this.growMap = growMap;
         this.pauseHook = pauseHook;
     }
@@ -81,7 +81,7 @@ final class StateInstaller {
      * checkpoint that this replica announced. Returns false without changes if a required node is corrupt.
      */
     boolean rollBack(CheckpointId id) {
-        StoredCheckpoints before = env.read(tables::versions);
+        StoredCheckpoints before = env.read(tables::checkpoints);
         StoredCheckpoint target = Objects.requireNonNull(before.find(id));
         try {
             switchWhileReading(before.current(), target.root(), 0, added -> before.withCurrent(target));
@@ -96,7 +96,7 @@ final class StateInstaller {
 
     /** Installs the staged state. Returns false without changes if staged content is corrupt. */
     boolean installStaged(CheckpointId id) {
-        StoredCheckpoint before = env.read(tables::versions).current();
+        StoredCheckpoint before = env.read(tables::checkpoints).current();
         long staged = env.read(tables::staged);
         try {
             NodeRef root = importTree(before.root(), id.root(), txn -> {
@@ -112,10 +112,10 @@ final class StateInstaller {
             return true;
         } catch (TreeImport.SourceIncomplete e) {
             LOG.warn("{}: staged {}. Fetching it again. The disk may be failing", env.dataFile(), e.getMessage());
-            discardAfter(env.read(tables::versions).lastAddress());
+            discardBlocksAfter(env.read(tables::checkpoints).lastAddress());
             return false;
         } catch (CorruptRecord corrupt) {
-            throw env.corruption(corrupt.getMessage());
+            throw env.corruptionFailure(corrupt.getMessage());
         } finally {
             progress.reset();
         }
@@ -124,18 +124,18 @@ final class StateInstaller {
     /** Appends a tree to the log. It shares subtrees with {@code local}, if that is not null. */
     NodeRef importTree(@Nullable NodeRef local, Digest root, Function<Txn<ByteBuffer>, TreeSource> source) {
         NodeRef[] imported = new NodeRef[1];
-        long bytesBefore = env.read(tables.log()::bytes);
-        env.writeInParts(
-                partSize,
+        long bytesBefore = env.read(tables.nodeLog()::sizeBytes);
+        env.writeInTransactions(
+                transactionLimit,
                 parts -> {
                     try (Txn<ByteBuffer> old = env.read()) {
-                        LogWriter log = new LogWriter(tables.log(), parts);
+                        LogWriter log = new LogWriter(tables.nodeLog(), parts);
                         imported[0] = new TreeImport(tables.tree(old), local, source.apply(old), log).copy(root);
                         log.flush();
                     }
                 },
                 growMap);
-        bytesImported = env.read(tables.log()::bytes) - bytesBefore;
+        bytesImported = env.read(tables.nodeLog()::sizeBytes) - bytesBefore;
         return imported[0];
     }
 
@@ -145,12 +145,12 @@ final class StateInstaller {
     }
 
     /** Deletes the blocks that an unfinished import or checkpoint left, so that the next attempt reuses the space. */
-    void discardAfter(long address) {
+    void discardBlocksAfter(long address) {
         boolean[] dropped = new boolean[1];
-        env.write(txn -> dropped[0] = tables.log().dropAfter(txn, address), growMap);
+        env.write(txn -> dropped[0] = tables.nodeLog().deleteBlocksAfter(txn, address), growMap);
         if (dropped[0]) {
             // An import holds a reader, and LMDB reuses only pages that were freed before that reader's transaction.
-            env.write(tables::touch, growMap);
+            env.write(tables::writeNoOp, growMap);
         }
     }
 
@@ -162,8 +162,8 @@ final class StateInstaller {
     /** Runs the transactions of a switch while readers keep their view of the old state. */
     void switchWhileReading(Consumer<LmdbEnvironment.SplitTransaction> work) {
         // Grow the map now. Growing it later would close the view of the old state, which is read until the end.
-        env.reserveMap(SWITCH_GROWTH, growMap);
-        env.writeInParts(partSize, work, enlarge -> {
+        env.ensureMapCapacity(SWITCH_MAP_FACTOR, growMap);
+        env.writeInTransactions(transactionLimit, work, enlarge -> {
             throw new StorageFailure("the state " + env.dataFile().toAbsolutePath()
                     + " ran out of address space while updating its key index. Restart the replica to resume");
         });
@@ -176,30 +176,31 @@ final class StateInstaller {
             NodeRef to,
             long nodes,
             LongFunction<StoredCheckpoints> versions) {
-        try (SortedChanges keys = new SortedChanges(env.file(SORT_FILE))) {
+        try (IndexChangeSorter keys = new IndexChangeSorter(env.file(SORT_FILE))) {
             progress.startStep(1, nodes);
             StoredCheckpoints next = versions.apply(diffKeys(from.root(), to, keys));
             tables.putSwitchTarget(parts.txn(), next);
-            writeKeys(parts, keys);
+            writeIndexChanges(parts, keys);
             tables.clearStaging(parts.txn());
-            tables.putVersions(parts.txn(), next);
+            tables.putCheckpoints(parts.txn(), next);
             tables.deleteSwitchTarget(parts.txn());
         }
     }
 
     /** Collects the changes of the key index, and returns the growth of the live data. */
-    long diffKeys(@Nullable NodeRef from, NodeRef to, SortedChanges keys) {
-        return env.read(txn -> new TreeDifference(tables.tree(txn), KeyIndex.changes(keys::add), this::completeWorkUnit)
+    long diffKeys(@Nullable NodeRef from, NodeRef to, IndexChangeSorter keys) {
+        return env.read(txn -> new TreeDifference(
+                        tables.tree(txn), KeyIndex.keyChangeAdapter(keys::add), this::completeWorkUnit)
                 .compare(from, to));
     }
 
-    void writeKeys(LmdbEnvironment.SplitTransaction parts, SortedChanges keys) {
-        progress.startStep(2, keys.count());
-        boolean append = tables.keys().isEmpty(parts.txn());
+    void writeIndexChanges(LmdbEnvironment.SplitTransaction parts, IndexChangeSorter keys) {
+        progress.startStep(2, keys.changeCount());
+        boolean append = tables.keyIndex().isEmpty(parts.txn());
         keys.forEach((key, record) -> {
             completeWorkUnit();
-            tables.keys().write(parts.txn(), key, record, append);
-            parts.recordWrite(KeyIndex.pagesChanged(key), 0);
+            tables.keyIndex().write(parts.txn(), key, record, append);
+            parts.countWriteAndMaybeCommit(KeyIndex.estimatePagesChanged(key), 0);
         });
     }
 
@@ -214,19 +215,19 @@ final class StateInstaller {
     }
 
     /** Completes a switch, or discards an import, that a crash interrupted. No read transaction may be open. */
-    void finishInterrupted() {
+    void finishInterruptedInstall() {
         Optional<StoredCheckpoints> target = env.read(tables::switchTarget);
         try {
             if (target.isPresent()) {
-                StoredCheckpoint from = env.read(tables::versions).current();
+                StoredCheckpoint from = env.read(tables::checkpoints).current();
                 StoredCheckpoint to = target.get().current();
                 LOG.info("{}: resuming the interrupted switch to checkpoint {}", env.dataFile(), to.seq());
-                env.writeInParts(
-                        partSize, parts -> switchTo(parts, from, to.root(), 0, added -> target.get()), growMap);
+                env.writeInTransactions(
+                        transactionLimit, parts -> switchTo(parts, from, to.root(), 0, added -> target.get()), growMap);
             }
-            discardAfter(env.read(tables::versions).lastAddress());
+            discardBlocksAfter(env.read(tables::checkpoints).lastAddress());
         } catch (CorruptRecord corrupt) {
-            throw env.corruption(corrupt.getMessage());
+            throw env.corruptionFailure(corrupt.getMessage());
         } finally {
             progress.reset();
         }

@@ -1,14 +1,14 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LmdbFileCheck;
 import io.pbft.checkpoint.nodelog.CorruptRecord;
 import io.pbft.checkpoint.nodelog.NodeRef;
 import io.pbft.checkpoint.nodelog.StoredTree;
-import io.pbft.checkpoint.nodelog.TreeScan;
+import io.pbft.checkpoint.nodelog.TreeVerifier;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,21 +34,22 @@ final class StateScrubber {
 
     static final long STEP_BYTES = PAGES_PER_STEP * 4096L;
 
-    private static final List<String> TABLES = List.of(StateTables.META, StateTables.BLOCKS, StateTables.KEYS);
+    private static final List<String> TABLES =
+            List.of(StateTables.META_TABLE, StateTables.BLOCKS_TABLE, StateTables.KEYS_TABLE);
 
     private final LmdbEnvironment env;
     private final StateTables tables;
 
     /** The index of the current table. The stage after the last table checks the tree. */
-    private int stage;
+    private int stageIndex;
 
     /** The position within the stage. */
-    private Bytes position = Bytes.EMPTY;
+    private Bytes resumeKey = Bytes.EMPTY;
 
     /** The end of the log when the pass began. A busy log grows faster than the scrub reads it. */
-    private long blockEnd;
+    private long passEndBlock;
 
-    private boolean atEnd;
+    private boolean passComplete;
 
     /** Whether a value was found that occupies more pages than it needs, so that all pages must be checked. */
     private boolean hasOversizedValue;
@@ -59,8 +60,8 @@ final class StateScrubber {
     }
 
     /** Returns whether the last step completed a pass. The next step then starts a new pass. */
-    boolean isAtEnd() {
-        return atEnd;
+    boolean isPassComplete() {
+        return passComplete;
     }
 
     /**
@@ -69,45 +70,47 @@ final class StateScrubber {
      * @return the corrupt records
      * @throws StorageFailure if the corruption cannot be repaired record by record
      */
-    List<RecordLocation> step() {
-        List<RecordLocation> damaged = new ArrayList<>();
-        atEnd = false;
+    List<CorruptRecordId> checkNextPages() {
+        List<CorruptRecordId> damaged = new ArrayList<>();
+        passComplete = false;
         try (Txn<ByteBuffer> txn = env.read();
-                CheckedFile file = CheckedFile.openUncached(env.dataFile())) {
+                IntegrityCheckReader file = IntegrityCheckReader.openUncached(env.dataFile())) {
             if (tables.switchTarget(txn).isPresent()) {
                 // The key index matches neither tree until the install completes.
                 return damaged;
             }
-            if (stage == 0) {
-                blockEnd = tables.log().nextBlock(txn);
+            if (stageIndex == 0) {
+                passEndBlock = tables.nodeLog().nextBlock(txn);
             }
-            if (stage <= TABLES.size()) {
+            if (stageIndex <= TABLES.size()) {
                 RecordChecker records = new RecordChecker(txn, damaged::add);
-                Optional<Bytes> next = stage < TABLES.size() ? checkTable(txn, file, records) : records.checkTree();
-                position = next.orElse(Bytes.EMPTY);
-                stage += next.isEmpty() ? 1 : 0;
+                Optional<Bytes> next =
+                        stageIndex < TABLES.size() ? checkTable(txn, file, records) : records.checkTree();
+                resumeKey = next.orElse(Bytes.EMPTY);
+                stageIndex += next.isEmpty() ? 1 : 0;
             }
-            if (stage > TABLES.size() && (!hasOversizedValue || LmdbFileCheck.checkPages(file, txn.getId()))) {
-                stage = 0;
+            if (stageIndex > TABLES.size() && (!hasOversizedValue || LmdbFileCheck.checkPages(file, txn.getId()))) {
+                stageIndex = 0;
                 hasOversizedValue = false;
-                atEnd = true;
+                passComplete = true;
             }
             return damaged;
         } catch (LmdbFileCheck.CorruptionException damage) {
-            throw env.corruption(String.valueOf(damage.getMessage()), "found while it was in use");
+            throw env.corruptionFailure(String.valueOf(damage.getMessage()), "found while it was in use");
         } catch (IOException e) {
-            throw env.corruption("a page", "it cannot be read (" + IoErrors.reason(e) + ")");
+            throw env.corruptionFailure("a page", "it cannot be read (" + IoErrors.reason(e) + ")");
         }
     }
 
-    private Optional<Bytes> checkTable(Txn<ByteBuffer> txn, CheckedFile file, RecordChecker records)
+    private Optional<Bytes> checkTable(Txn<ByteBuffer> txn, IntegrityCheckReader file, RecordChecker records)
             throws IOException, LmdbFileCheck.CorruptionException {
-        String table = TABLES.get(stage);
+        String table = TABLES.get(stageIndex);
         LmdbFileCheck.PartialResult seen =
-                LmdbFileCheck.checkPartially(file, txn.getId(), table, position, PAGES_PER_STEP, records);
+                LmdbFileCheck.checkPartially(file, txn.getId(), table, resumeKey, PAGES_PER_STEP, records);
         hasOversizedValue |= seen.hasOversizedValue();
         return seen.resumeKey()
-                .filter(key -> !table.equals(StateTables.BLOCKS) || key.isEmpty() || key.getLong(0) < blockEnd);
+                .filter(key ->
+                        !table.equals(StateTables.BLOCKS_TABLE) || key.isEmpty() || key.getLong(0) < passEndBlock);
     }
 
     /** Checks records against the current checkpoint of one transaction. */
@@ -115,27 +118,28 @@ final class StateScrubber {
         private final Txn<ByteBuffer> txn;
         private final StoredTree tree;
         private final NodeRef root;
-        private final Consumer<RecordLocation> onCorrupt;
+        private final Consumer<CorruptRecordId> onCorrupt;
 
-        RecordChecker(Txn<ByteBuffer> txn, Consumer<RecordLocation> onCorrupt) {
+        RecordChecker(Txn<ByteBuffer> txn, Consumer<CorruptRecordId> onCorrupt) {
             this.txn = txn;
             this.tree = tables.tree(txn);
-            this.root = tables.versions(txn).current().root();
+            this.root = tables.checkpoints(txn).current().root();
             this.onCorrupt = onCorrupt;
         }
 
         @Override
         public void check(String table, ByteBuffer key, ByteBuffer record) throws LmdbFileCheck.CorruptionException {
-            if (table.equals(StateTables.BLOCKS)) {
-                Bytes number = LmdbEnvironment.copy(key);
-                ByteBuffer cached = number.size() == Long.BYTES ? tables.log().get(txn, number.getLong(0)) : null;
+            if (table.equals(StateTables.BLOCKS_TABLE)) {
+                Bytes number = LmdbEnvironment.copyToBytes(key);
+                ByteBuffer cached =
+                        number.size() == Long.BYTES ? tables.nodeLog().readBlock(txn, number.getLong(0)) : null;
                 if (cached == null) {
                     throw new LmdbFileCheck.CorruptionException("block " + number + ": its number is wrong");
                 }
                 if (!record.equals(cached)) {
-                    onCorrupt.accept(new RecordLocation(RecordLocation.Kind.BLOCK, number));
+                    onCorrupt.accept(new CorruptRecordId(CorruptRecordId.Kind.BLOCK, number));
                 }
-            } else if (table.equals(StateTables.KEYS)) {
+            } else if (table.equals(StateTables.KEYS_TABLE)) {
                 checkKey(key, record);
             }
         }
@@ -144,22 +148,23 @@ final class StateScrubber {
             Bytes key = KeyIndex.keyOf(lmdbKey, record);
             try {
                 if (key == null || (!key.isEmpty() && tree.pathOf(root, key) == null)) {
-                    throw new LmdbFileCheck.CorruptionException("key " + LmdbEnvironment.copy(lmdbKey)
+                    throw new LmdbFileCheck.CorruptionException("key " + LmdbEnvironment.copyToBytes(lmdbKey)
                             + " of the key index: it is corrupt or not in the state tree");
                 }
             } catch (CorruptRecord corrupt) {
-                onCorrupt.accept(RecordLocation.of(corrupt));
+                onCorrupt.accept(CorruptRecordId.of(corrupt));
             }
         }
 
         Optional<Bytes> checkTree() {
-            return new TreeScan(tree, this::requireIndexed, corrupt -> onCorrupt.accept(RecordLocation.of(corrupt)))
-                    .run(root, position, STEP_BYTES);
+            return new TreeVerifier(
+                            tree, this::reportIfNotIndexed, corrupt -> onCorrupt.accept(CorruptRecordId.of(corrupt)))
+                    .run(root, resumeKey, STEP_BYTES);
         }
 
-        private void requireIndexed(Bytes key) {
-            if (!tables.keys().contains(txn, key)) {
-                onCorrupt.accept(new RecordLocation(RecordLocation.Kind.ENTRY, key.compact()));
+        private void reportIfNotIndexed(Bytes key) {
+            if (!tables.keyIndex().contains(txn, key)) {
+                onCorrupt.accept(new CorruptRecordId(CorruptRecordId.Kind.ENTRY, key.compact()));
             }
         }
 

@@ -40,28 +40,30 @@ public final class StateSnapshot implements AutoCloseable {
         this.env = env;
         this.txn = txn;
         this.source = source;
-        this.root = node(Bytes.EMPTY, root);
+        this.root = loadNode(Bytes.EMPTY, root);
     }
 
     /**
      * Opens a snapshot. Returns empty if the replica has not reached that checkpoint or has already discarded it.
      *
      * @param replica the replica's data directory
-     * @param atWork whether the replica is running. If it is not, the whole file is checked first
+     * @param inUse whether the replica is running. If it is not, the whole file is checked first
      * @throws io.pbft.checkpoint.StorageFailure if the state is unreadable or corrupt, or is in use although {@code
      *     atWork} is false
      */
-    public static Optional<StateSnapshot> open(Path replica, boolean atWork, long seq, Digest root) {
-        Path folder = LmdbStateStore.directory(replica);
-        StateCheck check = new StateCheck();
-        LmdbEnvironment env = atWork
-                ? LmdbEnvironment.openWhileInUse(folder, "the state", StateTables.TABLES_MAX)
-                : LmdbEnvironment.open(folder, "the state", LmdbStateStore.MAP_BYTES, StateTables.TABLES_MAX, check);
+    public static Optional<StateSnapshot> open(Path replica, boolean inUse, long seq, Digest root) {
+        Path directory = LmdbStateStore.directory(replica);
+        StateFileCheck check = new StateFileCheck();
+        LmdbEnvironment env = inUse
+                ? LmdbEnvironment.openWhileInUse(directory, "the state", StateTables.TABLES_MAX)
+                : LmdbEnvironment.open(
+                        directory, "the state", LmdbStateStore.INITIAL_MAP_BYTES, StateTables.TABLES_MAX, check);
         Optional<StateSnapshot> found = Optional.empty();
         try {
-            Optional<Integer> format = StateTables.format(env);
+            Optional<Integer> format = StateTables.readFormatVersion(env);
             if (format.isPresent()) {
-                found = find(env, sources(env, format.get(), check, new CheckpointId(seq, root)), root);
+                found = openIfPresent(
+                        env, checkpointFinder(env, format.get(), check, new CheckpointId(seq, root)), root);
             }
             return found;
         } catch (LmdbException e) {
@@ -74,22 +76,22 @@ public final class StateSnapshot implements AutoCloseable {
     }
 
     /** Opens the tables, which must precede the transaction, and returns a search for the checkpoint. */
-    private static Function<Txn<ByteBuffer>, Optional<TreeSource>> sources(
-            LmdbEnvironment env, int format, StateCheck check, CheckpointId id) {
-        if (format == Format1State.FORMAT) {
+    private static Function<Txn<ByteBuffer>, Optional<TreeSource>> checkpointFinder(
+            LmdbEnvironment env, int format, StateFileCheck check, CheckpointId id) {
+        if (format == Format1State.FORMAT_VERSION) {
             Format1State old = new Format1State(env);
-            return txn -> old.checkpoints(txn).contains(id) ? Optional.of(old.source(txn)) : Optional.empty();
+            return txn -> old.checkpoints(txn).contains(id) ? Optional.of(old.treeSource(txn)) : Optional.empty();
         }
         StateTables.Databases databases = StateTables.Databases.open(env);
         if (check.hasTree()) {
             check.verifyTree(databases);
         }
         StateTables tables = new StateTables(databases);
-        return txn -> Optional.ofNullable(tables.versions(txn).find(id))
-                .map(version -> tables.tree(txn).source(version.root()));
+        return txn -> Optional.ofNullable(tables.checkpoints(txn).find(id))
+                .map(version -> tables.tree(txn).asTreeSource(version.root()));
     }
 
-    private static Optional<StateSnapshot> find(
+    private static Optional<StateSnapshot> openIfPresent(
             LmdbEnvironment env, Function<Txn<ByteBuffer>, Optional<TreeSource>> sources, Digest root) {
         Txn<ByteBuffer> txn = env.read();
         Optional<StateSnapshot> found = Optional.empty();
@@ -103,29 +105,29 @@ public final class StateSnapshot implements AutoCloseable {
         }
     }
 
-    private TreeNode node(Bytes path, Digest digest) {
+    private TreeNode loadNode(Bytes path, Digest digest) {
         Bytes content = source.node(path, digest);
         if (content == null) {
-            throw env.corruption("node " + path + " of the state tree", "it is missing or its digest is wrong");
+            throw env.corruptionFailure("node " + path + " of the state tree", "it is missing or its digest is wrong");
         }
-        return TreeInstall.decodeChecked(content);
+        return TreeInstall.decodeValidated(content);
     }
 
-    private StateEntry entry(Bytes path, Leaf leaf, int index) {
+    private StateEntry loadEntry(Bytes path, Leaf leaf, int index) {
         LeafEntry entry = leaf.entries().get(index);
         Digest digest = entry.valueDigest();
         Bytes value = digest == null
                 ? entry.requireValue()
                 : source.value(StateTree.valuePath(path, index), entry.key(), digest);
         if (value == null) {
-            throw env.corruption("the entry of key " + entry.key(), "its value does not match the tree");
+            throw env.corruptionFailure("the entry of key " + entry.key(), "its value does not match the tree");
         }
         return StateEntry.of(entry.key(), value);
     }
 
     /** Returns the number of entries in both keyspaces. */
-    public long size() {
-        return root.count();
+    public long entryCount() {
+        return root.entryCount();
     }
 
     /** Returns the state file, which cannot reuse its pages while the snapshot is open. */
@@ -135,7 +137,7 @@ public final class StateSnapshot implements AutoCloseable {
 
     /** Looks up a key in the system keyspace. */
     public Optional<Bytes> systemEntry(Bytes key) {
-        Bytes wanted = StateTree.key(StateTree.SYSTEM, key);
+        Bytes wanted = StateTree.prefixedKey(StateTree.SYSTEM_KEYSPACE, key);
         Bytes hash = Digest.of(wanted).toBytes();
         Bytes path = Bytes.EMPTY;
         TreeNode node = root;
@@ -143,13 +145,13 @@ public final class StateSnapshot implements AutoCloseable {
             int step = StateTree.childIndex(hash, path.size());
             Child child = inner.child(step);
             path = StateTree.childPath(path, step);
-            node = child == null ? Leaf.EMPTY : node(path, child.digest());
+            node = child == null ? Leaf.EMPTY : loadNode(path, child.digest());
         }
         int index =
                 ((Leaf) node).entries().stream().map(LeafEntry::key).toList().indexOf(wanted);
         return index < 0
                 ? Optional.empty()
-                : Optional.of(entry(path, (Leaf) node, index).value());
+                : Optional.of(loadEntry(path, (Leaf) node, index).value());
     }
 
     /**
@@ -176,17 +178,17 @@ public final class StateSnapshot implements AutoCloseable {
         /** A subtree that has not been visited yet. */
         private record Subtree(Bytes path, Child child) {}
 
-        private final ArrayDeque<Subtree> unvisited = new ArrayDeque<>();
+        private final ArrayDeque<Subtree> unvisitedSubtrees = new ArrayDeque<>();
         private final ArrayDeque<StateEntry> leafEntries = new ArrayDeque<>();
 
         EntryIterator() {
-            enter(Bytes.EMPTY, root);
+            expandNode(Bytes.EMPTY, root);
         }
 
-        private void enter(Bytes path, TreeNode node) {
+        private void expandNode(Bytes path, TreeNode node) {
             if (node instanceof Leaf entries) {
                 for (int i = 0; i < entries.entries().size(); i++) {
-                    leafEntries.add(entry(path, entries, i));
+                    leafEntries.add(loadEntry(path, entries, i));
                 }
                 return;
             }
@@ -194,16 +196,16 @@ public final class StateSnapshot implements AutoCloseable {
             for (int i = StateTree.FANOUT - 1; i >= 0; i--) {
                 Child child = inner.child(i);
                 if (child != null) {
-                    unvisited.push(new Subtree(StateTree.childPath(path, i), child));
+                    unvisitedSubtrees.push(new Subtree(StateTree.childPath(path, i), child));
                 }
             }
         }
 
         @Override
         public boolean hasNext() {
-            while (leafEntries.isEmpty() && !unvisited.isEmpty()) {
-                Subtree next = unvisited.pop();
-                enter(next.path(), node(next.path(), next.child().digest()));
+            while (leafEntries.isEmpty() && !unvisitedSubtrees.isEmpty()) {
+                Subtree next = unvisitedSubtrees.pop();
+                expandNode(next.path(), loadNode(next.path(), next.child().digest()));
             }
             return !leafEntries.isEmpty();
         }

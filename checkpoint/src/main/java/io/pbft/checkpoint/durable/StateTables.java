@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.lmdb.CheckedRecords;
+import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.nodelog.NodeLog;
 import io.pbft.checkpoint.nodelog.StoredTree;
@@ -19,7 +19,7 @@ import org.lmdbjava.Txn;
  * meta     "format" -> version (4)
  *          "versions" -> the retained checkpoints; see {@link StoredCheckpoints}
  *          "switching" -> while the key index changes in several transactions, the versions that follow
- *          (each is a {@linkplain CheckedRecords checked record})
+ *          (each is a {@linkplain ChecksummedRecords checked record})
  * blocks   the nodes and large values of all retained checkpoints; see {@link NodeLog}
  * keys     the keys of the current checkpoint; see {@link KeyIndex}
  * staging  0x6e, path -> node or large value from an unfinished transfer
@@ -31,13 +31,13 @@ final class StateTables {
     /** The number of tables during the conversion from format 1. */
     static final int TABLES_MAX = 7;
 
-    static final String META = "meta";
-    static final String BLOCKS = "blocks";
-    static final String KEYS = "keys";
+    static final String META_TABLE = "meta";
+    static final String BLOCKS_TABLE = "blocks";
+    static final String KEYS_TABLE = "keys";
 
-    static final Bytes FORMAT = Bytes.utf8("format");
-    static final Bytes VERSIONS = Bytes.utf8("versions");
-    static final Bytes SWITCHING = Bytes.utf8("switching");
+    static final Bytes FORMAT_KEY = Bytes.utf8("format");
+    static final Bytes CHECKPOINTS_KEY = Bytes.utf8("versions");
+    static final Bytes SWITCH_TARGET_KEY = Bytes.utf8("switching");
     private static final Bytes STAGED_PREFIX = Bytes.utf8("n");
 
     /** The databases of an environment, shared by all threads. */
@@ -49,19 +49,23 @@ final class StateTables {
             Dbi<ByteBuffer> staging) {
         static Databases open(LmdbEnvironment env) {
             return new Databases(
-                    env, env.database(META), env.database(BLOCKS), env.database(KEYS), env.database("staging"));
+                    env,
+                    env.database(META_TABLE),
+                    env.database(BLOCKS_TABLE),
+                    env.database(KEYS_TABLE),
+                    env.database("staging"));
         }
     }
 
     private final Databases databases;
-    private final LmdbEnvironment.KeyBuffer buffer = new LmdbEnvironment.KeyBuffer();
-    private final NodeLog log;
-    private final KeyIndex keys;
+    private final LmdbEnvironment.KeyBuffer keyBuffer = new LmdbEnvironment.KeyBuffer();
+    private final NodeLog nodeLog;
+    private final KeyIndex keyIndex;
 
     StateTables(Databases databases) {
         this.databases = databases;
-        this.log = new NodeLog(databases.blocks());
-        this.keys = new KeyIndex(databases.env(), databases.keys());
+        this.nodeLog = new NodeLog(databases.blocks());
+        this.keyIndex = new KeyIndex(databases.env(), databases.keys());
     }
 
     /**
@@ -69,14 +73,14 @@ final class StateTables {
      *
      * @throws StorageFailure if this version cannot read the format
      */
-    static Optional<Integer> format(LmdbEnvironment env) {
-        Dbi<ByteBuffer> meta = env.existingDatabase(META);
+    static Optional<Integer> readFormatVersion(LmdbEnvironment env) {
+        Dbi<ByteBuffer> meta = env.existingDatabase(META_TABLE);
         if (meta == null) {
             return Optional.empty();
         }
         try (Txn<ByteBuffer> txn = env.read()) {
             Optional<Integer> format = decodeChecked(
-                            env, FORMAT, meta.get(txn, new LmdbEnvironment.KeyBuffer().of(FORMAT)))
+                            env, FORMAT_KEY, meta.get(txn, new LmdbEnvironment.KeyBuffer().of(FORMAT_KEY)))
                     .map(content -> content.getInt(0));
             if (format.isPresent() && (format.get() < 1 || format.get() > FORMAT_VERSION)) {
                 throw new StorageFailure("the state " + env.dataFile().toAbsolutePath() + " has format " + format.get()
@@ -87,53 +91,53 @@ final class StateTables {
         }
     }
 
-    NodeLog log() {
-        return log;
+    NodeLog nodeLog() {
+        return nodeLog;
     }
 
-    KeyIndex keys() {
-        return keys;
+    KeyIndex keyIndex() {
+        return keyIndex;
     }
 
     /** Returns the size of the pages in use, apart from a few for the metadata and LMDB's free list. */
-    long bytes(Txn<ByteBuffer> txn) {
-        return log.bytes(txn) + indexBytes(txn) + stagingBytes(txn);
+    long usedBytes(Txn<ByteBuffer> txn) {
+        return nodeLog.sizeBytes(txn) + indexBytes(txn) + stagingBytes(txn);
     }
 
     long stagingBytes(Txn<ByteBuffer> txn) {
-        return LmdbEnvironment.bytes(txn, databases.staging());
+        return LmdbEnvironment.tableBytes(txn, databases.staging());
     }
 
     long indexBytes(Txn<ByteBuffer> txn) {
-        return LmdbEnvironment.bytes(txn, databases.keys());
+        return LmdbEnvironment.tableBytes(txn, databases.keys());
     }
 
     /** Returns a reader of the trees that a read-only transaction sees. */
     StoredTree tree(Txn<ByteBuffer> txn) {
-        return new StoredTree(log, txn);
+        return new StoredTree(nodeLog, txn);
     }
 
-    StoredCheckpoints versions(Txn<ByteBuffer> txn) {
-        return meta(txn, VERSIONS)
+    StoredCheckpoints checkpoints(Txn<ByteBuffer> txn) {
+        return readMeta(txn, CHECKPOINTS_KEY)
                 .map(StoredCheckpoints::decode)
-                .orElseThrow(() -> databases.env().corruption("the record of the checkpoints", "it is missing"));
+                .orElseThrow(() -> databases.env().corruptionFailure("the record of the checkpoints", "it is missing"));
     }
 
     Optional<StoredCheckpoints> switchTarget(Txn<ByteBuffer> txn) {
-        return meta(txn, SWITCHING).map(StoredCheckpoints::decode);
+        return readMeta(txn, SWITCH_TARGET_KEY).map(StoredCheckpoints::decode);
     }
 
-    private Optional<Bytes> meta(Txn<ByteBuffer> txn, Bytes key) {
-        return decodeChecked(databases.env(), key, databases.meta().get(txn, buffer.of(key)));
+    private Optional<Bytes> readMeta(Txn<ByteBuffer> txn, Bytes key) {
+        return decodeChecked(databases.env(), key, databases.meta().get(txn, keyBuffer.of(key)));
     }
 
     private static Optional<Bytes> decodeChecked(LmdbEnvironment env, Bytes key, @Nullable ByteBuffer record) {
         if (record == null) {
             return Optional.empty();
         }
-        Bytes content = CheckedRecords.decode(key, LmdbEnvironment.copy(record));
+        Bytes content = ChecksummedRecords.decode(key, LmdbEnvironment.copyToBytes(record));
         if (content == null) {
-            throw env.corruption(key.toUtf8(), "its checksum is wrong");
+            throw env.corruptionFailure(key.toUtf8(), "its checksum is wrong");
         }
         return Optional.of(content);
     }
@@ -141,43 +145,43 @@ final class StateTables {
     void putFormat(Txn<ByteBuffer> txn) {
         putMeta(
                 txn,
-                FORMAT,
+                FORMAT_KEY,
                 Bytes.wrap(ByteBuffer.allocate(Integer.BYTES)
                         .putInt(FORMAT_VERSION)
                         .array()));
     }
 
     /** Records the retained checkpoints, and deletes the blocks that none of them needs. */
-    void putVersions(Txn<ByteBuffer> txn, StoredCheckpoints versions) {
-        putMeta(txn, VERSIONS, versions.encode());
-        log.dropBefore(txn, versions.oldestBlock());
+    void putCheckpoints(Txn<ByteBuffer> txn, StoredCheckpoints versions) {
+        putMeta(txn, CHECKPOINTS_KEY, versions.encode());
+        nodeLog.deleteBlocksBefore(txn, versions.oldestBlock());
     }
 
     /** Rewrites a record unchanged, because LMDB does not count a transaction without writes. */
-    void touch(Txn<ByteBuffer> txn) {
-        meta(txn, FORMAT).ifPresent(format -> putMeta(txn, FORMAT, format));
+    void writeNoOp(Txn<ByteBuffer> txn) {
+        readMeta(txn, FORMAT_KEY).ifPresent(format -> putMeta(txn, FORMAT_KEY, format));
     }
 
     void putSwitchTarget(Txn<ByteBuffer> txn, StoredCheckpoints versions) {
-        putMeta(txn, SWITCHING, versions.encode());
+        putMeta(txn, SWITCH_TARGET_KEY, versions.encode());
     }
 
     void deleteSwitchTarget(Txn<ByteBuffer> txn) {
-        databases.meta().delete(txn, buffer.of(SWITCHING));
+        databases.meta().delete(txn, keyBuffer.of(SWITCH_TARGET_KEY));
     }
 
     private void putMeta(Txn<ByteBuffer> txn, Bytes key, Bytes content) {
-        put(txn, databases.meta(), key, CheckedRecords.encode(key, content));
+        put(txn, databases.meta(), key, ChecksummedRecords.encode(key, content));
     }
 
     private void put(Txn<ByteBuffer> txn, Dbi<ByteBuffer> table, Bytes key, Bytes value) {
-        table.reserve(txn, buffer.of(key), value.size()).put(value.asReadOnlyBuffer());
+        table.reserve(txn, keyBuffer.of(key), value.size()).put(value.asReadOnlyBuffer());
     }
 
     @Nullable
     Bytes staged(Txn<ByteBuffer> txn, Bytes path) {
-        ByteBuffer content = databases.staging().get(txn, buffer.of(STAGED_PREFIX.concat(path)));
-        return content == null ? null : LmdbEnvironment.copy(content);
+        ByteBuffer content = databases.staging().get(txn, keyBuffer.of(STAGED_PREFIX.concat(path)));
+        return content == null ? null : LmdbEnvironment.copyToBytes(content);
     }
 
     void stage(Txn<ByteBuffer> txn, Bytes path, Bytes content) {

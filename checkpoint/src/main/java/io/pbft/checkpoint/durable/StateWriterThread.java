@@ -17,15 +17,15 @@ import org.slf4j.LoggerFactory;
 final class StateWriterThread {
     private static final Logger LOG = LoggerFactory.getLogger(LmdbStateStore.class);
 
-    private final Executor callbacks;
+    private final Executor callbackExecutor;
     private final Consumer<StorageFailure> onFailure;
     private final LinkedBlockingQueue<Runnable> jobs = new LinkedBlockingQueue<>();
     private final Thread thread;
     private volatile @Nullable StorageFailure failure;
     private volatile boolean stopping;
 
-    StateWriterThread(Executor callbacks, Consumer<StorageFailure> onFailure) {
-        this.callbacks = callbacks;
+    StateWriterThread(Executor callbackExecutor, Consumer<StorageFailure> onFailure) {
+        this.callbackExecutor = callbackExecutor;
         this.onFailure = onFailure;
         this.thread = new Thread(this::run, "pbft-state");
         thread.setDaemon(true);
@@ -73,7 +73,7 @@ final class StateWriterThread {
     private void fail(StorageFailure cause) {
         failure = cause;
         try {
-            callbacks.execute(() -> onFailure.accept(cause));
+            callbackExecutor.execute(() -> onFailure.accept(cause));
         } catch (RejectedExecutionException e) {
             LOG.warn("Cannot report a state failure because its executor rejected the task", cause);
         }

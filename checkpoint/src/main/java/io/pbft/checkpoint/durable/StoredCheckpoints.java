@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 record StoredCheckpoints(List<StoredCheckpoint> all) {
-    private static final int VERSION_BYTES = CheckpointId.BYTES + 4 * Long.BYTES;
+    private static final int CHECKPOINT_BYTES = CheckpointId.BYTES + 4 * Long.BYTES;
 
     StoredCheckpoints {
         all = List.copyOf(all);
@@ -76,20 +76,20 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
     }
 
     /** Returns the same checkpoints at new addresses. */
-    StoredCheckpoints withRoots(UnaryOperator<NodeRef> moved) {
+    StoredCheckpoints withMovedRoots(UnaryOperator<NodeRef> moved) {
         return new StoredCheckpoints(all.stream()
                 .map(version -> new StoredCheckpoint(version.seq(), moved.apply(version.root()), version.liveBytes()))
                 .toList());
     }
 
     /** Returns the live size of the largest checkpoint. Deleted data is not garbage until that checkpoint expires. */
-    long liveBytes() {
+    long maxLiveBytes() {
         return all.stream().mapToLong(StoredCheckpoint::liveBytes).max().orElseThrow();
     }
 
     /** Returns whether the current state, after this growth, is smaller than a retained one. */
-    boolean shrinks(long liveBytesAdded) {
-        return current().liveBytes() + liveBytesAdded < liveBytes();
+    boolean isShrinking(long liveBytesAdded) {
+        return current().liveBytes() + liveBytesAdded < maxLiveBytes();
     }
 
     long oldestBlock() {
@@ -105,11 +105,11 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
     }
 
     Bytes encode() {
-        ByteBuffer out = ByteBuffer.allocate(all.size() * VERSION_BYTES);
+        ByteBuffer out = ByteBuffer.allocate(all.size() * CHECKPOINT_BYTES);
         for (StoredCheckpoint version : all) {
             NodeRef root = version.root();
             version.id().write(out);
-            out.putLong(root.address()).putLong(root.oldestBlock()).putLong(root.count());
+            out.putLong(root.address()).putLong(root.oldestBlock()).putLong(root.entryCount());
             out.putLong(version.liveBytes());
         }
         return Bytes.wrap(out.array());
@@ -117,7 +117,7 @@ record StoredCheckpoints(List<StoredCheckpoint> all) {
 
     static StoredCheckpoints decode(Bytes content) {
         List<StoredCheckpoint> all = new ArrayList<>();
-        for (int at = 0; at < content.size(); at += VERSION_BYTES) {
+        for (int at = 0; at < content.size(); at += CHECKPOINT_BYTES) {
             CheckpointId id = CheckpointId.read(content, at);
             ByteBuffer in = content.asReadOnlyBuffer().position(at + CheckpointId.BYTES);
             all.add(new StoredCheckpoint(

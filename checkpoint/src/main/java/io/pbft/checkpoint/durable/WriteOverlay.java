@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>A deleted key stays in the durable index until its checkpoint is durable. A scan that passes a run of deleted keys
- * records it in {@link EmptyRanges}, and later scans skip it. The cost of passing a deleted key is therefore part of the
+ * records it in {@link EmptyKeyRanges}, and later scans skip it. The cost of passing a deleted key is therefore part of the
  * cost of deleting it, however many scans follow.
  *
  * <p>Not thread-safe.
@@ -48,57 +48,59 @@ final class WriteOverlay implements State {
     /**
      * The record of one write.
      *
-     * @param replaced the change that the write replaced in the open set, or null if the write added its key
+     * @param replacedChange the change that the write replaced in the open set, or null if the write added its key
      * @param deletion the write itself, if it was a deletion
      */
     private record UndoRecord(
-            int hash, @Nullable Change replaced, @Nullable Change deletion) {}
+            int hash,
+            @Nullable Change replacedChange,
+            @Nullable Change deletion) {}
 
-    private final DurableState durable;
+    private final DurableState durableState;
     private final KeyHash keyHash = new KeyHash();
-    private final EmptyRanges emptyRanges = new EmptyRanges();
+    private final EmptyKeyRanges emptyRanges = new EmptyKeyRanges();
 
     /** The writes since the last checkpoint. */
-    private WriteSet openSet = new WriteSet();
+    private WriteSet currentWriteSet = new WriteSet();
 
-    /** The sets that are not durable yet, oldest first. The last one is {@link #openSet}. */
-    private final List<WriteSet> pendingSets = new ArrayList<>(List.of(openSet));
+    /** The sets that are not durable yet, oldest first. The last one is {@link #currentWriteSet}. */
+    private final List<WriteSet> pendingSets = new ArrayList<>(List.of(currentWriteSet));
 
     /** The undo records since the last mark. */
     private List<UndoRecord> undoLog = new ArrayList<>();
 
-    WriteOverlay(DurableState durable) {
-        this.durable = durable;
+    WriteOverlay(DurableState durableState) {
+        this.durableState = durableState;
     }
 
-    /** See {@link io.pbft.checkpoint.store.StateStore#mark}. */
+    /** See {@link io.pbft.checkpoint.store.StateStore#setUndoMark}. */
     void mark() {
         undoLog.clear();
     }
 
-    /** See {@link io.pbft.checkpoint.store.StateStore#undo}. */
+    /** See {@link io.pbft.checkpoint.store.StateStore#undoToMark}. */
     void undo() {
         for (int i = undoLog.size() - 1; i >= 0; i--) {
-            Change replaced = undoLog.get(i).replaced();
+            Change replaced = undoLog.get(i).replacedChange();
             if (replaced == null) {
-                openSet.removeLast();
+                currentWriteSet.removeLast();
             } else {
-                openSet.put(undoLog.get(i).hash(), replaced.bareKey(), replaced);
+                currentWriteSet.put(undoLog.get(i).hash(), replaced.keyWithoutKeyspace(), replaced);
             }
             Change deletion = undoLog.get(i).deletion();
             if (deletion != null) {
-                emptyRanges.exclude(deletion.bareKey());
+                emptyRanges.markMayExist(deletion.keyWithoutKeyspace());
             }
         }
         undoLog.clear();
-        limitRanges();
+        dropRangesIfTooMany();
     }
 
     /**
      * Discards the ranges once they outnumber the pending writes by two to one. Finding them again then costs less than the
      * writes that created them.
      */
-    private void limitRanges() {
+    private void dropRangesIfTooMany() {
         if (emptyRanges.size()
                 > 2L
                         * pendingSets.stream()
@@ -114,21 +116,21 @@ final class WriteOverlay implements State {
 
     /** Ends the checkpoint interval and returns its writes, which no longer change. */
     WriteSet sealWriteSet() {
-        WriteSet taken = openSet;
+        WriteSet taken = currentWriteSet;
         startWriteSet();
         return taken;
     }
 
     private void startWriteSet() {
-        openSet = new WriteSet();
-        pendingSets.add(openSet);
+        currentWriteSet = new WriteSet();
+        pendingSets.add(currentWriteSet);
         undoLog = new ArrayList<>();
     }
 
     /** Drops the writes of a checkpoint that has become durable. */
-    void dropDurable(WriteSet taken) {
+    void dropPersistedWriteSet(WriteSet taken) {
         pendingSets.remove(taken);
-        limitRanges();
+        dropRangesIfTooMany();
     }
 
     /** Discards all pending changes because the underlying state was replaced. */
@@ -144,7 +146,7 @@ final class WriteOverlay implements State {
         Change change = pendingChange(key);
         return change != null
                 ? Optional.ofNullable(change.value())
-                : durable.get(StateTree.key(StateTree.APPLICATION, key));
+                : durableState.get(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key));
     }
 
     private @Nullable Change pendingChange(Bytes key) {
@@ -160,7 +162,7 @@ final class WriteOverlay implements State {
     public void put(Bytes key, Bytes value) {
         StateLimits.requireKey(key);
         StateLimits.requireValue(value);
-        emptyRanges.exclude(key);
+        emptyRanges.markMayExist(key);
         recordChange(key, value);
     }
 
@@ -175,8 +177,8 @@ final class WriteOverlay implements State {
 
     private void recordChange(Bytes key, @Nullable Bytes value) {
         int hash = (int) keyHash.of(key);
-        Change change = new Change(StateTree.APPLICATION, key, value);
-        undoLog.add(new UndoRecord(hash, openSet.put(hash, key, change), value == null ? change : null));
+        Change change = new Change(StateTree.APPLICATION_KEYSPACE, key, value);
+        undoLog.add(new UndoRecord(hash, currentWriteSet.put(hash, key, change), value == null ? change : null));
     }
 
     @Override
@@ -186,7 +188,7 @@ final class WriteOverlay implements State {
         while (next != null && limit > 0) {
             next = merge.readFrom(next);
         }
-        merge.endRun();
+        merge.endDeletedRun();
         return merge.results;
     }
 
@@ -200,12 +202,12 @@ final class WriteOverlay implements State {
         private final TreeMap<Bytes, Iterator<Bytes>> pendingKeys = new TreeMap<>();
 
         /** The end of the empty range that the merge has reached, if any. */
-        private @Nullable Bytes skipTo;
+        private @Nullable Bytes skipToKey;
 
         // The deleted keys that the merge has visited since the last entry.
-        private Bytes runFirst = Bytes.EMPTY;
-        private Bytes runLast = Bytes.EMPTY;
-        private int runLength;
+        private Bytes deletedRunFirst = Bytes.EMPTY;
+        private Bytes deletedRunLast = Bytes.EMPTY;
+        private int deletedRunLength;
 
         MergingScan(Bytes prefix, int limit) {
             this.prefix = prefix;
@@ -215,16 +217,18 @@ final class WriteOverlay implements State {
         /** Reads up to the next empty range and returns its end, or returns null if the scan is complete. */
         @Nullable
         Bytes readFrom(Bytes first) {
-            skipTo = null;
+            skipToKey = null;
             pendingKeys.clear();
-            pendingSets.forEach(set -> advance(set.keysFrom(first)));
-            durable.scan(
-                    StateTree.key(StateTree.APPLICATION, prefix), StateTree.key(StateTree.APPLICATION, first), this);
+            pendingSets.forEach(set -> queueNextKey(set.keysFrom(first)));
+            durableState.scan(
+                    StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, prefix),
+                    StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, first),
+                    this);
             visitPendingBefore(null);
-            return skipTo;
+            return skipToKey;
         }
 
-        private void advance(Iterator<Bytes> keys) {
+        private void queueNextKey(Iterator<Bytes> keys) {
             while (keys.hasNext()) {
                 Bytes key = keys.next();
                 if (!key.startsWith(prefix) || pendingKeys.putIfAbsent(key, keys) == null) {
@@ -234,7 +238,7 @@ final class WriteOverlay implements State {
         }
 
         private boolean shouldContinue() {
-            return skipTo == null && results.size() < limit;
+            return skipToKey == null && results.size() < limit;
         }
 
         @Override
@@ -242,7 +246,7 @@ final class WriteOverlay implements State {
             Bytes key = StateTree.stripKeyspace(place);
             visitPendingBefore(key);
             if (shouldContinue() && !pendingKeys.containsKey(key)) {
-                add(key, value.get());
+                addResult(key, value.get());
             }
             return shouldContinue();
         }
@@ -256,26 +260,26 @@ final class WriteOverlay implements State {
                 Bytes key = next.getKey();
                 Bytes value = Objects.requireNonNull(pendingChange(key)).value();
                 if (value != null) {
-                    add(key, value);
+                    addResult(key, value);
                 } else {
-                    runFirst = runLength++ == 0 ? key : runFirst;
-                    runLast = key;
-                    skipTo = emptyRanges.end(key);
+                    deletedRunFirst = deletedRunLength++ == 0 ? key : deletedRunFirst;
+                    deletedRunLast = key;
+                    skipToKey = emptyRanges.endOfRangeContaining(key);
                 }
-                advance(next.getValue());
+                queueNextKey(next.getValue());
             }
         }
 
-        private void add(Bytes key, Bytes value) {
-            endRun();
+        private void addResult(Bytes key, Bytes value) {
+            endDeletedRun();
             results.add(new Entry(key, value));
         }
 
-        void endRun() {
-            if (runLength >= DELETED_RUN_MIN) {
-                emptyRanges.add(runFirst, runLast);
+        void endDeletedRun() {
+            if (deletedRunLength >= DELETED_RUN_MIN) {
+                emptyRanges.add(deletedRunFirst, deletedRunLast);
             }
-            runLength = 0;
+            deletedRunLength = 0;
         }
     }
 }

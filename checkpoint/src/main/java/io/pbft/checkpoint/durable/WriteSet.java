@@ -26,7 +26,7 @@ final class WriteSet {
     private int[] slots = new int[2 * CAPACITY_MIN];
 
     /** The keys in ascending order. Created by the first scan, because most services never scan. */
-    private @Nullable TreeSet<Bytes> ordered;
+    private @Nullable TreeSet<Bytes> sortedKeys;
 
     List<Change> changes() {
         return changes;
@@ -34,18 +34,18 @@ final class WriteSet {
 
     @Nullable
     Change get(int hash, Bytes key) {
-        int position = slots[slot(hash, key)] - 1;
+        int position = slots[findSlot(hash, key)] - 1;
         return position < 0 ? null : changes.get(position);
     }
 
     /** Returns the slot of a key, or the free slot at which it would be added. */
-    private int slot(int hash, Bytes key) {
+    private int findSlot(int hash, Bytes key) {
         int mask = slots.length - 1;
         for (int slot = hash & mask; ; slot = (slot + 1) & mask) {
             int position = slots[slot] - 1;
             if (position < 0
                     || (hashes[position] == hash
-                            && key.equals(changes.get(position).bareKey()))) {
+                            && key.equals(changes.get(position).keyWithoutKeyspace()))) {
                 return slot;
             }
         }
@@ -54,7 +54,7 @@ final class WriteSet {
     /** Stores the change of a key, and returns the change that it replaces, if any. */
     @Nullable
     Change put(int hash, Bytes key, Change change) {
-        int slot = slot(hash, key);
+        int slot = findSlot(hash, key);
         if (slots[slot] != 0) {
             return changes.set(slots[slot] - 1, change);
         }
@@ -64,8 +64,8 @@ final class WriteSet {
         if (changes.size() == hashes.length) {
             grow();
         }
-        if (ordered != null) {
-            ordered.add(key.compact());
+        if (sortedKeys != null) {
+            sortedKeys.add(key.compact());
         }
         return null;
     }
@@ -85,22 +85,22 @@ final class WriteSet {
     /** Removes the key that was added last. No other key has probed past its slot, so the slot can simply be freed. */
     void removeLast() {
         int last = changes.size() - 1;
-        Bytes key = changes.get(last).bareKey();
-        slots[slot(hashes[last], key)] = 0;
+        Bytes key = changes.get(last).keyWithoutKeyspace();
+        slots[findSlot(hashes[last], key)] = 0;
         changes.remove(last);
-        if (ordered != null) {
-            ordered.remove(key);
+        if (sortedKeys != null) {
+            sortedKeys.remove(key);
         }
     }
 
     /** Returns the keys from {@code first} on, in ascending order. */
     Iterator<Bytes> keysFrom(Bytes first) {
-        if (ordered == null) {
-            ordered = new TreeSet<>();
+        if (sortedKeys == null) {
+            sortedKeys = new TreeSet<>();
             for (Change change : changes) {
-                ordered.add(change.bareKey().compact());
+                sortedKeys.add(change.keyWithoutKeyspace().compact());
             }
         }
-        return ordered.tailSet(first, true).iterator();
+        return sortedKeys.tailSet(first, true).iterator();
     }
 }

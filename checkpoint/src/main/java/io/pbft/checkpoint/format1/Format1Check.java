@@ -31,11 +31,11 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
 
     private long seq = -1;
     private Digest root = Digest.ZERO;
-    private long entries;
+    private long entryCount;
     private long entriesInTree;
 
     /** Whether an install was interrupted. The tree is then partly old, and the next start completes the install. */
-    private boolean installing;
+    private boolean installInterrupted;
 
     /** Returns the sequence number of the current checkpoint, or -1 if it is not known yet. */
     public long seq() {
@@ -46,19 +46,19 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
         return root;
     }
 
-    public long entries() {
-        return entries;
+    public long entryCount() {
+        return entryCount;
     }
 
     @Override
     public void check(String database, ByteBuffer place, ByteBuffer record) throws LmdbFileCheck.CorruptionException {
         switch (database) {
-            case "meta" -> checkMeta(LmdbEnvironment.copy(place), record);
-            case Format1State.ENTRIES -> {
-                entries++;
+            case "meta" -> checkMeta(LmdbEnvironment.copyToBytes(place), record);
+            case Format1State.ENTRIES_TABLE -> {
+                entryCount++;
                 checkEntry(place, record);
             }
-            case Format1State.NODES -> checkNode(LmdbEnvironment.copy(place), record);
+            case Format1State.NODES_TABLE -> checkNode(LmdbEnvironment.copyToBytes(place), record);
             default -> {
                 // Staged nodes are checked against their parents when they are used.
             }
@@ -67,16 +67,16 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
 
     @Override
     public void end() throws LmdbFileCheck.CorruptionException {
-        if (installing) {
+        if (installInterrupted) {
             return;
         }
         if (!expectedDigests.isEmpty()) {
             throw new LmdbFileCheck.CorruptionException(
                     "node " + expectedDigests.firstKey() + " of the state tree: it is missing");
         }
-        if (entries != entriesInTree) {
+        if (entryCount != entriesInTree) {
             throw new LmdbFileCheck.CorruptionException(
-                    "its entries: there are " + entries + ", and the tree has " + entriesInTree);
+                    "its entries: there are " + entryCount + ", and the tree has " + entriesInTree);
         }
     }
 
@@ -86,11 +86,11 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
             throw new LmdbFileCheck.CorruptionException("its " + key.toUtf8() + ": its checksum is wrong");
         }
         content.position(Integer.BYTES);
-        boolean isTarget = key.equals(Format1State.INSTALLING);
-        installing |= isTarget;
-        if ((key.equals(Format1State.CHECKPOINT) || isTarget) && content.remaining() >= CheckpointId.BYTES) {
+        boolean isTarget = key.equals(Format1State.INSTALL_TARGET_KEY);
+        installInterrupted |= isTarget;
+        if ((key.equals(Format1State.CHECKPOINT_KEY) || isTarget) && content.remaining() >= CheckpointId.BYTES) {
             seq = content.getLong();
-            root = Digest.copyOf(LmdbEnvironment.copy(content).toByteArray(), 0, Digest.SIZE);
+            root = Digest.copyOf(LmdbEnvironment.copyToBytes(content).toByteArray(), 0, Digest.SIZE);
             expectedDigests.put(Bytes.EMPTY, root);
         }
     }
@@ -99,7 +99,7 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
     private static boolean isEntryIntact(ByteBuffer place, ByteBuffer record) {
         if (place.remaining() > LongKeys.PREFIX_BYTES) {
             // A long key is stored between its length and the value. The checksum excludes the length.
-            return record.remaining() >= Integer.BYTES + Short.BYTES && isIntactAfterSize(record);
+            return record.remaining() >= Integer.BYTES + Short.BYTES && isLongKeyRecordIntact(record);
         }
         return isIntact(place, record);
     }
@@ -107,7 +107,7 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
     private static void checkEntry(ByteBuffer place, ByteBuffer record) throws LmdbFileCheck.CorruptionException {
         if (!isEntryIntact(place, record)) {
             throw new LmdbFileCheck.CorruptionException(
-                    "the entry of key " + LmdbEnvironment.copy(place) + ": its checksum is wrong");
+                    "the entry of key " + LmdbEnvironment.copyToBytes(place) + ": its checksum is wrong");
         }
     }
 
@@ -121,14 +121,14 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
         return record.duplicate().getInt(0) == (int) crc.getValue();
     }
 
-    private static boolean isIntactAfterSize(ByteBuffer record) {
+    private static boolean isLongKeyRecordIntact(ByteBuffer record) {
         CRC32C crc = new CRC32C();
         crc.update(record.duplicate().position(Integer.BYTES + Short.BYTES));
         return record.duplicate().getInt(0) == (int) crc.getValue();
     }
 
     private void checkNode(Bytes key, ByteBuffer content) throws LmdbFileCheck.CorruptionException {
-        if (installing) {
+        if (installInterrupted) {
             return;
         }
         Bytes path = key.slice(1, key.size());
@@ -137,7 +137,7 @@ public final class Format1Check implements LmdbFileCheck.RecordCheck {
             throw new LmdbFileCheck.CorruptionException("node " + path + " of the state tree: no parent references it");
         }
         try {
-            TreeNode node = TreeNode.decode(LmdbEnvironment.copy(content));
+            TreeNode node = TreeNode.decode(LmdbEnvironment.copyToBytes(content));
             if (!node.digest().equals(digest)) {
                 throw new LmdbFileCheck.CorruptionException("node " + path + " of the state tree: its digest is wrong");
             }

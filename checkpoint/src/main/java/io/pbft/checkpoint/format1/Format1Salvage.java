@@ -26,19 +26,19 @@ public final class Format1Salvage implements PageSalvage.RecordSink {
 
     @Override
     public void accept(ByteBuffer lmdbKey, ByteBuffer value, long at) {
-        Bytes key = LmdbEnvironment.copy(lmdbKey);
+        Bytes key = LmdbEnvironment.copyToBytes(lmdbKey);
         // Undo records and the blocks of the current format have keys that start with a small number.
         boolean numbered = key.size() >= Long.BYTES && key.get(0) == 0 && key.get(1) == 0;
         if (key.startsWith(Format1State.NODE_PREFIX)) {
-            salvageNode(key, LmdbEnvironment.copy(value), 0, at);
+            salvageNode(key, LmdbEnvironment.copyToBytes(value), 0, at);
         } else if (!numbered) {
-            salvageEntry(key, LmdbEnvironment.copy(value), 0, at);
+            salvageEntry(key, LmdbEnvironment.copyToBytes(value), 0, at);
         } else if (key.size() > Long.BYTES) {
             Bytes rest = key.view(Long.BYTES + 1, key.size());
             if (key.get(Long.BYTES) == Format1State.UNDO_NODE) {
-                salvageNode(rest, LmdbEnvironment.copy(value), Format1State.UNDO_HEADER_BYTES, at);
+                salvageNode(rest, LmdbEnvironment.copyToBytes(value), Format1State.UNDO_HEADER_BYTES, at);
             } else {
-                salvageEntry(rest, LmdbEnvironment.copy(value), Format1State.UNDO_HEADER_BYTES, at);
+                salvageEntry(rest, LmdbEnvironment.copyToBytes(value), Format1State.UNDO_HEADER_BYTES, at);
             }
         }
     }

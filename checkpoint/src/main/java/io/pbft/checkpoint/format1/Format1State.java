@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.format1;
 
-import io.pbft.checkpoint.lmdb.CheckedRecords;
+import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
 import io.pbft.checkpoint.lmdb.LongKeys;
 import io.pbft.checkpoint.tree.CheckpointId;
@@ -24,7 +24,7 @@ import org.lmdbjava.Txn;
  *
  * <pre>
  * meta     "checkpoint" -> CRC-32C, seq (8), root (32); "installing" -> the same for an interrupted install, step (1)
- * entries  {@link LongKeys#lmdbKey} -> CRC-32C, for a long key its size (2) and the key, value
+ * entries  {@link LongKeys#legacyLmdbKey} -> CRC-32C, for a long key its size (2) and the key, value
  * nodes    0x6e, path -> content of the node
  * staging  0x6e, path -> node or large value from an unfinished transfer
  * former   an undo log, which release 0.1.0 neither creates nor updates:
@@ -37,12 +37,12 @@ import org.lmdbjava.Txn;
  * earlier checkpoints and an interrupted install.
  */
 public final class Format1State {
-    public static final int FORMAT = 1;
+    public static final int FORMAT_VERSION = 1;
 
-    static final String ENTRIES = "entries";
-    static final String NODES = "nodes";
-    static final Bytes CHECKPOINT = Bytes.utf8("checkpoint");
-    static final Bytes INSTALLING = Bytes.utf8("installing");
+    static final String ENTRIES_TABLE = "entries";
+    static final String NODES_TABLE = "nodes";
+    static final Bytes CHECKPOINT_KEY = Bytes.utf8("checkpoint");
+    static final Bytes INSTALL_TARGET_KEY = Bytes.utf8("installing");
     static final Bytes NODE_PREFIX = Bytes.utf8("n");
 
     static final byte UNDO_STEP = 0;
@@ -51,7 +51,7 @@ public final class Format1State {
     static final int UNDO_HEADER_BYTES = Integer.BYTES + 1;
 
     private final LmdbEnvironment env;
-    private final LmdbEnvironment.KeyBuffer buffer = new LmdbEnvironment.KeyBuffer();
+    private final LmdbEnvironment.KeyBuffer keyBuffer = new LmdbEnvironment.KeyBuffer();
     private final Dbi<ByteBuffer> meta;
     private final Dbi<ByteBuffer> entries;
     private final Dbi<ByteBuffer> nodes;
@@ -61,34 +61,34 @@ public final class Format1State {
     public Format1State(LmdbEnvironment env) {
         this.env = env;
         this.meta = env.database("meta");
-        this.entries = env.database(ENTRIES);
-        this.nodes = env.database(NODES);
+        this.entries = env.database(ENTRIES_TABLE);
+        this.nodes = env.database(NODES_TABLE);
         this.staging = env.database("staging");
         this.undoTable = env.existingDatabase("former");
     }
 
     private @Nullable Bytes get(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
-        ByteBuffer record = table == null ? null : table.get(txn, buffer.of(key));
-        return record == null ? null : LmdbEnvironment.copy(record);
+        ByteBuffer record = table == null ? null : table.get(txn, keyBuffer.of(key));
+        return record == null ? null : LmdbEnvironment.copyToBytes(record);
     }
 
     private @Nullable Bytes getChecked(Txn<ByteBuffer> txn, @Nullable Dbi<ByteBuffer> table, Bytes key) {
         Bytes record = get(txn, table, key);
-        return record == null ? null : CheckedRecords.decode(key, record);
+        return record == null ? null : ChecksummedRecords.decode(key, record);
     }
 
     /** Returns the readable checkpoints, oldest first. After an interrupted install, that is only its target. */
     public List<CheckpointId> checkpoints(Txn<ByteBuffer> txn) {
-        Bytes target = getChecked(txn, meta, INSTALLING);
+        Bytes target = getChecked(txn, meta, INSTALL_TARGET_KEY);
         if (target != null) {
             return List.of(CheckpointId.read(target, 0));
         }
-        Bytes current = getChecked(txn, meta, CHECKPOINT);
+        Bytes current = getChecked(txn, meta, CHECKPOINT_KEY);
         if (current == null) {
-            throw env.corruption("the record of the checkpoint", "it is missing");
+            throw env.corruptionFailure("the record of the checkpoint", "it is missing");
         }
         List<CheckpointId> found = new ArrayList<>(List.of(CheckpointId.read(current, 0)));
-        for (long number = lastStep(txn); number > 0; number--) {
+        for (long number = lastUndoStep(txn); number > 0; number--) {
             Bytes step = getChecked(txn, undoTable, undoKey(number, UNDO_STEP, Bytes.EMPTY));
             if (step == null || !CheckpointId.read(step, 1 + CheckpointId.BYTES).equals(found.get(0))) {
                 break;
@@ -98,7 +98,7 @@ public final class Format1State {
         return found;
     }
 
-    private long lastStep(Txn<ByteBuffer> txn) {
+    private long lastUndoStep(Txn<ByteBuffer> txn) {
         if (undoTable == null) {
             return 0;
         }
@@ -116,14 +116,14 @@ public final class Format1State {
     }
 
     /** Returns the content of all {@link #checkpoints}. */
-    public TreeSource source(Txn<ByteBuffer> txn) {
-        return new Source(txn, lastStep(txn), checkpoints(txn).size() - 1);
+    public TreeSource treeSource(Txn<ByteBuffer> txn) {
+        return new Format1TreeSource(txn, lastUndoStep(txn), checkpoints(txn).size() - 1);
     }
 
     /** Deletes the tables and records of this format. Staged nodes stay, unless an install has consumed them. */
-    public void delete(Txn<ByteBuffer> txn) {
-        meta.delete(txn, buffer.of(CHECKPOINT));
-        if (meta.delete(txn, buffer.of(INSTALLING))) {
+    public void deleteTables(Txn<ByteBuffer> txn) {
+        meta.delete(txn, keyBuffer.of(CHECKPOINT_KEY));
+        if (meta.delete(txn, keyBuffer.of(INSTALL_TARGET_KEY))) {
             staging.drop(txn, false);
         }
         entries.drop(txn, true);
@@ -133,36 +133,36 @@ public final class Format1State {
         }
     }
 
-    private static Bytes skip(Bytes record, int bytes) {
+    private static Bytes dropPrefix(Bytes record, int bytes) {
         return record.view(Math.min(bytes, record.size()), record.size());
     }
 
-    private final class Source implements TreeSource {
+    private final class Format1TreeSource implements TreeSource {
         private final Txn<ByteBuffer> txn;
-        private final long lastStep;
-        private final int steps;
+        private final long lastUndoStep;
+        private final int undoStepCount;
 
-        Source(Txn<ByteBuffer> txn, long lastStep, int steps) {
+        Format1TreeSource(Txn<ByteBuffer> txn, long lastUndoStep, int undoStepCount) {
             this.txn = txn;
-            this.lastStep = lastStep;
-            this.steps = steps;
+            this.lastUndoStep = lastUndoStep;
+            this.undoStepCount = undoStepCount;
         }
 
         @Override
         public @Nullable Bytes node(Bytes path, Digest digest) {
             Predicate<Bytes> matches = content -> Digest.of(content).equals(digest);
             Bytes found = find(get(txn, nodes, NODE_PREFIX.concat(path)), UNDO_NODE, path, record -> record, matches);
-            return found != null ? found : staged(path, matches);
+            return found != null ? found : findStaged(path, matches);
         }
 
         @Override
         public @Nullable Bytes value(Bytes path, Bytes key, Digest digest) {
             Predicate<Bytes> matches = value -> TreeNode.digestOfValue(value).equals(digest);
             int header = Integer.BYTES + (LongKeys.isLong(key) ? Short.BYTES + key.size() : 0);
-            Bytes lmdbKey = LongKeys.lmdbKey(key);
-            Bytes found =
-                    find(get(txn, entries, lmdbKey), UNDO_ENTRY, lmdbKey, record -> skip(record, header), matches);
-            return found != null ? found : staged(path, matches);
+            Bytes lmdbKey = LongKeys.legacyLmdbKey(key);
+            Bytes found = find(
+                    get(txn, entries, lmdbKey), UNDO_ENTRY, lmdbKey, record -> dropPrefix(record, header), matches);
+            return found != null ? found : findStaged(path, matches);
         }
 
         /** Tries the current record, and then the earlier ones in the undo log. */
@@ -171,9 +171,9 @@ public final class Format1State {
             if (current != null && matches.test(content.apply(current))) {
                 return content.apply(current);
             }
-            for (int back = 0; back < steps; back++) {
-                Bytes undo = get(txn, undoTable, undoKey(lastStep - back, kind, key));
-                Bytes earlier = undo == null ? null : content.apply(skip(undo, UNDO_HEADER_BYTES));
+            for (int back = 0; back < undoStepCount; back++) {
+                Bytes undo = get(txn, undoTable, undoKey(lastUndoStep - back, kind, key));
+                Bytes earlier = undo == null ? null : content.apply(dropPrefix(undo, UNDO_HEADER_BYTES));
                 if (earlier != null && matches.test(earlier)) {
                     return earlier;
                 }
@@ -181,7 +181,7 @@ public final class Format1State {
             return null;
         }
 
-        private @Nullable Bytes staged(Bytes path, Predicate<Bytes> matches) {
+        private @Nullable Bytes findStaged(Bytes path, Predicate<Bytes> matches) {
             Bytes content = get(txn, staging, NODE_PREFIX.concat(path));
             return content != null && matches.test(content) ? content : null;
         }

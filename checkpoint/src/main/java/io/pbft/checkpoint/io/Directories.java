@@ -32,45 +32,45 @@ public final class Directories {
      * @param content selects the files that count as data if they are not empty
      * @throws StorageFailure if the operation fails
      */
-    public static void quarantine(Path folder, String what, Predicate<Path> content, @Nullable Path mark) {
-        Path own = folder.toAbsolutePath();
+    public static void quarantine(Path dir, String description, Predicate<Path> content, @Nullable Path mark) {
+        Path absolute = dir.toAbsolutePath();
         try {
-            if (containsData(own, content)) {
-                Files.move(own, nextQuarantinePath(own), StandardCopyOption.ATOMIC_MOVE);
+            if (containsData(absolute, content)) {
+                Files.move(absolute, nextQuarantinePath(absolute), StandardCopyOption.ATOMIC_MOVE);
             } else {
-                delete(own);
+                delete(absolute);
             }
             if (mark != null) {
                 Files.deleteIfExists(mark);
             }
-            fsync(own.resolveSibling("."));
+            fsync(absolute.resolveSibling("."));
         } catch (IOException e) {
             throw new StorageFailure(
-                    what + " " + own + " cannot be quarantined (" + IoErrors.reason(e)
+                    description + " " + absolute + " cannot be quarantined (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk",
                     e);
         }
     }
 
     /** Calls fsync on a directory, so that file creations, renames and deletions in it are durable. */
-    public static void fsync(Path folder) throws IOException {
-        try (UninterruptibleFile opened = UninterruptibleFile.open(folder, StandardOpenOption.READ)) {
+    public static void fsync(Path dir) throws IOException {
+        try (UninterruptibleFile opened = UninterruptibleFile.open(dir, StandardOpenOption.READ)) {
             opened.force(true);
         }
     }
 
     /** Returns a name whose number is higher than those of all existing copies. */
-    private static Path nextQuarantinePath(Path folder) throws IOException {
-        TreeMap<Integer, Path> all = quarantinedCopies(folder);
+    private static Path nextQuarantinePath(Path dir) throws IOException {
+        TreeMap<Integer, Path> all = quarantinedCopies(dir);
         int number = all.isEmpty() ? 1 : all.lastKey() + 1;
-        return folder.resolveSibling(folder.getFileName() + QUARANTINE_SUFFIX + (number == 1 ? "" : "-" + number));
+        return dir.resolveSibling(dir.getFileName() + QUARANTINE_SUFFIX + (number == 1 ? "" : "-" + number));
     }
 
     /** Returns the quarantined copies of a directory by number, oldest first. */
-    public static TreeMap<Integer, Path> quarantinedCopies(Path folder) throws IOException {
-        Pattern name = Pattern.compile(Pattern.quote(folder.getFileName() + QUARANTINE_SUFFIX) + "(?:-([0-9]{1,9}))?");
+    public static TreeMap<Integer, Path> quarantinedCopies(Path dir) throws IOException {
+        Pattern name = Pattern.compile(Pattern.quote(dir.getFileName() + QUARANTINE_SUFFIX) + "(?:-([0-9]{1,9}))?");
         TreeMap<Integer, Path> found = new TreeMap<>();
-        try (DirectoryStream<Path> beside = Files.newDirectoryStream(folder.resolveSibling("."))) {
+        try (DirectoryStream<Path> beside = Files.newDirectoryStream(dir.resolveSibling("."))) {
             for (Path file : beside) {
                 Matcher matcher = name.matcher(file.getFileName().toString());
                 if (matcher.matches()) {
@@ -82,12 +82,12 @@ public final class Directories {
     }
 
     /** Counts a path of an unexpected file type as data, because a failing disk can produce such paths. */
-    private static boolean containsData(Path folder, Predicate<Path> content) throws IOException {
-        if (!Files.isDirectory(folder)) {
-            return Files.exists(folder);
+    private static boolean containsData(Path dir, Predicate<Path> content) throws IOException {
+        if (!Files.isDirectory(dir)) {
+            return Files.exists(dir);
         }
         List<Path> files;
-        try (Stream<Path> all = Files.list(folder)) {
+        try (Stream<Path> all = Files.list(dir)) {
             files = all.filter(content).toList();
         }
         for (Path file : files) {
@@ -99,11 +99,11 @@ public final class Directories {
     }
 
     /** Deletes a directory recursively if it exists. Does not follow symbolic links. */
-    public static void delete(Path folder) throws IOException {
-        if (!Files.exists(folder)) {
+    public static void delete(Path dir) throws IOException {
+        if (!Files.exists(dir)) {
             return;
         }
-        Files.walkFileTree(folder, new SimpleFileVisitor<>() {
+        Files.walkFileTree(dir, new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
                 Files.delete(file);

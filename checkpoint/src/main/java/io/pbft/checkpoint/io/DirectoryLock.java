@@ -36,18 +36,18 @@ public final class DirectoryLock implements AutoCloseable {
      *
      * @throws StorageFailure if the path is not a directory, is not writable or is in use
      */
-    public static DirectoryLock acquire(Path folder, String what) {
-        String place = what + " " + folder.toAbsolutePath();
-        create(folder, place);
+    public static DirectoryLock acquire(Path directory, String description) {
+        String place = description + " " + directory.toAbsolutePath();
+        createWritableDirectory(directory, place);
         @Nullable Path held = null;
         try {
-            Path real = folder.toRealPath();
+            Path real = directory.toRealPath();
             if (!LOCKED_DIRECTORIES.add(real)) {
                 throw inUseFailure(place);
             }
             held = real;
             FileChannel channel =
-                    FileChannel.open(folder.resolve(FILE_NAME), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+                    FileChannel.open(directory.resolve(FILE_NAME), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             if (channel.tryLock() == null) {
                 channel.close();
                 throw inUseFailure(place);
@@ -82,8 +82,9 @@ public final class DirectoryLock implements AutoCloseable {
      *
      * @throws StorageFailure if the directory is in use
      */
-    public static InspectionLock acquireForInspection(Path folder, String what) {
-        return new InspectionLock(Files.isWritable(folder.resolve(FILE_NAME)) ? acquire(folder, what) : null);
+    public static InspectionLock acquireForInspection(Path directory, String description) {
+        return new InspectionLock(
+                Files.isWritable(directory.resolve(FILE_NAME)) ? acquire(directory, description) : null);
     }
 
     private static StorageFailure inUseFailure(String place) {
@@ -91,9 +92,9 @@ public final class DirectoryLock implements AutoCloseable {
                 + "Each running replica needs its own data directory");
     }
 
-    private static void create(Path folder, String place) {
+    private static void createWritableDirectory(Path directory, String place) {
         try {
-            Files.createDirectories(folder);
+            Files.createDirectories(directory);
         } catch (FileAlreadyExistsException e) {
             throw new StorageFailure(place + " is not a folder: a file is in the way at " + e.getFile(), e);
         } catch (IOException e) {
@@ -102,7 +103,7 @@ public final class DirectoryLock implements AutoCloseable {
                             + "); check the permissions of its parent directory",
                     e);
         }
-        if (!Files.isWritable(folder)) {
+        if (!Files.isWritable(directory)) {
             throw new StorageFailure(place + " cannot be written; check its permissions and its file system");
         }
     }

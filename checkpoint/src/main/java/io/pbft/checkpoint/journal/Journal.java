@@ -28,7 +28,7 @@ public interface Journal extends AutoCloseable {
      * Appends entries that may be lost in a crash, because a durable reservation already covers them. They trigger no
      * write, and become durable no later than the entries of the next {@link #append}.
      */
-    void appendReserved(List<JournalEntry> entries);
+    void appendWithoutSync(List<JournalEntry> entries);
 
     /**
      * Discards the entries that a stable checkpoint supersedes: PROPOSAL, PREPARED, PREPARE and COMMIT entries up to

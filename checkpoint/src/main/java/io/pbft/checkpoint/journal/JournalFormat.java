@@ -35,7 +35,7 @@ public final class JournalFormat {
     static final int RECORD_HEADER_BYTES = 29;
 
     /** The kind code of a record that truncates the journal at the checkpoint {@code seq}. */
-    static final byte TRUNCATION = 0;
+    static final byte TRUNCATION_KIND_CODE = 0;
 
     private static final int VERSION = 1;
     private static final long SEGMENT_MAGIC = 0x7062_6674_6a72_6e6cL;
@@ -50,14 +50,14 @@ public final class JournalFormat {
         }
     }
 
-    record GroupHeader(long number, long oldestSegment, int recordCount, int bytes) {
+    record GroupHeader(long number, long oldestSegment, int recordCount, int recordBytes) {
         /** Returns the size of the group, including its records and padding. */
-        int blockBytes() {
-            return padded(GROUP_HEADER_BYTES + bytes);
+        int paddedBytes() {
+            return roundUpToBlock(GROUP_HEADER_BYTES + recordBytes);
         }
     }
 
-    /** A record header, whose {@code kind} is the code of an entry kind or {@link #TRUNCATION}. */
+    /** A record header, whose {@code kind} is the code of an entry kind or {@link #TRUNCATION_KIND_CODE}. */
     record RecordHeader(byte kind, long seq, long view, int size, int contentChecksum) {}
 
     private final long journalId;
@@ -68,7 +68,7 @@ public final class JournalFormat {
         this.journalId = journalId;
     }
 
-    static int padded(int bytes) {
+    static int roundUpToBlock(int bytes) {
         return Math.addExact(bytes, BLOCK_BYTES - 1) & -BLOCK_BYTES;
     }
 
@@ -106,7 +106,7 @@ public final class JournalFormat {
                 .putLong(8, head.number())
                 .putLong(16, head.oldestSegment())
                 .putInt(24, head.recordCount())
-                .putInt(28, head.bytes())
+                .putInt(28, head.recordBytes())
                 .putInt(4, groupChecksum(buffer.duplicate(), 0));
     }
 
@@ -187,7 +187,7 @@ public final class JournalFormat {
     }
 
     /** Returns the kind with this code, or null. */
-    static @Nullable Kind kind(byte code) {
+    static @Nullable Kind kindOfCode(byte code) {
         for (Kind kind : Kind.values()) {
             if (kind.code() == code) {
                 return kind;

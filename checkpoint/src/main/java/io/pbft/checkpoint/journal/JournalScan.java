@@ -1,13 +1,13 @@
 package io.pbft.checkpoint.journal;
 
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.io.IoErrors;
 import io.pbft.checkpoint.journal.JournalEntry.Kind;
 import io.pbft.checkpoint.journal.JournalFormat.GroupHeader;
 import io.pbft.checkpoint.journal.JournalFormat.RecordHeader;
 import io.pbft.checkpoint.journal.JournalFormat.SegmentHeader;
-import io.pbft.checkpoint.journal.JournalMark.Mark;
+import io.pbft.checkpoint.journal.JournalMarkFile.Mark;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Era;
 import java.io.IOException;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * failed during its write. The scan ignores it.
  *
  * <p><b>Corruption</b> is any other difference from the written data: an incomplete group that other groups follow, a
- * gap in the numbering, or an end before the group that the {@link JournalMark} records. A write starts only after the
+ * gap in the numbering, or an end before the group that the {@link JournalMarkFile} records. A write starts only after the
  * previous one is durable, so any group that a higher number follows was once durable.
  *
  * <p>Corruption is harmless if all affected data is superseded. This is the case if the segment is no longer required,
@@ -64,7 +64,7 @@ final class JournalScan {
     }
 
     /** The location of the last complete group. An empty journal has none. */
-    record Tail(long segment, int position, int bytes) {}
+    record LastGroupLocation(long segment, int position, int bytes) {}
 
     /**
      * The result of a scan.
@@ -84,7 +84,7 @@ final class JournalScan {
             List<Problem> problems,
             long lastGroup,
             long oldestSegment,
-            Optional<Tail> tail,
+            Optional<LastGroupLocation> tail,
             int tornBytes,
             Optional<Path> unusedSegment) {
         boolean hasLostVotes() {
@@ -93,13 +93,14 @@ final class JournalScan {
     }
 
     /** A problem that is not classified yet. If it affects one known record, {@code place} is that record's key. */
-    private record Suspect(long segment, Path file, long group, String description, Optional<JournalEntry> entryKey) {}
+    private record UnclassifiedProblem(
+            long segment, Path file, long group, String description, Optional<JournalEntry> entryKey) {}
 
     /**
      * A parsed group. {@code damaged} lists records with corrupt content, and {@code restUnreadable} means the rest is
      * unreadable.
      */
-    private record Group(
+    private record ParsedGroup(
             GroupHeader header, List<Object> records, List<JournalEntry> corruptEntries, boolean restUnreadable) {
         boolean isIntact() {
             return corruptEntries.isEmpty() && !restUnreadable;
@@ -110,22 +111,22 @@ final class JournalScan {
 
     private final Path directory;
     private final Optional<Mark> mark;
-    private final boolean uncached;
+    private final boolean bypassPageCache;
     private final TreeMap<JournalEntry, Long> entries = new TreeMap<>(JournalEntry.BY_KEY);
-    private final TreeMap<Long, Long> truncations = new TreeMap<>();
-    private final List<Suspect> suspects = new ArrayList<>();
+    private final TreeMap<Long, Long> truncationSeqByGroup = new TreeMap<>();
+    private final List<UnclassifiedProblem> unclassifiedProblems = new ArrayList<>();
     private final List<Segment> segments = new ArrayList<>();
     private @Nullable JournalFormat format;
     private ByteBuffer buffer = ByteBuffer.allocate(JournalFormat.SEGMENT_BYTES);
 
     /** Groups with higher numbers may still be in flight and are ignored. */
-    private long groupsMax = Long.MAX_VALUE;
+    private long groupNumberMax = Long.MAX_VALUE;
 
     private long journalId;
     private long lastSegment;
     private long lastGroup;
     private long oldestSegment;
-    private @Nullable Tail tail;
+    private @Nullable LastGroupLocation tail;
     private int tornBytes;
 
     // State of the current segment.
@@ -133,19 +134,19 @@ final class JournalScan {
     private long groupCount;
     private long firstGroup;
 
-    private JournalScan(Path directory, Optional<Mark> mark, boolean uncached) {
+    private JournalScan(Path directory, Optional<Mark> mark, boolean bypassPageCache) {
         this.directory = directory;
         this.mark = mark;
-        this.uncached = uncached;
+        this.bypassPageCache = bypassPageCache;
     }
 
     /**
-     * Scans the journal directory {@code folder}.
+     * Scans the journal directory {@code dir}.
      *
      * @throws StorageFailure if the journal cannot be read or has an unsupported format
      */
-    static Result read(Path folder, Optional<Mark> mark) {
-        return read(new JournalScan(folder, mark, false));
+    static Result read(Path dir, Optional<Mark> mark) {
+        return read(new JournalScan(dir, mark, false));
     }
 
     /**
@@ -154,9 +155,9 @@ final class JournalScan {
      *
      * @param mark the journal ID and the last group that was durable before this call. Later groups are ignored
      */
-    static Result readUncached(Path folder, Mark mark) {
-        JournalScan scan = new JournalScan(folder, Optional.of(mark), true);
-        scan.groupsMax = mark.durableGroup();
+    static Result readUncached(Path dir, Mark mark) {
+        JournalScan scan = new JournalScan(dir, Optional.of(mark), true);
+        scan.groupNumberMax = mark.durableGroup();
         return read(scan);
     }
 
@@ -172,33 +173,33 @@ final class JournalScan {
     }
 
     private Result read() throws IOException {
-        TreeMap<Long, Path> files = SegmentFiles.segments(directory);
-        journalId = findId(files);
+        TreeMap<Long, Path> files = SegmentFiles.listSegments(directory);
+        journalId = findJournalId(files);
         lastSegment = files.isEmpty() ? 0 : files.lastKey();
         format = new JournalFormat(journalId);
         long expected = -1;
         for (Map.Entry<Long, Path> file : files.entrySet()) {
             if (expected >= 0 && file.getKey() != expected) {
-                addSuspect(expected, SegmentFiles.segment(directory, expected), "it is missing");
+                addUnclassifiedProblem(expected, SegmentFiles.segmentPath(directory, expected), "it is missing");
             }
             readSegment(file.getKey(), file.getValue());
             expected = file.getKey() + 1;
         }
-        Optional<Path> unbegun = dropUnusedSegment();
-        checkEnd(files);
+        Optional<Path> droppedSegment = dropUnusedSegment();
+        checkForMissingData(files);
         return new Result(
                 journalId,
                 List.copyOf(entries.keySet()),
                 List.copyOf(segments),
-                classifySuspects(),
+                classifyProblems(),
                 lastGroup,
                 oldestSegment,
                 Optional.ofNullable(tail),
                 tornBytes,
-                unbegun);
+                droppedSegment);
     }
 
-    private long findId(TreeMap<Long, Path> files) throws IOException {
+    private long findJournalId(TreeMap<Long, Path> files) throws IOException {
         if (mark.isPresent()) {
             return mark.get().journalId();
         }
@@ -215,15 +216,16 @@ final class JournalScan {
     private ByteBuffer loadOrEmpty(long segment, Path file) throws IOException {
         try {
             return load(file);
-        } catch (CheckedFile.UnreadableException e) {
-            addSuspect(segment, file, String.valueOf(e.getMessage()));
+        } catch (IntegrityCheckReader.UnreadableException e) {
+            addUnclassifiedProblem(segment, file, String.valueOf(e.getMessage()));
             return buffer.clear().limit(0);
         }
     }
 
     /** Loads a file into the shared buffer. */
     private ByteBuffer load(Path file) throws IOException {
-        try (CheckedFile open = uncached ? CheckedFile.openUncached(file) : CheckedFile.openCached(file)) {
+        try (IntegrityCheckReader open =
+                bypassPageCache ? IntegrityCheckReader.openUncached(file) : IntegrityCheckReader.openCached(file)) {
             int bytes = (int) Math.min(open.size(), FILE_BYTES_MAX);
             if (buffer.capacity() < bytes) {
                 buffer = ByteBuffer.allocate(bytes);
@@ -256,22 +258,22 @@ final class JournalScan {
 
     /** Reads the group at {@code position} and returns the position at which to continue. */
     private int readGroup(long segment, Path path, ByteBuffer file, int position) {
-        GroupHeader head = nextHeader(file, position);
+        GroupHeader head = laterGroupHeader(file, position);
         if (head == null) {
             // The rest of the segment is normally unwritten. If a group was lost here, a gap in the numbers reveals it.
             return position + JournalFormat.BLOCK_BYTES;
         }
-        Group group = parseRecords(file, position, head);
+        ParsedGroup group = parseRecords(file, position, head);
         boolean reportedDurable =
                 mark.isPresent() && head.number() <= mark.get().durableGroup();
         if (!group.isIntact() && !reportedDurable && segment == lastSegment && !hasLaterGroup(file, position)) {
-            tornBytes = head.blockBytes();
+            tornBytes = head.paddedBytes();
             return file.limit();
         }
         // If the first segment's header is also corrupt, accept any number for the group in the first position.
         boolean firstOfAll = tail == null && lastGroup == 0 && position == JournalFormat.BLOCK_BYTES;
         if (!firstOfAll && head.number() != lastGroup + 1) {
-            addSuspect(
+            addUnclassifiedProblem(
                     segment,
                     path,
                     "groups " + (lastGroup + 1) + " to " + (head.number() - 1) + " are missing or damaged");
@@ -280,38 +282,39 @@ final class JournalScan {
         firstGroup = groupCount == 0 ? head.number() : firstGroup;
         lastGroup = head.number();
         oldestSegment = head.oldestSegment();
-        tail = new Tail(segment, position, head.blockBytes());
+        tail = new LastGroupLocation(segment, position, head.paddedBytes());
         groupCount++;
-        return position + head.blockBytes();
+        return position + head.paddedBytes();
     }
 
     /** Returns the header at {@code position} if its group is later than those already read, or else null. */
-    private @Nullable GroupHeader nextHeader(ByteBuffer file, int position) {
+    private @Nullable GroupHeader laterGroupHeader(ByteBuffer file, int position) {
         GroupHeader head = format().groupHeader(file, position);
-        boolean goesOn = head != null && head.number() > lastGroup && head.number() <= groupsMax && head.bytes() >= 0;
-        return goesOn ? head : null;
+        boolean continues =
+                head != null && head.number() > lastGroup && head.number() <= groupNumberMax && head.recordBytes() >= 0;
+        return continues ? head : null;
     }
 
     private boolean hasLaterGroup(ByteBuffer file, int position) {
         for (int next = position + JournalFormat.BLOCK_BYTES; next < file.limit(); next += JournalFormat.BLOCK_BYTES) {
-            if (nextHeader(file, next) != null) {
+            if (laterGroupHeader(file, next) != null) {
                 return true;
             }
         }
         return false;
     }
 
-    private Group parseRecords(ByteBuffer file, int begin, GroupHeader head) {
+    private ParsedGroup parseRecords(ByteBuffer file, int begin, GroupHeader head) {
         List<Object> records = new ArrayList<>();
         List<JournalEntry> damaged = new ArrayList<>();
         int position = begin + JournalFormat.GROUP_HEADER_BYTES;
         for (int i = 0; i < head.recordCount(); i++) {
             RecordHeader record = format().recordHeader(file, position, head.number(), i);
             if (record == null || record.size() < 0) {
-                return new Group(head, records, damaged, true);
+                return new ParsedGroup(head, records, damaged, true);
             }
             int content = position + JournalFormat.RECORD_HEADER_BYTES;
-            Kind kind = JournalFormat.kind(record.kind());
+            Kind kind = JournalFormat.kindOfCode(record.kind());
             if (kind == null) {
                 records.add(new TruncationRecord(record.seq()));
             } else if (format().isIntact(file, content, record)) {
@@ -323,28 +326,28 @@ final class JournalScan {
             }
             position = content + record.size();
         }
-        return new Group(head, records, damaged, false);
+        return new ParsedGroup(head, records, damaged, false);
     }
 
-    private void applyGroup(long segment, Path path, Group group) {
+    private void applyGroup(long segment, Path path, ParsedGroup group) {
         long number = group.header().number();
         for (Object record : group.records()) {
             if (record instanceof JournalEntry entry) {
                 // TreeMap.put keeps the old key object, so remove it first.
                 entries.remove(entry);
                 entries.put(entry, number);
-                highestSeq = Math.max(highestSeq, Truncation.neededUpTo(entry));
+                highestSeq = Math.max(highestSeq, TruncationRules.supersededAtSeq(entry));
             } else if (record instanceof TruncationRecord truncated) {
-                truncations.put(number, truncated.seq());
+                truncationSeqByGroup.put(number, truncated.seq());
                 for (Map.Entry<Kind, Long> limit :
-                        Truncation.limits(truncated.seq()).entrySet()) {
+                        TruncationRules.highestDeletedSeqByKind(truncated.seq()).entrySet()) {
                     entries.keySet().removeIf(old -> old.kind() == limit.getKey() && old.seq() <= limit.getValue());
                 }
             }
         }
         for (JournalEntry place : group.corruptEntries()) {
-            highestSeq = Math.max(highestSeq, Truncation.neededUpTo(place));
-            suspects.add(new Suspect(
+            highestSeq = Math.max(highestSeq, TruncationRules.supersededAtSeq(place));
+            unclassifiedProblems.add(new UnclassifiedProblem(
                     segment,
                     path,
                     number,
@@ -353,7 +356,7 @@ final class JournalScan {
                     Optional.of(place)));
         }
         if (group.restUnreadable()) {
-            addSuspect(segment, path, "group " + number + " is damaged");
+            addUnclassifiedProblem(segment, path, "group " + number + " is damaged");
         }
     }
 
@@ -366,28 +369,28 @@ final class JournalScan {
         return Optional.of(last.file());
     }
 
-    private void checkEnd(TreeMap<Long, Path> files) {
+    private void checkForMissingData(TreeMap<Long, Path> files) {
         long durable = mark.map(Mark::durableGroup).orElse(0L);
         if (durable > lastGroup) {
             Path file = files.isEmpty() ? directory : files.lastEntry().getValue();
-            addSuspect(
+            addUnclassifiedProblem(
                     Long.MAX_VALUE,
                     file,
                     "it ends with group " + lastGroup + ", but group " + durable
                             + " had been durable: it is an older copy, or its end is damaged");
         }
         if (!segments.isEmpty() && segments.get(0).number() > oldestSegment && lastGroup > 0) {
-            addSuspect(oldestSegment, SegmentFiles.segment(directory, oldestSegment), "it is missing");
+            addUnclassifiedProblem(oldestSegment, SegmentFiles.segmentPath(directory, oldestSegment), "it is missing");
         }
     }
 
-    private void addSuspect(long segment, Path file, String what) {
-        suspects.add(new Suspect(segment, file, 0, what, Optional.empty()));
+    private void addUnclassifiedProblem(long segment, Path file, String problem) {
+        unclassifiedProblems.add(new UnclassifiedProblem(segment, file, 0, problem, Optional.empty()));
     }
 
-    private List<Problem> classifySuspects() {
+    private List<Problem> classifyProblems() {
         List<Problem> damages = new ArrayList<>();
-        for (Suspect suspect : suspects) {
+        for (UnclassifiedProblem suspect : unclassifiedProblems) {
             boolean harmless = suspect.segment() < oldestSegment
                     || suspect.entryKey()
                             .filter(place -> isSuperseded(place, suspect.group()))
@@ -409,10 +412,11 @@ final class JournalScan {
             return true;
         }
         EnumMap<Kind, Long> limits = new EnumMap<>(Kind.class);
-        truncations
+        truncationSeqByGroup
                 .tailMap(group, false)
                 .values()
-                .forEach(seq -> Truncation.limits(seq).forEach((kind, limit) -> limits.merge(kind, limit, Math::max)));
+                .forEach(seq -> TruncationRules.highestDeletedSeqByKind(seq)
+                        .forEach((kind, limit) -> limits.merge(kind, limit, Math::max)));
         return place.seq() <= limits.getOrDefault(place.kind(), -1L);
     }
 

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Without the dedicated thread, groups are written on the thread that runs the completions.
  *
- * <p>Only one thread at a time may add items. {@link #tryRoll} and {@link #counters} are thread-safe.
+ * <p>Only one thread at a time may add items. {@link #requestNewSegment} and {@link #counters} are thread-safe.
  */
 final class JournalWriter {
     private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
@@ -34,25 +34,25 @@ final class JournalWriter {
     /** The queue capacity. Further appends and truncations block. */
     static final int QUEUE_CAPACITY = 8_192;
 
-    private sealed interface Item permits Append, AppendReserved, Truncate, Roll, Close {}
+    private sealed interface QueueItem permits Append, AppendWithoutSync, Truncate, RollSegment, Close {}
 
-    private record Append(Supplier<List<JournalEntry>> entries, Runnable onDurable) implements Item {}
+    private record Append(Supplier<List<JournalEntry>> entries, Runnable onDurable) implements QueueItem {}
 
     /** Entries that wait for the next {@link Append}. */
-    private record AppendReserved(List<JournalEntry> entries) implements Item {}
+    private record AppendWithoutSync(List<JournalEntry> entries) implements QueueItem {}
 
-    private record Truncate(long seq) implements Item {}
+    private record Truncate(long seq) implements QueueItem {}
 
     /** Makes the next group start a new segment. */
-    private record Roll() implements Item {}
+    private record RollSegment() implements QueueItem {}
 
-    private record Close() implements Item {}
+    private record Close() implements QueueItem {}
 
     private final Path directory;
-    private final SegmentWriter segments;
-    private final Executor callbacks;
+    private final SegmentWriter segmentWriter;
+    private final Executor callbackExecutor;
     private final Consumer<StorageFailure> onFailure;
-    private final BlockingQueue<Item> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
+    private final BlockingQueue<QueueItem> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
 
     /** Null if groups are written on the thread that runs the completions. */
     private final @Nullable Thread thread;
@@ -68,13 +68,13 @@ final class JournalWriter {
 
     JournalWriter(
             Path directory,
-            SegmentWriter segments,
-            Executor callbacks,
+            SegmentWriter segmentWriter,
+            Executor callbackExecutor,
             Consumer<StorageFailure> onFailure,
             boolean ownThread) {
         this.directory = directory;
-        this.segments = segments;
-        this.callbacks = callbacks;
+        this.segmentWriter = segmentWriter;
+        this.callbackExecutor = callbackExecutor;
         this.onFailure = onFailure;
         this.thread = ownThread ? new Thread(this::run, "pbft-journal") : null;
     }
@@ -87,22 +87,22 @@ final class JournalWriter {
     }
 
     void append(Supplier<List<JournalEntry>> entries, Runnable onDurable) {
-        add(new Append(entries, onDurable));
+        enqueue(new Append(entries, onDurable));
         scheduleWrite();
     }
 
-    void appendReserved(List<JournalEntry> entries) {
-        add(new AppendReserved(entries));
+    void appendWithoutSync(List<JournalEntry> entries) {
+        enqueue(new AppendWithoutSync(entries));
     }
 
     void truncate(long seq) {
-        add(new Truncate(seq));
+        enqueue(new Truncate(seq));
         scheduleWrite();
     }
 
     /** Makes the next group start a new segment, unless the queue is full. */
-    void tryRoll() {
-        if (!queue.offer(new Roll())) {
+    void requestNewSegment() {
+        if (!queue.offer(new RollSegment())) {
             LOG.debug("Did not request a new segment because the journal queue is full");
         }
     }
@@ -117,7 +117,7 @@ final class JournalWriter {
 
     /** Writes the queued items and stops. Runs {@code closeFiles} after the last write. */
     void close(Runnable closeFiles) {
-        add(new Close());
+        enqueue(new Close());
         if (thread == null) {
             drainQueue();
         } else {
@@ -128,7 +128,7 @@ final class JournalWriter {
         }
     }
 
-    private void add(Item item) {
+    private void enqueue(QueueItem item) {
         if (thread == null) {
             // No other thread drains the queue.
             while (!failed && !queue.offer(item)) {
@@ -148,7 +148,7 @@ final class JournalWriter {
     private void scheduleWrite() {
         if (thread == null && !writeScheduled && !failed) {
             writeScheduled = true;
-            callbacks.execute(() -> {
+            callbackExecutor.execute(() -> {
                 writeScheduled = false;
                 drainQueue();
             });
@@ -196,7 +196,7 @@ final class JournalWriter {
         // Unblock any thread that is waiting for queue capacity.
         queue.clear();
         try {
-            callbacks.execute(() -> onFailure.accept(failure));
+            callbackExecutor.execute(() -> onFailure.accept(failure));
         } catch (RejectedExecutionException e) {
             LOG.warn("Cannot report a journal failure because its executor rejected the task", failure);
         }
@@ -206,31 +206,31 @@ final class JournalWriter {
     private boolean writeGroup() throws IOException {
         List<Runnable> completions = new ArrayList<>();
         boolean open = true;
-        @Nullable Item item = thread == null ? queue.poll() : Threads.callUninterruptibly(queue::take);
+        @Nullable QueueItem item = thread == null ? queue.poll() : Threads.callUninterruptibly(queue::take);
         while (item != null) {
             if (item instanceof Append append) {
-                segments.put(append.entries().get());
+                segmentWriter.addToGroup(append.entries().get());
                 completions.add(append.onDurable());
-            } else if (item instanceof AppendReserved reserved) {
-                segments.put(reserved.entries());
+            } else if (item instanceof AppendWithoutSync reserved) {
+                segmentWriter.addToGroup(reserved.entries());
             } else if (item instanceof Truncate truncate) {
-                segments.truncate(truncate.seq());
-            } else if (item instanceof Roll) {
-                segments.roll();
+                segmentWriter.truncate(truncate.seq());
+            } else if (item instanceof RollSegment) {
+                segmentWriter.requestNewSegment();
             } else {
                 open = false;
             }
-            item = open && !segments.isFull() ? queue.poll() : null;
+            item = open && !segmentWriter.isGroupFull() ? queue.poll() : null;
         }
-        if (!completions.isEmpty() || (segments.hasRecords() && (segments.isFull() || !open))) {
+        if (!completions.isEmpty() || (segmentWriter.hasRecords() && (segmentWriter.isGroupFull() || !open))) {
             SegmentJournal.Counters before = counters;
             SegmentJournal.Counters after = new SegmentJournal.Counters(
                     before.writes() + 1,
-                    before.entries() + segments.groupEntries(),
-                    before.bytes() + segments.groupBytes());
-            segments.write();
+                    before.entries() + segmentWriter.groupEntries(),
+                    before.bytes() + segmentWriter.groupBytes());
+            segmentWriter.writeAndSyncGroup();
             counters = after;
-            callbacks.execute(() -> completions.forEach(Runnable::run));
+            callbackExecutor.execute(() -> completions.forEach(Runnable::run));
         }
         return open;
     }

@@ -19,24 +19,24 @@ public final class SegmentFiles {
     /** The maximum number of spares. A checkpoint that truncates a full log frees this many segments. */
     static final int SPARES_MAX = 4;
 
-    private static final Pattern SEGMENT = Pattern.compile("segment-(\\d{12})");
-    private static final Pattern SPARE = Pattern.compile("spare-\\d{12}");
+    private static final Pattern SEGMENT_NAME_PATTERN = Pattern.compile("segment-(\\d{12})");
+    private static final Pattern SPARE_NAME_PATTERN = Pattern.compile("spare-\\d{12}");
 
     private SegmentFiles() {}
 
-    public static Path segment(Path folder, long number) {
-        return folder.resolve("segment-%012d".formatted(number));
+    public static Path segmentPath(Path directory, long number) {
+        return directory.resolve("segment-%012d".formatted(number));
     }
 
     static boolean isSegment(Path file) {
-        return SEGMENT.matcher(file.getFileName().toString()).matches();
+        return SEGMENT_NAME_PATTERN.matcher(file.getFileName().toString()).matches();
     }
 
     /** Returns the segments by number, or an empty map if the directory does not exist. */
-    static TreeMap<Long, Path> segments(Path folder) throws IOException {
+    static TreeMap<Long, Path> listSegments(Path directory) throws IOException {
         TreeMap<Long, Path> segments = new TreeMap<>();
-        for (Path file : list(folder)) {
-            Matcher name = SEGMENT.matcher(file.getFileName().toString());
+        for (Path file : list(directory)) {
+            Matcher name = SEGMENT_NAME_PATTERN.matcher(file.getFileName().toString());
             if (name.matches()) {
                 segments.put(Long.parseLong(name.group(1)), file);
             }
@@ -44,44 +44,45 @@ public final class SegmentFiles {
         return segments;
     }
 
-    static List<Path> spares(Path folder) throws IOException {
-        List<Path> spares = new ArrayList<>(list(folder));
-        spares.removeIf(file -> !SPARE.matcher(file.getFileName().toString()).matches());
+    static List<Path> listSpares(Path directory) throws IOException {
+        List<Path> spares = new ArrayList<>(list(directory));
+        spares.removeIf(file ->
+                !SPARE_NAME_PATTERN.matcher(file.getFileName().toString()).matches());
         return spares;
     }
 
     /** Returns the total size of the segments and spares. */
-    static long bytes(Path folder) throws IOException {
+    static long totalBytes(Path directory) throws IOException {
         long bytes = 0;
-        for (Path file : segments(folder).values()) {
+        for (Path file : listSegments(directory).values()) {
             bytes += Files.size(file);
         }
-        for (Path file : spares(folder)) {
+        for (Path file : listSpares(directory)) {
             bytes += Files.size(file);
         }
         return bytes;
     }
 
-    private static List<Path> list(Path folder) throws IOException {
-        if (!Files.isDirectory(folder)) {
+    private static List<Path> list(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
             return List.of();
         }
-        try (Stream<Path> files = Files.list(folder)) {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.sorted().toList();
         }
     }
 
     /** Turns an obsolete segment into a spare or deletes it. Does not sync the directory. */
-    static void retire(Path folder, long number) throws IOException {
-        Path file = segment(folder, number);
+    static void recycleOrDelete(Path directory, long number) throws IOException {
+        Path file = segmentPath(directory, number);
         long size = Files.size(file);
         // A segment ends when the next group does not fit, so with large groups it never reaches its full size.
         boolean keep = size >= JournalFormat.SEGMENT_BYTES / 2
                 && size <= JournalFormat.SEGMENT_BYTES
                 && size % JournalFormat.BLOCK_BYTES == 0
-                && spares(folder).size() < SPARES_MAX;
+                && listSpares(directory).size() < SPARES_MAX;
         if (keep) {
-            Files.move(file, folder.resolve("spare-%012d".formatted(number)), StandardCopyOption.REPLACE_EXISTING);
+            Files.move(file, directory.resolve("spare-%012d".formatted(number)), StandardCopyOption.REPLACE_EXISTING);
         } else {
             Files.delete(file);
         }

@@ -4,7 +4,7 @@ import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.DirectoryLock;
-import io.pbft.checkpoint.io.FullDisk;
+import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.io.IoErrors;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>Writing.</b> {@link JournalWriter} collects entries into groups, and {@link SegmentWriter} persists each group
  * with one write and one fsync. Segment blocks are preallocated, so an fsync writes metadata only when the segment
- * grows by {@link SegmentWriter#GROWTH_BYTES}. Reused segments have already grown.
+ * grows by {@link SegmentWriter#PREALLOCATION_BYTES}. Reused segments have already grown.
  *
  * <p><b>Truncation.</b> Segments are removed whole, oldest first, once a truncation covers all their entries. Entries
  * that are never truncated, such as the last VIEW-CHANGE, are copied into the first group of each new segment. Each
@@ -51,8 +51,8 @@ public final class SegmentJournal implements Journal {
 
     private final Path directory;
     private final DirectoryLock lock;
-    private final JournalMark mark;
-    private final SegmentWriter segments;
+    private final JournalMarkFile markFile;
+    private final SegmentWriter segmentWriter;
     private final JournalWriter writer;
     private @Nullable List<JournalEntry> loadedEntries;
     private boolean closed;
@@ -60,17 +60,17 @@ public final class SegmentJournal implements Journal {
     private SegmentJournal(
             Path directory,
             DirectoryLock lock,
-            JournalMark mark,
-            SegmentWriter segments,
+            JournalMarkFile markFile,
+            SegmentWriter segmentWriter,
             List<JournalEntry> loadedEntries,
             Executor callbacks,
             Consumer<StorageFailure> onFailure,
             boolean ownThread) {
         this.directory = directory;
         this.lock = lock;
-        this.mark = mark;
-        this.segments = segments;
-        this.writer = new JournalWriter(directory, segments, callbacks, onFailure, ownThread);
+        this.markFile = markFile;
+        this.segmentWriter = segmentWriter;
+        this.writer = new JournalWriter(directory, segmentWriter, callbacks, onFailure, ownThread);
         this.loadedEntries = loadedEntries;
     }
 
@@ -99,20 +99,21 @@ public final class SegmentJournal implements Journal {
 
     private static SegmentJournal open(
             Path replica, Executor callbacks, Consumer<StorageFailure> onFailure, boolean ownThread) {
-        Path own = directory(replica);
-        DirectoryLock lock = DirectoryLock.acquire(own, "the journal");
-        @Nullable JournalMark opened = null;
+        Path journalDirectory = directory(replica);
+        DirectoryLock lock = DirectoryLock.acquire(journalDirectory, "the journal");
+        @Nullable JournalMarkFile opened = null;
         try {
-            boolean wasHere = Files.exists(JournalMark.file(replica));
-            opened = wasHere ? JournalMark.open(replica) : null;
-            JournalScan.Result found = JournalScan.read(own, opened == null ? Optional.empty() : opened.read());
-            check(own, found, wasHere);
-            opened = opened == null ? JournalMark.open(replica) : opened;
+            boolean markExisted = Files.exists(JournalMarkFile.file(replica));
+            opened = markExisted ? JournalMarkFile.open(replica) : null;
+            JournalScan.Result found =
+                    JournalScan.read(journalDirectory, opened == null ? Optional.empty() : opened.read());
+            requireNoLostVotes(journalDirectory, found, markExisted);
+            opened = opened == null ? JournalMarkFile.open(replica) : opened;
             SegmentJournal journal = new SegmentJournal(
-                    own,
+                    journalDirectory,
                     lock,
                     opened,
-                    openWriter(own, opened, found),
+                    openWriter(journalDirectory, opened, found),
                     found.entries(),
                     callbacks,
                     onFailure,
@@ -128,11 +129,11 @@ public final class SegmentJournal implements Journal {
         }
     }
 
-    private static SegmentWriter openWriter(Path own, JournalMark mark, JournalScan.Result found) {
+    private static SegmentWriter openWriter(Path journalDirectory, JournalMarkFile mark, JournalScan.Result found) {
         try {
-            return new SegmentWriter(own, mark, found);
+            return new SegmentWriter(journalDirectory, mark, found);
         } catch (IOException e) {
-            throw failure(own, "cannot be opened", e);
+            throw failure(journalDirectory, "cannot be opened", e);
         }
     }
 
@@ -161,26 +162,26 @@ public final class SegmentJournal implements Journal {
      */
     @SuppressWarnings("try")
     public static JournalSummary inspect(Path replica) {
-        Path own = directory(replica);
-        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(own, "the journal")) {
-            JournalScan.Result found = JournalScan.read(own, JournalMark.peek(replica));
+        Path journalDirectory = directory(replica);
+        try (DirectoryLock.InspectionLock probe = DirectoryLock.acquireForInspection(journalDirectory, "the journal")) {
+            JournalScan.Result found = JournalScan.read(journalDirectory, JournalMarkFile.readWithoutLock(replica));
             List<String> damages = new ArrayList<>();
             found.problems().forEach(damage -> damages.add(damage.message()));
-            boolean gone = found.segments().isEmpty() && Files.exists(JournalMark.file(replica));
-            if (gone) {
-                damages.add(own.toAbsolutePath() + ": the journal is gone, although its mark file exists");
+            boolean isLost = found.segments().isEmpty() && Files.exists(JournalMarkFile.file(replica));
+            if (isLost) {
+                damages.add(journalDirectory.toAbsolutePath() + ": the journal is gone, although its mark file exists");
             }
             return new JournalSummary(
                     found.entries(),
                     found.segments().size(),
-                    SegmentFiles.bytes(own),
+                    SegmentFiles.totalBytes(journalDirectory),
                     found.lastGroup(),
                     found.tornBytes(),
                     damages,
-                    gone || found.hasLostVotes());
+                    isLost || found.hasLostVotes());
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the journal " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
+                    "the journal " + journalDirectory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk",
                     e);
         }
@@ -196,13 +197,13 @@ public final class SegmentJournal implements Journal {
      * @throws StorageFailure if the journal directory cannot be read
      */
     public static boolean exists(Path replica) {
-        Path own = directory(replica);
+        Path journalDirectory = directory(replica);
         try {
-            return Files.exists(JournalMark.file(replica))
-                    || !SegmentFiles.segments(own).isEmpty();
+            return Files.exists(JournalMarkFile.file(replica))
+                    || !SegmentFiles.listSegments(journalDirectory).isEmpty();
         } catch (IOException e) {
             throw new StorageFailure(
-                    "the journal " + own.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
+                    "the journal " + journalDirectory.toAbsolutePath() + " cannot be read (" + IoErrors.reason(e)
                             + "); check permissions and health of the disk, then start again",
                     e);
         }
@@ -210,37 +211,38 @@ public final class SegmentJournal implements Journal {
 
     /**
      * Quarantines the remains of a journal, so that a new one can be created. The copy is retained alongside earlier
-     * copies until {@link #deleteSuperseded}. The caller must ensure that the replica does not contradict its lost
+     * copies until {@link #deleteOldQuarantines}. The caller must ensure that the replica does not contradict its lost
      * votes.
      *
      * @throws StorageFailure if the journal cannot be moved
      */
     public static void quarantine(Path replica) {
-        Directories.quarantine(directory(replica), "the journal", SegmentFiles::isSegment, JournalMark.file(replica));
+        Directories.quarantine(
+                directory(replica), "the journal", SegmentFiles::isSegment, JournalMarkFile.file(replica));
     }
 
     /**
      * Deletes all quarantined journals except the newest, which is retained for diagnosis. Call this once a local
      * stable checkpoint is beyond all their entries.
      */
-    public static void deleteSuperseded(Path replica) {
-        Path own = directory(replica).toAbsolutePath();
+    public static void deleteOldQuarantines(Path replica) {
+        Path journalDirectory = directory(replica).toAbsolutePath();
         try {
-            TreeMap<Integer, Path> all = Directories.quarantinedCopies(own);
+            TreeMap<Integer, Path> all = Directories.quarantinedCopies(journalDirectory);
             all.pollLastEntry();
             for (Path copy : all.values()) {
                 Directories.delete(copy);
             }
         } catch (IOException e) {
-            LOG.warn("Cannot delete the quarantined copies of {} ({})", own, IoErrors.reason(e));
+            LOG.warn("Cannot delete the quarantined copies of {} ({})", journalDirectory, IoErrors.reason(e));
         }
     }
 
-    private static void check(Path own, JournalScan.Result found, boolean wasHere) {
-        if (wasHere && found.segments().isEmpty()) {
+    private static void requireNoLostVotes(Path journalDirectory, JournalScan.Result found, boolean markExisted) {
+        if (markExisted && found.segments().isEmpty()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
-                    "the journal " + own.toAbsolutePath()
+                    "the journal " + journalDirectory.toAbsolutePath()
                             + " is gone: its mark file exists, but it has no segments. Restore the directory only if"
                             + " you have the original, never from an older copy. If it is lost and the other replicas"
                             + " are healthy, start this replica once with --rejoin");
@@ -248,7 +250,7 @@ public final class SegmentJournal implements Journal {
         if (found.hasLostVotes()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
-                    "the journal " + own.toAbsolutePath()
+                    "the journal " + journalDirectory.toAbsolutePath()
                             + " is damaged, and votes in it may be lost: "
                             + found.problems().stream()
                                     .filter(damage -> !damage.harmless())
@@ -284,9 +286,9 @@ public final class SegmentJournal implements Journal {
     }
 
     @Override
-    public void appendReserved(List<JournalEntry> entries) {
+    public void appendWithoutSync(List<JournalEntry> entries) {
         checkOpen();
-        writer.appendReserved(entries);
+        writer.appendWithoutSync(entries);
     }
 
     @Override
@@ -309,23 +311,23 @@ public final class SegmentJournal implements Journal {
      * @throws StorageFailure if the journal cannot be read
      */
     public List<String> scrub() {
-        List<JournalScan.Problem> damages = scanDurable();
+        List<JournalScan.Problem> damages = scanDurableGroups();
         if (!damages.isEmpty()) {
             // A segment that was reused during the scan appears corrupt, as does its successor. Only real corruption
             // also appears in a second scan.
             Set<Path> seen = damages.stream().map(JournalScan.Problem::file).collect(Collectors.toSet());
-            damages = scanDurable().stream()
+            damages = scanDurableGroups().stream()
                     .filter(damage -> seen.contains(damage.file()))
                     .toList();
         }
-        return reportProblems(damages);
+        return rollAndDescribeProblems(damages);
     }
 
     /** Scans the groups that are durable when the scan starts. */
-    private List<JournalScan.Problem> scanDurable() {
+    private List<JournalScan.Problem> scanDurableGroups() {
         for (int i = 0; i < SCAN_ATTEMPTS_MAX; i++) {
             try {
-                return JournalScan.readUncached(directory, segments.durableMark())
+                return JournalScan.readUncached(directory, segmentWriter.durableMark())
                         .problems();
             } catch (StorageFailure failure) {
                 if (!(failure.getCause() instanceof NoSuchFileException)) {
@@ -336,16 +338,16 @@ public final class SegmentJournal implements Journal {
         return List.of();
     }
 
-    private List<String> reportProblems(List<JournalScan.Problem> damages) {
+    private List<String> rollAndDescribeProblems(List<JournalScan.Problem> damages) {
         if (damages.stream().anyMatch(damage -> !damage.harmless())) {
-            writer.tryRoll();
+            writer.requestNewSegment();
         }
         return damages.stream().map(JournalScan.Problem::message).toList();
     }
 
     /** Returns the total size of the segments and spares. */
     public long fileBytes() throws IOException {
-        return SegmentFiles.bytes(directory);
+        return SegmentFiles.totalBytes(directory);
     }
 
     public Counters counters() {
@@ -366,20 +368,20 @@ public final class SegmentJournal implements Journal {
     @SuppressWarnings("try")
     private void closeFiles() {
         try (DirectoryLock held = lock;
-                JournalMark open = mark) {
-            segments.closeSegment();
+                JournalMarkFile open = markFile) {
+            segmentWriter.closeSegment();
             if (!writer.hasFailed()) {
-                mark.force();
+                markFile.force();
             }
         } catch (IOException e) {
             throw failure(directory, "cannot be closed", e);
         }
     }
 
-    static StorageFailure failure(Path folder, String problem, IOException cause) {
+    static StorageFailure failure(Path dir, String problem, IOException cause) {
         return new StorageFailure(
-                "the journal " + folder.toAbsolutePath() + " " + problem + " "
-                        + FullDisk.advice(folder, IoErrors.reason(cause))
+                "the journal " + dir.toAbsolutePath() + " " + problem + " "
+                        + FullDiskDetector.describeCauseWithAdvice(dir, IoErrors.reason(cause))
                         + ". Data that was already durable is not affected",
                 cause);
     }

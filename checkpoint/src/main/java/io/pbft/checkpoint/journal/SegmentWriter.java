@@ -3,7 +3,7 @@ package io.pbft.checkpoint.journal;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.checkpoint.journal.JournalFormat.GroupHeader;
-import io.pbft.checkpoint.journal.JournalMark.Mark;
+import io.pbft.checkpoint.journal.JournalMarkFile.Mark;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,7 +30,7 @@ final class SegmentWriter {
     static final int GROUP_BYTES_MAX = 8 << 20;
 
     /** The increment by which a segment is preallocated. */
-    static final int GROWTH_BYTES = 1 << 20;
+    static final int PREALLOCATION_BYTES = 1 << 20;
 
     /** The normal buffer size. The buffer grows temporarily for large groups. */
     private static final int BUFFER_BYTES = 1 << 20;
@@ -38,28 +38,28 @@ final class SegmentWriter {
     /**
      * A grown buffer shrinks only after this many consecutive small groups, because allocating costs more than writing.
      */
-    private static final int SMALL_GROUPS_MAX = 256;
+    private static final int SMALL_GROUPS_BEFORE_SHRINK = 256;
 
     /** A closed segment. See {@link JournalScan.Segment} for {@code highestSeq}. */
     private record ClosedSegment(long number, long highestSeq) {}
 
     private final Path directory;
-    private final JournalMark mark;
+    private final JournalMarkFile markFile;
     private final long journalId;
     private final JournalFormat format;
     private final Deque<ClosedSegment> closedSegments = new ArrayDeque<>();
     /** The entries that are never truncated. */
     private final TreeMap<JournalEntry, JournalEntry> permanentEntries = new TreeMap<>(JournalEntry.BY_KEY);
 
-    private final ByteBuffer zeros = ByteBuffer.allocateDirect(GROWTH_BYTES);
+    private final ByteBuffer zeros = ByteBuffer.allocateDirect(PREALLOCATION_BYTES);
     private ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
-    private ByteBuffer view = buffer.duplicate();
-    private int smallGroups;
+    private ByteBuffer bufferDuplicate = buffer.duplicate();
+    private int consecutiveSmallGroups;
     private @Nullable UninterruptibleFile file;
-    private long segment;
+    private long segmentNumber;
     private long position;
-    private long allocated;
-    private long highestSeq;
+    private long allocatedBytes;
+    private long segmentHighestSeq;
     private long lastGroup;
 
     /** A copy of {@code lastGroup} for the scrub thread. */
@@ -71,22 +71,22 @@ final class SegmentWriter {
     private long groupEntries;
     private long groupBytes;
     private long groupHighestSeq;
-    private long truncateSeq = -1;
-    private boolean rollNext;
+    private long pendingTruncationSeq = -1;
+    private boolean rollRequested;
     private long truncatedSeq;
 
     /** Creates a writer that continues from the end of {@code found}. */
-    SegmentWriter(Path directory, JournalMark mark, JournalScan.Result found) throws IOException {
+    SegmentWriter(Path directory, JournalMarkFile markFile, JournalScan.Result found) throws IOException {
         this.directory = directory;
-        this.mark = mark;
+        this.markFile = markFile;
         this.journalId = found.journalId() != 0 ? found.journalId() : new SecureRandom().nextLong() | 1;
         this.format = new JournalFormat(journalId);
-        boolean begun = false;
+        boolean started = false;
         try {
             resumeFrom(found);
-            begun = true;
+            started = true;
         } finally {
-            if (!begun) {
+            if (!started) {
                 closeSegment();
             }
         }
@@ -109,19 +109,21 @@ final class SegmentWriter {
         } else {
             for (JournalScan.Segment old : found.segments()) {
                 if (old.number() < found.oldestSegment()) {
-                    SegmentFiles.retire(directory, old.number());
+                    SegmentFiles.recycleOrDelete(directory, old.number());
                 } else {
                     closedSegments.add(new ClosedSegment(old.number(), old.highestSeq()));
                     repairHeader(old);
                 }
             }
             ClosedSegment last = closedSegments.removeLast();
-            segment = last.number();
-            highestSeq = last.highestSeq();
+            segmentNumber = last.number();
+            segmentHighestSeq = last.highestSeq();
             file = UninterruptibleFile.open(
-                    SegmentFiles.segment(directory, segment), StandardOpenOption.READ, StandardOpenOption.WRITE);
-            allocated = currentFile().size() / JournalFormat.BLOCK_BYTES * JournalFormat.BLOCK_BYTES;
-            position = found.tail().isPresent() ? rewrite(found.tail().get()) : JournalFormat.BLOCK_BYTES;
+                    SegmentFiles.segmentPath(directory, segmentNumber),
+                    StandardOpenOption.READ,
+                    StandardOpenOption.WRITE);
+            allocatedBytes = currentFile().size() / JournalFormat.BLOCK_BYTES * JournalFormat.BLOCK_BYTES;
+            position = found.tail().isPresent() ? rewriteLastGroup(found.tail().get()) : JournalFormat.BLOCK_BYTES;
             if (found.tornBytes() > 0) {
                 // Erase the torn group. If the next group starts a new segment, the remains would otherwise be in the
                 // middle of the journal and look like corruption.
@@ -129,8 +131,8 @@ final class SegmentWriter {
                 currentFile().force(true);
             }
         }
-        mark.write(new Mark(journalId, lastGroup));
-        mark.force();
+        markFile.write(new Mark(journalId, lastGroup));
+        markFile.force();
     }
 
     private void repairHeader(JournalScan.Segment damaged) throws IOException {
@@ -144,7 +146,7 @@ final class SegmentWriter {
     }
 
     /** Writes and syncs the last group again, and returns its end offset. */
-    private long rewrite(JournalScan.Tail tail) throws IOException {
+    private long rewriteLastGroup(JournalScan.LastGroupLocation tail) throws IOException {
         ByteBuffer group = ByteBuffer.allocate(tail.bytes());
         currentFile().readFully(group, tail.position());
         currentFile().write(group.flip(), tail.position());
@@ -153,15 +155,15 @@ final class SegmentWriter {
     }
 
     /** Makes the next group start a new segment. */
-    void roll() {
-        rollNext = true;
+    void requestNewSegment() {
+        rollRequested = true;
     }
 
     void truncate(long seq) {
-        truncateSeq = Math.max(truncateSeq, seq);
+        pendingTruncationSeq = Math.max(pendingTruncationSeq, seq);
     }
 
-    void put(List<JournalEntry> entries) {
+    void addToGroup(List<JournalEntry> entries) {
         putTruncation();
         for (JournalEntry entry : entries) {
             putEntry(entry);
@@ -175,7 +177,7 @@ final class SegmentWriter {
     }
 
     /** Returns whether the open group has reached its size limit. */
-    boolean isFull() {
+    boolean isGroupFull() {
         return buffer.position() >= GROUP_BYTES_MAX;
     }
 
@@ -196,11 +198,13 @@ final class SegmentWriter {
 
     private void beginGroup() {
         recordCount = 0;
-        smallGroups = buffer.position() > BUFFER_BYTES / 2 ? 0 : Math.min(smallGroups + 1, SMALL_GROUPS_MAX);
+        consecutiveSmallGroups = buffer.position() > BUFFER_BYTES / 2
+                ? 0
+                : Math.min(consecutiveSmallGroups + 1, SMALL_GROUPS_BEFORE_SHRINK);
         boolean huge = buffer.capacity() > 2 * GROUP_BYTES_MAX;
-        if (huge || (buffer.capacity() > BUFFER_BYTES && smallGroups == SMALL_GROUPS_MAX)) {
+        if (huge || (buffer.capacity() > BUFFER_BYTES && consecutiveSmallGroups == SMALL_GROUPS_BEFORE_SHRINK)) {
             buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
-            view = buffer.duplicate();
+            bufferDuplicate = buffer.duplicate();
         }
         buffer.clear().position(JournalFormat.GROUP_HEADER_BYTES);
         groupEntries = 0;
@@ -209,21 +213,21 @@ final class SegmentWriter {
     }
 
     private void putTruncation() {
-        if (truncateSeq >= 0) {
-            putRecord(JournalFormat.TRUNCATION, truncateSeq, 0, Bytes.EMPTY);
-            truncatedSeq = Math.max(truncatedSeq, truncateSeq);
-            truncateSeq = -1;
+        if (pendingTruncationSeq >= 0) {
+            putRecord(JournalFormat.TRUNCATION_KIND_CODE, pendingTruncationSeq, 0, Bytes.EMPTY);
+            truncatedSeq = Math.max(truncatedSeq, pendingTruncationSeq);
+            pendingTruncationSeq = -1;
         }
     }
 
     private void putEntry(JournalEntry entry) {
         putRecord(entry.kind().code(), entry.seq(), entry.view(), entry.content());
         trackIfPermanent(entry);
-        groupHighestSeq = Math.max(groupHighestSeq, Truncation.neededUpTo(entry));
+        groupHighestSeq = Math.max(groupHighestSeq, TruncationRules.supersededAtSeq(entry));
     }
 
     private void trackIfPermanent(JournalEntry entry) {
-        if (Truncation.neededUpTo(entry) == 0) {
+        if (TruncationRules.supersededAtSeq(entry) == 0) {
             // TreeMap.put keeps the old key object, so remove it first.
             permanentEntries.remove(entry);
             permanentEntries.put(entry, entry);
@@ -232,65 +236,65 @@ final class SegmentWriter {
 
     private void putRecord(byte kind, long seq, long inView, Bytes content) {
         int begin = buffer.position();
-        reserve(JournalFormat.RECORD_HEADER_BYTES + content.size());
+        ensureBufferCapacity(JournalFormat.RECORD_HEADER_BYTES + content.size());
         buffer.position(begin + JournalFormat.RECORD_HEADER_BYTES);
         buffer.put(content.asReadOnlyBuffer());
-        format.putRecordHeader(buffer, view, begin, lastGroup + 1, recordCount, kind, seq, inView);
+        format.putRecordHeader(buffer, bufferDuplicate, begin, lastGroup + 1, recordCount, kind, seq, inView);
         recordCount++;
     }
 
     /** Ensures that the buffer has space for {@code bytes} more bytes and their padding. */
-    private void reserve(int bytes) {
-        int wanted = Math.addExact(buffer.position(), JournalFormat.padded(bytes) + JournalFormat.BLOCK_BYTES);
+    private void ensureBufferCapacity(int bytes) {
+        int wanted = Math.addExact(buffer.position(), JournalFormat.roundUpToBlock(bytes) + JournalFormat.BLOCK_BYTES);
         if (wanted > buffer.capacity()) {
             ByteBuffer larger = ByteBuffer.allocateDirect(Math.max(wanted, 2 * buffer.capacity()));
             buffer = larger.put(buffer.flip());
-            view = buffer.duplicate();
+            bufferDuplicate = buffer.duplicate();
         }
     }
 
     /** Writes and syncs the open group, and starts the next one. */
-    void write() throws IOException {
+    void writeAndSyncGroup() throws IOException {
         boolean grown = false;
-        boolean full = position + JournalFormat.padded(buffer.position()) > JournalFormat.SEGMENT_BYTES;
-        if ((full || rollNext) && position > JournalFormat.BLOCK_BYTES) {
-            rollNext = false;
+        boolean full = position + JournalFormat.roundUpToBlock(buffer.position()) > JournalFormat.SEGMENT_BYTES;
+        if ((full || rollRequested) && position > JournalFormat.BLOCK_BYTES) {
+            rollRequested = false;
             permanentEntries
                     .values()
                     .forEach(entry -> putRecord(entry.kind().code(), entry.seq(), entry.view(), entry.content()));
-            nextSegment();
+            rollSegment();
             grown = true;
         }
-        long oldest = oldestNeeded();
+        long oldest = oldestNeededSegment();
         int bytes = buffer.position() - JournalFormat.GROUP_HEADER_BYTES;
         format.putGroupHeader(buffer, new GroupHeader(lastGroup + 1, oldest, recordCount, bytes));
-        int size = JournalFormat.padded(buffer.position());
+        int size = JournalFormat.roundUpToBlock(buffer.position());
         buffer.put(zeros.clear().limit(size - buffer.position()));
         currentFile().write(buffer.flip(), position);
         position += size;
-        if (position > allocated) {
-            grow();
+        if (position > allocatedBytes) {
+            preallocate();
             grown = true;
         }
         currentFile().force(grown);
         lastGroup++;
         lastDurableGroup = lastGroup;
-        highestSeq = Math.max(highestSeq, groupHighestSeq);
-        mark.write(new Mark(journalId, lastGroup));
-        retire(oldest);
+        segmentHighestSeq = Math.max(segmentHighestSeq, groupHighestSeq);
+        markFile.write(new Mark(journalId, lastGroup));
+        retireSegmentsBefore(oldest);
         beginGroup();
     }
 
-    private void nextSegment() throws IOException {
-        closedSegments.add(new ClosedSegment(segment, highestSeq));
+    private void rollSegment() throws IOException {
+        closedSegments.add(new ClosedSegment(segmentNumber, segmentHighestSeq));
         currentFile().close();
-        startSegment(segment + 1);
+        startSegment(segmentNumber + 1);
         Directories.fsync(directory);
     }
 
     private void startSegment(long number) throws IOException {
-        Path next = SegmentFiles.segment(directory, number);
-        List<Path> spares = SegmentFiles.spares(directory);
+        Path next = SegmentFiles.segmentPath(directory, number);
+        List<Path> spares = SegmentFiles.listSpares(directory);
         if (!spares.isEmpty()) {
             Files.move(spares.get(0), next, StandardCopyOption.REPLACE_EXISTING);
         }
@@ -298,32 +302,32 @@ final class SegmentWriter {
                 next, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
         file = opened;
         opened.write(format.segmentHeader(number, lastGroup + 1), 0);
-        segment = number;
+        segmentNumber = number;
         position = JournalFormat.BLOCK_BYTES;
-        allocated = opened.size();
-        highestSeq = 0;
+        allocatedBytes = opened.size();
+        segmentHighestSeq = 0;
     }
 
-    private void grow() throws IOException {
-        long wanted = Math.min(JournalFormat.SEGMENT_BYTES, position + GROWTH_BYTES);
+    private void preallocate() throws IOException {
+        long wanted = Math.min(JournalFormat.SEGMENT_BYTES, position + PREALLOCATION_BYTES);
         if (wanted > position) {
             currentFile().write(zeros.clear().limit((int) (wanted - position)), position);
         }
-        allocated = Math.max(wanted, position);
+        allocatedBytes = Math.max(wanted, position);
     }
 
-    private long oldestNeeded() {
+    private long oldestNeededSegment() {
         for (ClosedSegment old : closedSegments) {
             if (old.highestSeq() > truncatedSeq) {
                 return old.number();
             }
         }
-        return segment;
+        return segmentNumber;
     }
 
-    private void retire(long oldest) throws IOException {
+    private void retireSegmentsBefore(long oldest) throws IOException {
         while (!closedSegments.isEmpty() && closedSegments.getFirst().number() < oldest) {
-            SegmentFiles.retire(directory, closedSegments.removeFirst().number());
+            SegmentFiles.recycleOrDelete(directory, closedSegments.removeFirst().number());
         }
     }
 

@@ -3,7 +3,7 @@ package io.pbft.checkpoint.lmdb;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.StorageFailure.Part;
 import io.pbft.checkpoint.io.DirectoryLock;
-import io.pbft.checkpoint.io.FullDisk;
+import io.pbft.checkpoint.io.FullDiskDetector;
 import io.pbft.checkpoint.io.UninterruptibleFile;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
@@ -74,25 +74,25 @@ public final class LmdbEnvironment implements AutoCloseable {
     /**
      * Checks the file and opens the environment.
      *
-     * @param what the name to use in messages, for example "the state"
+     * @param label the name to use in messages, for example "the state"
      * @param mapBytes the initial address space, which consumes neither memory nor disk space
      * @param values verifies every record before LMDB opens the file
      * @throws StorageFailure if the environment cannot be opened or is corrupt
      */
     public static LmdbEnvironment open(
-            Path folder, String what, long mapBytes, int databases, LmdbFileCheck.RecordCheck values) {
-        LmdbLibrary.require(what + " " + folder.toAbsolutePath());
-        DirectoryLock lock = DirectoryLock.acquire(folder, what);
+            Path dir, String label, long mapBytes, int databases, LmdbFileCheck.RecordCheck values) {
+        LmdbLibrary.requireLoaded(label + " " + dir.toAbsolutePath());
+        DirectoryLock lock = DirectoryLock.acquire(dir, label);
         try {
-            checkPages(folder, what, values);
-            Env<ByteBuffer> env = Env.create(new LmdbBuffers())
+            checkPages(dir, label, values);
+            Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
                     .setMapSize(mapBytes)
                     .setMaxDbs(databases)
-                    .open(folder.toFile(), EnvFlags.MDB_NOTLS);
-            return new LmdbEnvironment(folder, what, lock, env);
+                    .open(dir.toFile(), EnvFlags.MDB_NOTLS);
+            return new LmdbEnvironment(dir, label, lock, env);
         } catch (LmdbException | IOException e) {
             lock.close();
-            throw failure("cannot be opened", what, folder, e);
+            throw failure("cannot be opened", label, dir, e);
         } catch (RuntimeException e) {
             lock.close();
             throw e;
@@ -104,8 +104,8 @@ public final class LmdbEnvironment implements AutoCloseable {
      *
      * @throws StorageFailure if the environment cannot be opened
      */
-    public static LmdbEnvironment openWhileInUse(Path folder, String what, int databases) {
-        return openReadOnly(folder, what, databases, EnvFlags.MDB_NOTLS);
+    public static LmdbEnvironment openWhileInUse(Path dir, String label, int databases) {
+        return openReadOnly(dir, label, databases, EnvFlags.MDB_NOTLS);
     }
 
     /**
@@ -113,31 +113,31 @@ public final class LmdbEnvironment implements AutoCloseable {
      *
      * @throws StorageFailure if the environment cannot be opened
      */
-    public static LmdbEnvironment openStopped(Path folder, String what, int databases) {
-        return openReadOnly(folder, what, databases, EnvFlags.MDB_NOLOCK);
+    public static LmdbEnvironment openWithoutLock(Path dir, String label, int databases) {
+        return openReadOnly(dir, label, databases, EnvFlags.MDB_NOLOCK);
     }
 
-    private static LmdbEnvironment openReadOnly(Path folder, String what, int databases, EnvFlags locking) {
-        LmdbLibrary.require(what + " " + folder.toAbsolutePath());
+    private static LmdbEnvironment openReadOnly(Path dir, String label, int databases, EnvFlags locking) {
+        LmdbLibrary.requireLoaded(label + " " + dir.toAbsolutePath());
         try {
-            Env<ByteBuffer> env = Env.create(new LmdbBuffers())
-                    .setMapSize(Files.size(folder.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
+            Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
+                    .setMapSize(Files.size(dir.resolve(DATA_FILE)) + READER_HEADROOM_BYTES)
                     .setMaxDbs(databases)
-                    .open(folder.toFile(), locking, EnvFlags.MDB_RDONLY_ENV);
-            return new LmdbEnvironment(folder, what, null, env);
+                    .open(dir.toFile(), locking, EnvFlags.MDB_RDONLY_ENV);
+            return new LmdbEnvironment(dir, label, null, env);
         } catch (LmdbException | IOException e) {
-            throw failure("cannot be opened", what, folder, e);
+            throw failure("cannot be opened", label, dir, e);
         }
     }
 
-    private static void checkPages(Path folder, String what, LmdbFileCheck.RecordCheck values) throws IOException {
-        Path data = folder.resolve(DATA_FILE);
+    private static void checkPages(Path dir, String label, LmdbFileCheck.RecordCheck values) throws IOException {
+        Path data = dir.resolve(DATA_FILE);
         try {
             LmdbFileCheck.check(data, values);
         } catch (LmdbFileCheck.CorruptionException damage) {
-            throw corruption(data, what, String.valueOf(damage.getMessage()));
+            throw corruptionFailure(data, label, String.valueOf(damage.getMessage()));
         }
-        resetLockFile(folder.resolve(LOCK_FILE));
+        resetLockFile(dir.resolve(LOCK_FILE));
     }
 
     /**
@@ -207,7 +207,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /** Returns the size of a table's pages. */
-    public static long bytes(Txn<ByteBuffer> txn, Dbi<ByteBuffer> table) {
+    public static long tableBytes(Txn<ByteBuffer> txn, Dbi<ByteBuffer> table) {
         Stat stat = table.stat(txn);
         return (stat.branchPages + stat.leafPages + stat.overflowPages) * stat.pageSize;
     }
@@ -252,40 +252,40 @@ public final class LmdbEnvironment implements AutoCloseable {
      * @param bytes the approximate maximum size of a transaction's changes
      * @param onCommit called after each commit
      */
-    public record PartSize(long bytes, Runnable onCommit) {}
+    public record TransactionLimit(long bytes, Runnable onCommit) {}
 
     /** A sequence of write transactions. */
     public final class SplitTransaction {
         /** Each changed record may dirty one page. */
         public static final int PAGE_BYTES = 4096;
 
-        private final PartSize size;
+        private final TransactionLimit limit;
         private Txn<ByteBuffer> txn = env.txnWrite();
-        private long bytes;
+        private long uncommittedBytes;
 
-        private SplitTransaction(PartSize size) {
-            this.size = size;
+        private SplitTransaction(TransactionLimit limit) {
+            this.limit = limit;
         }
 
-        /** Returns the current transaction, which is valid until the next call of {@link #recordWrite}. */
+        /** Returns the current transaction, which is valid until the next call of {@link #countWriteAndMaybeCommit}. */
         public Txn<ByteBuffer> txn() {
             return txn;
         }
 
         /** Accounts for changed records, and commits the transaction if it has reached its size limit. */
-        public void recordWrite(int records, int recordBytes) {
-            bytes += (long) records * PAGE_BYTES + recordBytes;
-            if (bytes >= size.bytes()) {
+        public void countWriteAndMaybeCommit(int records, int recordBytes) {
+            uncommittedBytes += (long) records * PAGE_BYTES + recordBytes;
+            if (uncommittedBytes >= limit.bytes()) {
                 commit();
                 txn = env.txnWrite();
-                bytes = 0;
+                uncommittedBytes = 0;
             }
         }
 
         private void commit() {
             txn.commit();
             txn.close();
-            size.onCommit().run();
+            limit.onCommit().run();
         }
     }
 
@@ -295,7 +295,7 @@ public final class LmdbEnvironment implements AutoCloseable {
      * @param grow as for {@link #write}. After a resize, committed transactions remain and {@code work} is repeated
      * @throws StorageFailure if any transaction did not become durable
      */
-    public void writeInParts(PartSize size, Consumer<SplitTransaction> work, Consumer<Runnable> grow) {
+    public void writeInTransactions(TransactionLimit size, Consumer<SplitTransaction> work, Consumer<Runnable> grow) {
         while (true) {
             SplitTransaction parts = null;
             try {
@@ -328,7 +328,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /** Enlarges the map to at least {@code times} the space currently in use. */
-    public void reserveMap(int times, Consumer<Runnable> grow) {
+    public void ensureMapCapacity(int times, Consumer<Runnable> grow) {
         long used = (env.info().lastPageNumber + 1) * env.stat().pageSize;
         while (mapBytes < times * used && mapBytes < MAP_BYTES_MAX) {
             grow.accept(this::enlargeMap);
@@ -350,31 +350,31 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /** Creates the failure for corruption that a read detected. */
-    public StorageFailure corruption(String place, String how) {
-        return corruption(dataFile(), displayName, place + ": " + how);
+    public StorageFailure corruptionFailure(String place, String detail) {
+        return corruptionFailure(dataFile(), displayName, place + ": " + detail);
     }
 
     /** Creates the failure for corruption, from a description of its place and kind. */
-    public StorageFailure corruption(@Nullable String description) {
-        return corruption(dataFile(), displayName, String.valueOf(description));
+    public StorageFailure corruptionFailure(@Nullable String description) {
+        return corruptionFailure(dataFile(), displayName, String.valueOf(description));
     }
 
-    private static StorageFailure corruption(Path file, String what, String how) {
+    private static StorageFailure corruptionFailure(Path file, String label, String detail) {
         return StorageFailure.damaged(
                 Part.STATE,
-                what + " " + file.toAbsolutePath() + " is damaged at " + how
-                        + ". Check the disk's health, then restart this replica to fetch " + what + " from its peers");
+                label + " " + file.toAbsolutePath() + " is damaged at " + detail
+                        + ". Check the disk's health, then restart this replica to fetch " + label + " from its peers");
     }
 
-    public StorageFailure operationFailure(String doing, LmdbException cause) {
-        return failure(doing, displayName, directory, cause);
+    public StorageFailure operationFailure(String operation, LmdbException cause) {
+        return failure(operation, displayName, directory, cause);
     }
 
-    private static StorageFailure failure(String problem, String what, Path folder, Exception cause) {
+    private static StorageFailure failure(String problem, String label, Path dir, Exception cause) {
         return new StorageFailure(
-                what + " " + folder.toAbsolutePath() + " " + problem + " "
-                        + FullDisk.advice(
-                                folder, folder.resolve(DATA_FILE).toFile().length(), String.valueOf(cause.getMessage()))
+                label + " " + dir.toAbsolutePath() + " " + problem + " "
+                        + FullDiskDetector.describeCauseWithAdvice(
+                                dir, dir.resolve(DATA_FILE).toFile().length(), String.valueOf(cause.getMessage()))
                         + ". Data that was already durable is not affected",
                 cause);
     }
@@ -404,7 +404,7 @@ public final class LmdbEnvironment implements AutoCloseable {
     }
 
     /** Copies an LMDB buffer, which is valid only during its transaction. */
-    public static Bytes copy(ByteBuffer buffer) {
+    public static Bytes copyToBytes(ByteBuffer buffer) {
         byte[] bytes = new byte[buffer.remaining()];
         buffer.duplicate().get(bytes);
         return Bytes.wrap(bytes);

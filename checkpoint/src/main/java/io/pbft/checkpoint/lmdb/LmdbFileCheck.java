@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.lmdb;
 
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.lmdb.LmdbPage.KeyOrder;
 import io.pbft.crypto.Bytes;
 import java.io.EOFException;
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  * <p>{@link #check} reads every live page once, and {@link #checkPartially} reads a few. Single use and not thread-safe.
  */
 public final class LmdbFileCheck {
-    private static final int TREE_BYTES = 48;
+    private static final int TREE_DESCRIPTOR_BYTES = 48;
     private static final int DEPTH_MAX = 32;
     private static final long NO_PAGE = -1;
 
@@ -46,13 +46,13 @@ public final class LmdbFileCheck {
     private static final int META_VERSION = 1;
     private static final int META_MAGIC_OFFSET = 16;
     private static final int META_PAGE_BYTES_OFFSET = 40;
-    private static final int META_FREE_OFFSET = 40;
-    private static final int META_MAIN_OFFSET = 88;
+    private static final int META_FREE_TREE_OFFSET = 40;
+    private static final int META_MAIN_TREE_OFFSET = 88;
     private static final int META_LAST_PAGE_OFFSET = 136;
     private static final int META_TRANSACTION_OFFSET = 144;
     private static final int META_BYTES = 152;
 
-    private static final int TREE_INTEGER_KEYS = 8;
+    private static final int INTEGER_KEYS_FLAG = 8;
 
     /** The stored descriptor of a tree. */
     private record TreeDescriptor(
@@ -98,7 +98,7 @@ public final class LmdbFileCheck {
             @Nullable ByteBuffer from, @Nullable ByteBuffer to) {
         static final KeyRange ALL = new KeyRange(null, null);
 
-        KeyRange of(LmdbPage branch, int child) {
+        KeyRange childRange(LmdbPage branch, int child) {
             return new KeyRange(
                     child > 0 ? branch.key(child) : from, child + 1 < branch.nodeCount() ? branch.key(child + 1) : to);
         }
@@ -127,14 +127,14 @@ public final class LmdbFileCheck {
         }
     }
 
-    private final CheckedFile file;
+    private final IntegrityCheckReader file;
     /** Null if values are not checked. */
     private final @Nullable RecordCheck recordCheck;
 
     private int pageBytes;
     private long pageCount;
     private long lastPage;
-    private long transaction;
+    private long transactionId;
     private final BitSet usedPages = new BitSet();
 
     /** Whether a value was found that occupies more pages than it needs. */
@@ -147,8 +147,8 @@ public final class LmdbFileCheck {
     private @Nullable PartialScope partialScope;
 
     private static final class PartialScope {
-        private final String tree;
-        private final Bytes after;
+        private final String treeName;
+        private final Bytes startAfterKey;
         private int leavesLeft;
 
         /** The last key that was checked. */
@@ -156,15 +156,15 @@ public final class LmdbFileCheck {
 
         private boolean stoppedEarly;
 
-        PartialScope(String tree, Bytes after, int leaves) {
-            this.tree = tree;
-            this.after = after;
+        PartialScope(String treeName, Bytes startAfterKey, int leaves) {
+            this.treeName = treeName;
+            this.startAfterKey = startAfterKey;
             this.leavesLeft = leaves;
-            this.lastKey = after;
+            this.lastKey = startAfterKey;
         }
     }
 
-    private LmdbFileCheck(CheckedFile file, @Nullable RecordCheck recordCheck) {
+    private LmdbFileCheck(IntegrityCheckReader file, @Nullable RecordCheck recordCheck) {
         this.file = file;
         this.recordCheck = recordCheck;
     }
@@ -178,10 +178,10 @@ public final class LmdbFileCheck {
         if (!Files.exists(file) || Files.size(file) == 0) {
             return;
         }
-        try (CheckedFile open = CheckedFile.openCached(file)) {
+        try (IntegrityCheckReader open = IntegrityCheckReader.openCached(file)) {
             LmdbFileCheck look = new LmdbFileCheck(open, values);
             runCheck(() -> {
-                look.checkAll(look.newestMeta());
+                look.checkAll(look.newestMetaPage());
                 return true;
             });
         }
@@ -205,16 +205,16 @@ public final class LmdbFileCheck {
      * @throws CorruptionException if corruption is found
      */
     public static PartialResult checkPartially(
-            CheckedFile file, long transaction, String tree, Bytes after, int leaves, RecordCheck values)
+            IntegrityCheckReader file, long transaction, String tree, Bytes after, int leaves, RecordCheck values)
             throws IOException, CorruptionException {
         LmdbFileCheck look = new LmdbFileCheck(file, values);
         PartialScope wanted = new PartialScope(tree, after, leaves);
         look.partialScope = wanted;
         boolean looked = runCheck(() -> {
-            Optional<ByteBuffer> meta = look.metaOf(transaction);
+            Optional<ByteBuffer> meta = look.metaPageOf(transaction);
             if (meta.isPresent()) {
                 look.initFromMeta(meta.get());
-                look.walk(TreeDescriptor.read(meta.get(), META_MAIN_OFFSET), LeafKind.TREES, "its trees");
+                look.walk(TreeDescriptor.read(meta.get(), META_MAIN_TREE_OFFSET), LeafKind.TREES, "its trees");
             }
             return meta.isPresent();
         });
@@ -230,10 +230,11 @@ public final class LmdbFileCheck {
      *
      * @return false if a later transaction has replaced the meta page, in which case the caller should retry
      */
-    public static boolean checkPages(CheckedFile file, long transaction) throws IOException, CorruptionException {
+    public static boolean checkPages(IntegrityCheckReader file, long transaction)
+            throws IOException, CorruptionException {
         LmdbFileCheck look = new LmdbFileCheck(file, null);
         return runCheck(() -> {
-            Optional<ByteBuffer> meta = look.metaOf(transaction);
+            Optional<ByteBuffer> meta = look.metaPageOf(transaction);
             if (meta.isPresent()) {
                 look.checkAll(meta.get());
             }
@@ -242,11 +243,11 @@ public final class LmdbFileCheck {
     }
 
     /** Returns the ID of the last transaction in a file that is not being written. */
-    public static long transaction(CheckedFile file) throws IOException, CorruptionException {
+    public static long lastTransactionId(IntegrityCheckReader file) throws IOException, CorruptionException {
         LmdbFileCheck look = new LmdbFileCheck(file, null);
         long[] number = new long[1];
         runCheck(() -> {
-            number[0] = look.newestMeta().getLong(META_TRANSACTION_OFFSET);
+            number[0] = look.newestMetaPage().getLong(META_TRANSACTION_OFFSET);
             return true;
         });
         return number[0];
@@ -262,21 +263,21 @@ public final class LmdbFileCheck {
             return look.run();
         } catch (EOFException e) {
             throw new CorruptionException("it ends early");
-        } catch (CheckedFile.UnreadableException e) {
+        } catch (IntegrityCheckReader.UnreadableException e) {
             throw new CorruptionException(String.valueOf(e.getMessage()));
         }
     }
 
     /** Returns the meta page of a transaction, or empty if a later transaction has replaced it. */
-    private Optional<ByteBuffer> metaOf(long number) throws IOException, CorruptionException {
-        ByteBuffer first = meta(0);
+    private Optional<ByteBuffer> metaPageOf(long number) throws IOException, CorruptionException {
+        ByteBuffer first = readMetaPage(0);
         pageBytes = first.getInt(META_PAGE_BYTES_OFFSET);
         requirePageSize();
-        ByteBuffer meta = number % 2 == 0 ? first : meta(pageBytes);
+        ByteBuffer meta = number % 2 == 0 ? first : readMetaPage(pageBytes);
         if (meta.getLong(META_TRANSACTION_OFFSET) > number) {
             return Optional.empty();
         }
-        requireMeta(meta, (int) (number % 2));
+        requireValidMetaPage(meta, (int) (number % 2));
         require(
                 meta.getLong(META_TRANSACTION_OFFSET) == number,
                 "page " + number % 2,
@@ -287,15 +288,15 @@ public final class LmdbFileCheck {
     private void initFromMeta(ByteBuffer meta) throws IOException {
         pageCount = file.size() / pageBytes;
         lastPage = meta.getLong(META_LAST_PAGE_OFFSET);
-        transaction = meta.getLong(META_TRANSACTION_OFFSET);
+        transactionId = meta.getLong(META_TRANSACTION_OFFSET);
     }
 
     private void checkAll(ByteBuffer newest) throws IOException, CorruptionException {
         initFromMeta(newest);
         require(lastPage >= 1 && lastPage < Integer.MAX_VALUE, "its first pages", "there is no page " + lastPage);
         usedPages.set(0, 2);
-        walk(TreeDescriptor.read(newest, META_MAIN_OFFSET), LeafKind.TREES, "its trees");
-        walk(TreeDescriptor.read(newest, META_FREE_OFFSET), LeafKind.FREE_PAGES, "its list of free pages");
+        walk(TreeDescriptor.read(newest, META_MAIN_TREE_OFFSET), LeafKind.TREES, "its trees");
+        walk(TreeDescriptor.read(newest, META_FREE_TREE_OFFSET), LeafKind.FREE_PAGES, "its list of free pages");
     }
 
     /**
@@ -303,13 +304,13 @@ public final class LmdbFileCheck {
      * higher transaction ID, so a corrupt ID could silently discard the last transaction. This is detectable, because
      * the IDs are always consecutive with the even ID in the first page, or both 0 in a new file.
      */
-    private ByteBuffer newestMeta() throws IOException, CorruptionException {
-        ByteBuffer first = meta(0);
+    private ByteBuffer newestMetaPage() throws IOException, CorruptionException {
+        ByteBuffer first = readMetaPage(0);
         pageBytes = first.getInt(META_PAGE_BYTES_OFFSET);
         requirePageSize();
-        ByteBuffer second = meta(pageBytes);
-        requireMeta(first, 0);
-        requireMeta(second, 1);
+        ByteBuffer second = readMetaPage(pageBytes);
+        requireValidMetaPage(first, 0);
+        requireValidMetaPage(second, 1);
         long even = first.getLong(META_TRANSACTION_OFFSET);
         long odd = second.getLong(META_TRANSACTION_OFFSET);
         boolean created = even == 0 && odd == 0;
@@ -327,21 +328,24 @@ public final class LmdbFileCheck {
                 "the size of pages is wrong");
     }
 
-    private ByteBuffer meta(long offset) throws IOException {
+    private ByteBuffer readMetaPage(long offset) throws IOException {
         return read(offset, META_BYTES);
     }
 
-    private void requireMeta(ByteBuffer meta, int number) throws CorruptionException {
+    private void requireValidMetaPage(ByteBuffer meta, int number) throws CorruptionException {
         String place = "page " + number;
         require(
                 meta.getInt(META_MAGIC_OFFSET) == META_MAGIC && meta.getInt(META_MAGIC_OFFSET + 4) == META_VERSION,
                 place,
                 "it is not an LMDB meta page");
-        require(meta.getLong(0) == number && meta.getShort(10) == LmdbPage.META, place, "its page header is wrong");
+        require(
+                meta.getLong(0) == number && meta.getShort(10) == LmdbPage.META_FLAG,
+                place,
+                "its page header is wrong");
         require(meta.getInt(META_PAGE_BYTES_OFFSET) == pageBytes, place, "the size of pages is wrong");
         require(
-                (TreeDescriptor.read(meta, META_FREE_OFFSET).flags() & 0xff) == TREE_INTEGER_KEYS
-                        && TreeDescriptor.read(meta, META_MAIN_OFFSET).flags() == 0,
+                (TreeDescriptor.read(meta, META_FREE_TREE_OFFSET).flags() & 0xff) == INTEGER_KEYS_FLAG
+                        && TreeDescriptor.read(meta, META_MAIN_TREE_OFFSET).flags() == 0,
                 place,
                 "the kind of keys is wrong");
     }
@@ -381,62 +385,66 @@ public final class LmdbFileCheck {
         count.branches++;
         for (int i = 0; i < page.nodeCount(); i++) {
             if (!isOutOfScope(page, i, content)) {
-                walkPage(page.child(i), depth - 1, content, range.of(page, i), count);
+                walkPage(page.childPageNumber(i), depth - 1, content, range.childRange(page, i), count);
             }
         }
     }
 
     private void walkLeaf(LmdbPage page, LeafKind content, TreeCounts count) throws IOException, CorruptionException {
-        PartialScope some = content == LeafKind.VALUES ? partialScope : null;
+        PartialScope valueScope = content == LeafKind.VALUES ? partialScope : null;
         for (int i = 0; i < page.nodeCount(); i++) {
-            if (some != null) {
-                Bytes key = LmdbEnvironment.copy(page.key(i));
-                if (key.compareTo(some.after) <= 0) {
+            if (valueScope != null) {
+                Bytes key = LmdbEnvironment.copyToBytes(page.key(i));
+                if (key.compareTo(valueScope.startAfterKey) <= 0) {
                     continue;
                 }
-                if (some.leavesLeft <= 0) {
-                    some.stoppedEarly = true;
+                if (valueScope.leavesLeft <= 0) {
+                    valueScope.stoppedEarly = true;
                     return;
                 }
-                some.lastKey = key;
-                some.leavesLeft -= page.valueBytes(i) / pageBytes;
+                valueScope.lastKey = key;
+                valueScope.leavesLeft -= page.valueBytes(i) / pageBytes;
             }
             walkValue(page, i, content, count);
         }
-        if (some != null) {
-            some.leavesLeft--;
+        if (valueScope != null) {
+            valueScope.leavesLeft--;
         }
     }
 
     /** Returns whether a partial check skips child {@code i} of a branch. */
     private boolean isOutOfScope(LmdbPage page, int i, LeafKind content) {
-        PartialScope some = content == LeafKind.VALUES ? partialScope : null;
-        if (some == null) {
+        PartialScope valueScope = content == LeafKind.VALUES ? partialScope : null;
+        if (valueScope == null) {
             return false;
         }
-        if (some.leavesLeft <= 0) {
-            some.stoppedEarly = true;
+        if (valueScope.leavesLeft <= 0) {
+            valueScope.stoppedEarly = true;
             return true;
         }
         // Child i ends where child i + 1 begins.
-        return i + 1 < page.nodeCount() && LmdbEnvironment.copy(page.key(i + 1)).compareTo(some.after) <= 0;
+        return i + 1 < page.nodeCount()
+                && LmdbEnvironment.copyToBytes(page.key(i + 1)).compareTo(valueScope.startAfterKey) <= 0;
     }
 
     private void walkValue(LmdbPage page, int i, LeafKind content, TreeCounts count)
             throws IOException, CorruptionException {
-        int flags = page.flags(i);
-        boolean big = flags == LmdbPage.NODE_BIG;
+        int flags = page.nodeFlags(i);
+        boolean big = flags == LmdbPage.NODE_OVERFLOW_FLAG;
         if (big) {
             count.overflows += walkOverflow(page.overflowPage(i), page.valueBytes(i));
         } else {
             require(
-                    flags == (content == LeafKind.TREES ? LmdbPage.NODE_TREE : 0),
+                    flags == (content == LeafKind.TREES ? LmdbPage.NODE_SUBTREE_FLAG : 0),
                     page.location(),
                     "a node has the wrong type");
         }
         switch (content) {
             case TREES -> {
-                require(!big && page.valueBytes(i) == TREE_BYTES, page.location(), "a tree descriptor is invalid");
+                require(
+                        !big && page.valueBytes(i) == TREE_DESCRIPTOR_BYTES,
+                        page.location(),
+                        "a tree descriptor is invalid");
                 walkTable(StandardCharsets.UTF_8.decode(page.key(i)).toString(), TreeDescriptor.read(page.value(i), 0));
             }
             case VALUES -> {
@@ -447,7 +455,7 @@ public final class LmdbFileCheck {
             case FREE_PAGES -> {
                 long freedBy = page.key(i).getLong();
                 require(
-                        freedBy > 0 && freedBy <= transaction,
+                        freedBy > 0 && freedBy <= transactionId,
                         page.location(),
                         "pages were freed by transaction " + freedBy);
                 markFreePages(valueOf(page, i, big), page.location());
@@ -458,7 +466,7 @@ public final class LmdbFileCheck {
     private void walkTable(String table, TreeDescriptor tree) throws IOException, CorruptionException {
         require(tree.flags() == 0, "its tree " + table, "the kind of keys is wrong");
         treeName = table;
-        if (partialScope == null || partialScope.tree.equals(treeName)) {
+        if (partialScope == null || partialScope.treeName.equals(treeName)) {
             walk(tree, LeafKind.VALUES, "its tree " + treeName);
         }
     }
@@ -477,14 +485,14 @@ public final class LmdbFileCheck {
         long needed = (LmdbPage.HEADER_BYTES + (long) size + pageBytes - 1) / pageBytes;
         require(size >= 0 && isWithinFile(number, needed), place, "there is no such page");
         ByteBuffer head = read(number * pageBytes, LmdbPage.HEADER_BYTES);
-        long there = head.getInt(12) & 0xffff_ffffL;
+        long overflowPages = head.getInt(12) & 0xffff_ffffL;
         require(
-                head.getLong(0) == number && head.getShort(10) == LmdbPage.OVERFLOW && there >= needed,
+                head.getLong(0) == number && head.getShort(10) == LmdbPage.OVERFLOW_FLAG && overflowPages >= needed,
                 place,
                 "it is not the first overflow page of its value");
-        markUsed(number, there);
-        hasOversizedValue |= there > needed;
-        return there;
+        markUsed(number, overflowPages);
+        hasOversizedValue |= overflowPages > needed;
+        return overflowPages;
     }
 
     private void markFreePages(ByteBuffer list, String place) throws CorruptionException {
@@ -528,9 +536,9 @@ public final class LmdbFileCheck {
         return in.flip();
     }
 
-    static void require(boolean holds, String place, String how) throws CorruptionException {
+    static void require(boolean holds, String place, String problem) throws CorruptionException {
         if (!holds) {
-            throw new CorruptionException(place + ": " + how);
+            throw new CorruptionException(place + ": " + problem);
         }
     }
 }

@@ -28,9 +28,9 @@ final class LmdbLibrary {
      *
      * @throws StorageFailure if it could not be loaded
      */
-    static void require(String what) {
+    static void requireLoaded(String description) {
         if (LOAD_ERROR != null) {
-            throw new StorageFailure(what + " cannot be opened: LMDB's native code cannot be unpacked to "
+            throw new StorageFailure(description + " cannot be opened: LMDB's native code cannot be unpacked to "
                     + System.getProperty("java.io.tmpdir")
                     + " and loaded from there (" + LOAD_ERROR
                     + "). Start Java with -Djava.io.tmpdir=FOLDER"
@@ -45,7 +45,7 @@ final class LmdbLibrary {
         thread.start();
         Threads.joinUninterruptibly(thread);
         Throwable failure = loader.failure;
-        return failure == null ? null : firstLine(failure);
+        return failure == null ? null : rootCauseFirstLine(failure);
     }
 
     /**
@@ -63,7 +63,7 @@ final class LmdbLibrary {
         @Override
         public void run() {
             try {
-                new LmdbBuffers();
+                new LmdbBufferProxy();
                 if (System.getProperty(EXTRACT_DIR_PROPERTY) == null) {
                     extractToTempDirectory();
                 } else {
@@ -75,33 +75,33 @@ final class LmdbLibrary {
         }
 
         private static void extractToTempDirectory() throws IOException {
-            Path folder = Files.createTempDirectory("pbft-lmdb-");
+            Path directory = Files.createTempDirectory("pbft-lmdb-");
             // A fallback for platforms that cannot delete loaded libraries. Exit deletions run in reverse order, so
             // lmdbjava's files are deleted before this directory.
-            folder.toFile().deleteOnExit();
-            System.setProperty(EXTRACT_DIR_PROPERTY, folder.toString());
+            directory.toFile().deleteOnExit();
+            System.setProperty(EXTRACT_DIR_PROPERTY, directory.toString());
             try {
                 Meta.version();
             } finally {
                 System.clearProperty(EXTRACT_DIR_PROPERTY);
-                delete(folder);
+                delete(directory);
             }
         }
 
-        private static void delete(Path folder) {
-            try (Stream<Path> files = Files.list(folder)) {
+        private static void delete(Path directory) {
+            try (Stream<Path> files = Files.list(directory)) {
                 for (Path file : files.toList()) {
                     Files.delete(file);
                 }
-                Files.delete(folder);
+                Files.delete(directory);
             } catch (IOException e) {
-                LOG.debug("Cannot delete {} now, so it will be deleted on exit", folder, e);
+                LOG.debug("Cannot delete {} now, so it will be deleted on exit", directory, e);
             }
         }
     }
 
     /** Returns the first line of the root cause, because messages from native loaders contain whole stack traces. */
-    private static String firstLine(Throwable failure) {
+    private static String rootCauseFirstLine(Throwable failure) {
         Throwable first = failure;
         while (first.getCause() != null) {
             first = first.getCause();

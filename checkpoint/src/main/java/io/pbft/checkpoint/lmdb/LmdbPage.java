@@ -12,16 +12,16 @@ import org.jspecify.annotations.Nullable;
 public final class LmdbPage {
     static final int HEADER_BYTES = 16;
 
-    static final int BRANCH = 1;
-    public static final int LEAF = 2;
-    public static final int OVERFLOW = 4;
-    static final int META = 8;
+    static final int BRANCH_FLAG = 1;
+    public static final int LEAF_FLAG = 2;
+    public static final int OVERFLOW_FLAG = 4;
+    static final int META_FLAG = 8;
 
     /** The flag of a node whose value is on overflow pages. */
-    static final int NODE_BIG = 1;
+    static final int NODE_OVERFLOW_FLAG = 1;
 
     /** The flag of a node whose value describes a tree. */
-    static final int NODE_TREE = 2;
+    static final int NODE_SUBTREE_FLAG = 2;
 
     private static final int NODE_HEADER_BYTES = 8;
     private static final int KEY_BYTES_MAX = 511;
@@ -65,7 +65,7 @@ public final class LmdbPage {
         this.location = "page " + number;
         this.leaf = leaf;
         require(page.getLong(0) == number, "its page number is wrong");
-        require(page.getShort(10) == (leaf ? LEAF : BRANCH), "its page type is wrong");
+        require(page.getShort(10) == (leaf ? LEAF_FLAG : BRANCH_FLAG), "its page type is wrong");
         int lower = page.getShort(12) & 0xffff;
         int upper = page.getShort(14) & 0xffff;
         require(
@@ -83,7 +83,7 @@ public final class LmdbPage {
             require(
                     node >= upper && node % 2 == 0 && node + NODE_HEADER_BYTES <= page.capacity(),
                     "node " + i + " lies outside of it");
-            int size = NODE_HEADER_BYTES + keyBytes(node) + (leaf ? inlineBytes(node) : 0);
+            int size = NODE_HEADER_BYTES + keyBytes(node) + (leaf ? inlineValueBytes(node) : 0);
             require(
                     keyBytes(node) <= KEY_BYTES_MAX && node + size <= page.capacity(),
                     "node " + i + " reaches beyond it");
@@ -114,12 +114,12 @@ public final class LmdbPage {
     }
 
     /** Returns the number of the child page that a branch node points to. */
-    long child(int i) {
+    long childPageNumber(int i) {
         int node = nodeOffset(i);
         return (page.getInt(node) & 0xffff_ffffL) | ((page.getShort(node + 4) & 0xffffL) << 32);
     }
 
-    int flags(int i) {
+    int nodeFlags(int i) {
         return page.getShort(nodeOffset(i) + 4) & 0xffff;
     }
 
@@ -151,15 +151,15 @@ public final class LmdbPage {
         return page.getShort(node + 6) & 0xffff;
     }
 
-    private int inlineBytes(int node) {
-        if ((page.getShort(node + 4) & NODE_BIG) != 0) {
+    private int inlineValueBytes(int node) {
+        if ((page.getShort(node + 4) & NODE_OVERFLOW_FLAG) != 0) {
             return Long.BYTES;
         }
         int size = page.getInt(node);
         return size < 0 || size > page.capacity() ? page.capacity() : size;
     }
 
-    private void require(boolean holds, String how) throws CorruptionException {
-        LmdbFileCheck.require(holds, location, how);
+    private void require(boolean holds, String problem) throws CorruptionException {
+        LmdbFileCheck.require(holds, location, problem);
     }
 }

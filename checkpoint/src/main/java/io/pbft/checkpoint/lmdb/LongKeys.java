@@ -19,7 +19,7 @@ public final class LongKeys {
         return key.size() > PREFIX_BYTES;
     }
 
-    public static Bytes lmdbKey(Bytes key) {
+    public static Bytes legacyLmdbKey(Bytes key) {
         return isLong(key)
                 ? key.view(0, PREFIX_BYTES).concat(Digest.of(key).toBytes().view(0, HASH_BYTES))
                 : key;

@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.lmdb;
 
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -22,7 +22,7 @@ public final class PageSalvage {
     private static final int PAGE_BYTES_MAX = 65_536;
 
     /** The number of pages sampled to determine the page size. */
-    private static final int SAMPLES = 256;
+    private static final int SAMPLED_PAGES = 256;
 
     private static final int NODE_HEADER_BYTES = 8;
 
@@ -36,14 +36,14 @@ public final class PageSalvage {
         void accept(ByteBuffer key, ByteBuffer value, long at);
     }
 
-    private final CheckedFile file;
+    private final IntegrityCheckReader file;
     private final int valueBytesMax;
-    private final BitSet overflowsRead = new BitSet();
+    private final BitSet visitedOverflowPages = new BitSet();
     private int pageBytes;
     private long unreadablePageCount;
 
     /** Creates a reader that skips values larger than {@code valueBytesMax}. */
-    public PageSalvage(CheckedFile file, int valueBytesMax) {
+    public PageSalvage(IntegrityCheckReader file, int valueBytesMax) {
         this.file = file;
         this.valueBytesMax = valueBytesMax;
     }
@@ -55,7 +55,7 @@ public final class PageSalvage {
 
     /** Passes every record to the sink, until the file ends or {@code stopped} returns true. */
     public void forEach(RecordSink sink, BooleanSupplier stopped) throws IOException {
-        pageBytes = findPageBytes();
+        pageBytes = inferPageSize();
         long pages = Math.min(file.size() / pageBytes, Integer.MAX_VALUE);
         for (long number = 0; number < pages && !stopped.getAsBoolean(); number++) {
             ByteBuffer page = read(number * pageBytes, pageBytes);
@@ -66,14 +66,14 @@ public final class PageSalvage {
     }
 
     /** Infers the page size from the page numbers in the page headers, because the meta pages may be corrupt. */
-    private int findPageBytes() throws IOException {
+    private int inferPageSize() throws IOException {
         int best = PAGE_BYTES_MIN;
         int mostRight = -1;
         for (int size = PAGE_BYTES_MIN; size <= PAGE_BYTES_MAX; size *= 2) {
             long pages = file.size() / size;
             int right = 0;
-            for (int i = 0; i < SAMPLES; i++) {
-                long number = 1 + i * Math.max(1, pages / SAMPLES);
+            for (int i = 0; i < SAMPLED_PAGES; i++) {
+                long number = 1 + i * Math.max(1, pages / SAMPLED_PAGES);
                 ByteBuffer head = number < pages ? read(number * size, Long.BYTES) : ByteBuffer.allocate(0);
                 right += head.remaining() == Long.BYTES && head.getLong(0) == number ? 1 : 0;
             }
@@ -88,8 +88,8 @@ public final class PageSalvage {
     /** Accepts a page based on either its kind or its number, because one of the two may be corrupt. */
     private static boolean isLeaf(ByteBuffer page, long number) {
         int kind = page.getShort(10);
-        boolean isOther = kind == LmdbPage.BRANCH || kind == LmdbPage.OVERFLOW || kind == LmdbPage.META;
-        return kind == LmdbPage.LEAF || (page.getLong(0) == number && !isOther);
+        boolean isOther = kind == LmdbPage.BRANCH_FLAG || kind == LmdbPage.OVERFLOW_FLAG || kind == LmdbPage.META_FLAG;
+        return kind == LmdbPage.LEAF_FLAG || (page.getLong(0) == number && !isOther);
     }
 
     private void forEach(ByteBuffer page, long number, long pages, RecordSink sink) throws IOException {
@@ -103,7 +103,7 @@ public final class PageSalvage {
                 continue;
             }
             int size = page.getInt(node);
-            boolean big = (page.getShort(node + 4) & LmdbPage.NODE_BIG) != 0;
+            boolean big = (page.getShort(node + 4) & LmdbPage.NODE_OVERFLOW_FLAG) != 0;
             int valueAt = keyAt + (page.getShort(node + 6) & 0xffff);
             boolean isInside = size >= 0 && valueAt + (big ? Long.BYTES : (long) size) <= pageBytes;
             if (valueAt == keyAt || !isInside || size > valueBytesMax) {
@@ -121,15 +121,15 @@ public final class PageSalvage {
     }
 
     private void salvageOverflow(ByteBuffer key, long first, int size, long pages, RecordSink sink) throws IOException {
-        if (first < 2 || first >= pages || overflowsRead.get((int) first)) {
+        if (first < 2 || first >= pages || visitedOverflowPages.get((int) first)) {
             return;
         }
         long at = first * pageBytes;
         ByteBuffer run = read(at, LmdbPage.HEADER_BYTES + size);
         boolean isThere = run.remaining() == LmdbPage.HEADER_BYTES + size
-                && (run.getLong(0) == first || run.getShort(10) == LmdbPage.OVERFLOW);
+                && (run.getLong(0) == first || run.getShort(10) == LmdbPage.OVERFLOW_FLAG);
         if (isThere) {
-            overflowsRead.set((int) first);
+            visitedOverflowPages.set((int) first);
             sink.accept(key, run.slice(LmdbPage.HEADER_BYTES, size), at + LmdbPage.HEADER_BYTES);
         }
     }
@@ -140,7 +140,7 @@ public final class PageSalvage {
         try {
             file.read(offset, in);
             return in.flip();
-        } catch (CheckedFile.UnreadableException e) {
+        } catch (IntegrityCheckReader.UnreadableException e) {
             unreadablePageCount++;
             return ByteBuffer.allocate(0);
         }

@@ -22,14 +22,14 @@ final class LogReader {
     }
 
     private @Nullable LogRecord record(long address) {
-        long number = NodeLog.block(address);
+        long number = NodeLog.blockOf(address);
         int slot = (int) (number % CACHED_BLOCKS);
         if (cachedBlockNumbers[slot] != number) {
-            cachedBlocks[slot] = log.get(txn, number);
+            cachedBlocks[slot] = log.readBlock(txn, number);
             cachedBlockNumbers[slot] = number;
         }
         ByteBuffer block = cachedBlocks[slot];
-        return block == null ? null : LogRecord.read(block, NodeLog.offset(address));
+        return block == null ? null : LogRecord.read(block, NodeLog.offsetOf(address));
     }
 
     /** Returns the node with this digest, or null if it is missing or corrupt. */
@@ -52,19 +52,21 @@ final class LogReader {
     }
 
     private @Nullable StoredNode node(long address, LogRecord record) {
-        if (record.kind() == LogRecord.NODE) {
+        if (record.kind() == LogRecord.KIND_NODE) {
             return new StoredNode(
-                    record.payload(), record.links(), new StoredNode.Base(address, record.payload(), record.links()));
+                    record.payload(),
+                    record.linkCount(),
+                    new StoredNode.BaseRecord(address, record.payload(), record.linkCount()));
         }
-        long baseAddress = Patch.baseAddress(record.payload());
-        LogRecord base = record.kind() == LogRecord.PATCH && baseAddress >= 0 ? record(baseAddress) : null;
-        if (base == null || base.kind() != LogRecord.NODE) {
+        long baseAddress = NodePatch.baseAddress(record.payload());
+        LogRecord base = record.kind() == LogRecord.KIND_PATCH && baseAddress >= 0 ? record(baseAddress) : null;
+        if (base == null || base.kind() != LogRecord.KIND_NODE) {
             return null;
         }
         return new StoredNode(
-                Patch.apply(base.payload(), record.payload()),
-                record.links(),
-                new StoredNode.Base(baseAddress, base.payload(), base.links()));
+                NodePatch.apply(base.payload(), record.payload()),
+                record.linkCount(),
+                new StoredNode.BaseRecord(baseAddress, base.payload(), base.linkCount()));
     }
 
     /** Returns the large value with this digest, or null if it is missing or corrupt. */
@@ -72,7 +74,7 @@ final class LogReader {
     Bytes value(long address, Digest digest) {
         LogRecord record = record(address);
         return record != null
-                        && record.kind() == LogRecord.VALUE
+                        && record.kind() == LogRecord.KIND_VALUE
                         && LogRecord.checksum(record.payload(), 0, digest) == record.checksum()
                 ? Bytes.wrap(record.payload())
                 : null;

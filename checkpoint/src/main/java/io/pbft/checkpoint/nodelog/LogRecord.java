@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * record   header check (2) | kind (3 bits) | number of links (5 bits) | payload size (3) | checksum (4) | payload
  * BLOCK    the number of the block, as its first record (8)
  * NODE     the body of a {@link StoredNode}
- * PATCH    the address of a NODE record (8) | a {@link Patch} to its body
+ * PATCH    the address of a NODE record (8) | a {@link NodePatch} to its body
  * VALUE    a large value
  * </pre>
  *
@@ -22,11 +22,11 @@ import org.jspecify.annotations.Nullable;
  * {@link LogSalvage} find records in a file whose structure is lost.
  */
 @SuppressWarnings("ArrayRecordComponent") // Records are never compared.
-record LogRecord(int kind, int links, int checksum, byte[] payload) {
-    static final int BLOCK = 1;
-    static final int NODE = 2;
-    static final int PATCH = 3;
-    static final int VALUE = 4;
+record LogRecord(int kind, int linkCount, int checksum, byte[] payload) {
+    static final int KIND_BLOCK_HEADER = 1;
+    static final int KIND_NODE = 2;
+    static final int KIND_PATCH = 3;
+    static final int KIND_VALUE = 4;
 
     static final int HEADER_BYTES = 10;
     static final int PAYLOAD_BYTES_MAX = StateTree.VALUE_BYTES_MAX;
@@ -37,17 +37,18 @@ record LogRecord(int kind, int links, int checksum, byte[] payload) {
         return (int) crc.getValue() ^ (int) digest.prefix() ^ links;
     }
 
-    private static short headerCheck(long header) {
+    private static short headerChecksum(long header) {
         return (short) (((header ^ (header >>> 29)) * 0x9e37_79b9_7f4a_7c15L) >>> 48);
     }
 
-    int bytes() {
+    int encodedBytes() {
         return HEADER_BYTES + payload.length;
     }
 
     void write(ByteBuffer out) {
-        long header = (long) kind << 61 | (long) links << 56 | (long) payload.length << 32 | (checksum & 0xffff_ffffL);
-        out.putShort(headerCheck(header)).putLong(header).put(payload);
+        long header =
+                (long) kind << 61 | (long) linkCount << 56 | (long) payload.length << 32 | (checksum & 0xffff_ffffL);
+        out.putShort(headerChecksum(header)).putLong(header).put(payload);
     }
 
     /** Returns the record at an offset, or null if its header is invalid. The checksum is not verified. */
@@ -58,9 +59,9 @@ record LogRecord(int kind, int links, int checksum, byte[] payload) {
         long header = in.getLong(at + Short.BYTES);
         int kind = (int) (header >>> 61);
         int size = (int) (header >>> 32) & 0xff_ffff;
-        if (in.getShort(at) != headerCheck(header)
-                || kind < BLOCK
-                || kind > VALUE
+        if (in.getShort(at) != headerChecksum(header)
+                || kind < KIND_BLOCK_HEADER
+                || kind > KIND_VALUE
                 || size > Math.min(PAYLOAD_BYTES_MAX, in.limit() - at - HEADER_BYTES)) {
             return null;
         }

@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.nodelog;
 
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.checkpoint.tree.TreeNode;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -21,14 +21,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LogSalvage {
     private static final int PAGE_BYTES = 4096;
-    private static final int STRIDE_BYTES = 4 << 20;
+    private static final int SEARCH_CHUNK_BYTES = 4 << 20;
     private static final int RECORD_BYTES_MAX = LogRecord.HEADER_BYTES + LogRecord.PAYLOAD_BYTES_MAX;
 
     /** The search reads at most this multiple of the file's size as candidate records. */
-    private static final int WORK_FACTOR = 8;
+    private static final int READ_BUDGET_FACTOR = 8;
 
     /** A block can have stale copies on free pages. */
-    private static final int COPIES_MAX = 4;
+    private static final int BLOCK_COPIES_MAX = 4;
 
     /** Receives the findings. */
     public interface Sink {
@@ -41,17 +41,17 @@ public final class LogSalvage {
 
     private record Node(Digest digest, Bytes content) {}
 
-    private final CheckedFile file;
+    private final IntegrityCheckReader file;
     private final int patchesMax;
 
     /** The file offsets of each block. */
-    private final Map<Long, List<Long>> blocks = new HashMap<>();
+    private final Map<Long, List<Long>> offsetsByBlock = new HashMap<>();
 
-    private long[] patches = new long[16];
+    private long[] patchOffsets = new long[16];
     private int patchCount;
-    private long workLeft;
+    private long budgetBytesLeft;
 
-    public LogSalvage(CheckedFile file, int patchesMax) {
+    public LogSalvage(IntegrityCheckReader file, int patchesMax) {
         this.file = file;
         this.patchesMax = patchesMax;
     }
@@ -59,45 +59,47 @@ public final class LogSalvage {
     /** Searches until the file ends or {@code stopped} returns true. */
     public void search(Sink sink, BooleanSupplier stopped) throws IOException {
         long size = file.size();
-        workLeft = WORK_FACTOR * size;
+        budgetBytesLeft = READ_BUDGET_FACTOR * size;
         int at = 0;
-        for (long start = 0; start < size && !stopped.getAsBoolean(); start += STRIDE_BYTES, at -= STRIDE_BYTES) {
-            ByteBuffer window = read(start, (int) Math.min(size - start, STRIDE_BYTES + RECORD_BYTES_MAX));
-            while (at < Math.min(STRIDE_BYTES, window.limit()) && workLeft > 0) {
+        for (long start = 0;
+                start < size && !stopped.getAsBoolean();
+                start += SEARCH_CHUNK_BYTES, at -= SEARCH_CHUNK_BYTES) {
+            ByteBuffer window = read(start, (int) Math.min(size - start, SEARCH_CHUNK_BYTES + RECORD_BYTES_MAX));
+            while (at < Math.min(SEARCH_CHUNK_BYTES, window.limit()) && budgetBytesLeft > 0) {
                 LogRecord record = LogRecord.read(window, at);
-                at += record != null && salvageRecord(record, start + at, sink) ? record.bytes() : 1;
+                at += record != null && salvageRecord(record, start + at, sink) ? record.encodedBytes() : 1;
             }
-            at = Math.max(at, STRIDE_BYTES);
+            at = Math.max(at, SEARCH_CHUNK_BYTES);
         }
         // A patch may precede its base in the file.
-        for (int i = 0; i < patchCount && workLeft > 0 && !stopped.getAsBoolean(); i++) {
-            Node node = readPatched(patches[i]);
+        for (int i = 0; i < patchCount && budgetBytesLeft > 0 && !stopped.getAsBoolean(); i++) {
+            Node node = readPatched(patchOffsets[i]);
             if (node != null) {
-                sink.onPatch(node.digest(), patches[i]);
+                sink.onPatch(node.digest(), patchOffsets[i]);
             }
         }
-        patches = new long[0];
+        patchOffsets = new long[0];
     }
 
     /** Returns whether the record is known to be intact, in which case no other record starts inside it. */
     private boolean salvageRecord(LogRecord record, long offset, Sink sink) {
-        workLeft -= record.bytes();
+        budgetBytesLeft -= record.encodedBytes();
         byte[] payload = record.payload();
-        if (record.kind() == LogRecord.PATCH) {
+        if (record.kind() == LogRecord.KIND_PATCH) {
             addPatch(offset);
             return false;
         }
-        if (record.kind() == LogRecord.BLOCK) {
+        if (record.kind() == LogRecord.KIND_BLOCK_HEADER) {
             return salvageBlock(record, offset);
         }
-        int size = payload.length - record.links() * StoredNode.LINK_BYTES;
+        int size = payload.length - record.linkCount() * StoredNode.LINK_BYTES;
         if (size <= 0) {
             return false;
         }
         Bytes content = Bytes.wrap(payload).view(0, size);
-        Digest digest = record.kind() == LogRecord.VALUE ? TreeNode.digestOfValue(content) : Digest.of(content);
+        Digest digest = record.kind() == LogRecord.KIND_VALUE ? TreeNode.digestOfValue(content) : Digest.of(content);
         sink.onContent(digest, offset + LogRecord.HEADER_BYTES, size);
-        return LogRecord.checksum(payload, record.links(), digest) == record.checksum();
+        return LogRecord.checksum(payload, record.linkCount(), digest) == record.checksum();
     }
 
     private boolean salvageBlock(LogRecord record, long offset) {
@@ -105,9 +107,10 @@ public final class LogSalvage {
         if (number.length != Long.BYTES || LogRecord.checksum(number, 0, Digest.ZERO) != record.checksum()) {
             return false;
         }
-        if (blocks.size() < patchesMax) {
-            List<Long> copies = blocks.computeIfAbsent(ByteBuffer.wrap(number).getLong(), block -> new ArrayList<>(1));
-            if (copies.size() < COPIES_MAX) {
+        if (offsetsByBlock.size() < patchesMax) {
+            List<Long> copies =
+                    offsetsByBlock.computeIfAbsent(ByteBuffer.wrap(number).getLong(), block -> new ArrayList<>(1));
+            if (copies.size() < BLOCK_COPIES_MAX) {
                 copies.add(offset);
             }
         }
@@ -116,10 +119,10 @@ public final class LogSalvage {
 
     private void addPatch(long offset) {
         if (patchCount < patchesMax) {
-            if (patchCount == patches.length) {
-                patches = Arrays.copyOf(patches, 2 * patchCount);
+            if (patchCount == patchOffsets.length) {
+                patchOffsets = Arrays.copyOf(patchOffsets, 2 * patchCount);
             }
-            patches[patchCount++] = offset;
+            patchOffsets[patchCount++] = offset;
         }
     }
 
@@ -130,23 +133,23 @@ public final class LogSalvage {
     }
 
     private @Nullable Node readPatched(long offset) throws IOException {
-        LogRecord patch = record(offset);
-        long address = patch == null ? -1 : Patch.baseAddress(patch.payload());
+        LogRecord patch = readRecord(offset);
+        long address = patch == null ? -1 : NodePatch.baseAddress(patch.payload());
         if (patch == null || address < 0) {
             return null;
         }
         Node found = null;
-        for (long block : blocks.getOrDefault(NodeLog.block(address), List.of())) {
-            LogRecord base = record(block + NodeLog.offset(address));
-            byte[] body = base == null || base.kind() != LogRecord.NODE
+        for (long block : offsetsByBlock.getOrDefault(NodeLog.blockOf(address), List.of())) {
+            LogRecord base = readRecord(block + NodeLog.offsetOf(address));
+            byte[] body = base == null || base.kind() != LogRecord.KIND_NODE
                     ? new byte[0]
-                    : Patch.apply(base.payload(), patch.payload());
-            workLeft -= body.length / WORK_FACTOR;
-            int size = body.length - patch.links() * StoredNode.LINK_BYTES;
+                    : NodePatch.apply(base.payload(), patch.payload());
+            budgetBytesLeft -= body.length / READ_BUDGET_FACTOR;
+            int size = body.length - patch.linkCount() * StoredNode.LINK_BYTES;
             if (size > 0) {
                 Bytes content = Bytes.wrap(body).view(0, size);
                 found = new Node(Digest.of(content), content);
-                if (LogRecord.checksum(body, patch.links(), found.digest()) == patch.checksum()) {
+                if (LogRecord.checksum(body, patch.linkCount(), found.digest()) == patch.checksum()) {
                     break;
                 }
             }
@@ -155,7 +158,7 @@ public final class LogSalvage {
     }
 
     /** Reads a node or patch. Most fit into the first attempt. */
-    private @Nullable LogRecord record(long offset) throws IOException {
+    private @Nullable LogRecord readRecord(long offset) throws IOException {
         LogRecord record = LogRecord.read(read(offset, PAGE_BYTES), 0);
         return record != null ? record : LogRecord.read(read(offset, NodeLog.BLOCK_BYTES), 0);
     }
@@ -166,7 +169,7 @@ public final class LogSalvage {
         try {
             file.read(offset, in);
             return in.flip();
-        } catch (CheckedFile.UnreadableException e) {
+        } catch (IntegrityCheckReader.UnreadableException e) {
             in.clear();
             for (int at = 0; bytes > PAGE_BYTES && at < bytes; at += PAGE_BYTES) {
                 in.put(at, read(offset + at, Math.min(PAGE_BYTES, bytes - at)).array());

@@ -21,12 +21,12 @@ public final class LogWriter {
     private final LmdbEnvironment.SplitTransaction transaction;
     private final ByteBuffer defaultBuffer = ByteBuffer.allocate(NodeLog.BLOCK_BYTES);
     private ByteBuffer buffer = defaultBuffer;
-    private long block;
+    private long currentBlock;
 
     public LogWriter(NodeLog log, LmdbEnvironment.SplitTransaction transaction) {
         this.log = log;
         this.transaction = transaction;
-        this.block = log.nextBlock(transaction.txn());
+        this.currentBlock = log.nextBlock(transaction.txn());
     }
 
     /** Appends the tree without entries. */
@@ -35,51 +35,53 @@ public final class LogWriter {
     }
 
     /** Appends a node, as a patch to {@code base} if that is given and the patch is small. */
-    NodeRef append(StoredNode node, StoredNode.@Nullable Base base) {
-        Digest digest = Digest.of(node.content());
+    NodeRef append(StoredNode node, StoredNode.@Nullable BaseRecord base) {
+        Digest digest = Digest.of(node.contentWithoutLinks());
         int checksum = LogRecord.checksum(node.body(), node.linkCount(), digest);
-        byte[] patch = base == null ? null : Patch.between(base, node);
+        byte[] patch = base == null ? null : NodePatch.diff(base, node);
         if (base != null && patch != null) {
-            long address = append(new LogRecord(LogRecord.PATCH, node.linkCount(), checksum, patch));
-            return new NodeRef(address, node.oldestBlockFrom(base.address()), node.count(), digest);
+            long address = append(new LogRecord(LogRecord.KIND_PATCH, node.linkCount(), checksum, patch));
+            return new NodeRef(address, node.oldestBlockGivenBase(base.address()), node.entryCount(), digest);
         }
-        long address = append(new LogRecord(LogRecord.NODE, node.linkCount(), checksum, node.body()));
-        return new NodeRef(address, node.oldestBlockFrom(address), node.count(), digest);
+        long address = append(new LogRecord(LogRecord.KIND_NODE, node.linkCount(), checksum, node.body()));
+        return new NodeRef(address, node.oldestBlockGivenBase(address), node.entryCount(), digest);
     }
 
     /** Appends a large value and returns its address. */
     long appendValue(Bytes value, Digest digest) {
         byte[] payload = value.toByteArray();
-        return append(new LogRecord(LogRecord.VALUE, 0, LogRecord.checksum(payload, 0, digest), payload));
+        return append(new LogRecord(LogRecord.KIND_VALUE, 0, LogRecord.checksum(payload, 0, digest), payload));
     }
 
     private long append(LogRecord record) {
-        if (record.bytes() > buffer.remaining()) {
+        if (record.encodedBytes() > buffer.remaining()) {
             flush();
         }
         if (buffer.position() == 0) {
-            int needed = BLOCK_HEADER_BYTES + record.bytes();
+            int needed = BLOCK_HEADER_BYTES + record.encodedBytes();
             buffer = needed > defaultBuffer.capacity() ? ByteBuffer.allocate(needed) : defaultBuffer;
-            byte[] number = ByteBuffer.allocate(Long.BYTES).putLong(block).array();
-            new LogRecord(LogRecord.BLOCK, 0, LogRecord.checksum(number, 0, Digest.ZERO), number).write(buffer);
+            byte[] number =
+                    ByteBuffer.allocate(Long.BYTES).putLong(currentBlock).array();
+            new LogRecord(LogRecord.KIND_BLOCK_HEADER, 0, LogRecord.checksum(number, 0, Digest.ZERO), number)
+                    .write(buffer);
         }
-        long address = NodeLog.address(block, buffer.position());
+        long address = NodeLog.address(currentBlock, buffer.position());
         record.write(buffer);
         return address;
     }
 
     /** Returns the block that the next record may go to. */
-    long block() {
-        return block;
+    long currentBlock() {
+        return currentBlock;
     }
 
     /** Ends the current block. */
     public void flush() {
         int bytes = buffer.position();
         if (bytes > 0) {
-            log.append(transaction.txn(), block++, buffer.flip());
+            log.append(transaction.txn(), currentBlock++, buffer.flip());
             buffer = defaultBuffer.clear();
-            transaction.recordWrite(0, bytes);
+            transaction.countWriteAndMaybeCommit(0, bytes);
         }
     }
 }

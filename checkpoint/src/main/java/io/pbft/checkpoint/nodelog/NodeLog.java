@@ -18,7 +18,7 @@ import org.lmdbjava.Txn;
  * rewrites it, so the bytes written follow the size of the records and not the number of changed keys. The
  * <em>address</em> of a record is its block number followed by a 16-bit offset. Keeping the log in LMDB makes a
  * checkpoint atomic, and protects readers in other processes from the reuse of space. Block numbers have gaps,
- * because a {@link BlockSweep} deletes unused blocks anywhere.
+ * because a {@link UnusedBlockSweep} deletes unused blocks anywhere.
  */
 public final class NodeLog {
     /** With LMDB's header, a full block fills its pages exactly. */
@@ -27,7 +27,7 @@ public final class NodeLog {
     private static final int OFFSET_BITS = 16;
 
     private final Dbi<ByteBuffer> table;
-    private final ByteBuffer key = ByteBuffer.allocateDirect(Long.BYTES);
+    private final ByteBuffer keyBuffer = ByteBuffer.allocateDirect(Long.BYTES);
 
     public NodeLog(Dbi<ByteBuffer> table) {
         this.table = table;
@@ -37,19 +37,19 @@ public final class NodeLog {
         return block << OFFSET_BITS | offset;
     }
 
-    static long block(long address) {
+    static long blockOf(long address) {
         return address >>> OFFSET_BITS;
     }
 
-    static int offset(long address) {
+    static int offsetOf(long address) {
         return (char) address;
     }
 
     private ByteBuffer key(long block) {
-        return key.putLong(0, block);
+        return keyBuffer.putLong(0, block);
     }
 
-    public @Nullable ByteBuffer get(Txn<ByteBuffer> txn, long block) {
+    public @Nullable ByteBuffer readBlock(Txn<ByteBuffer> txn, long block) {
         return table.get(txn, key(block));
     }
 
@@ -58,10 +58,10 @@ public final class NodeLog {
     }
 
     /** Writes a block to new pages, if it still exists. This repairs the disk if the page cache is intact. */
-    public void rewrite(Txn<ByteBuffer> txn, long block) {
-        ByteBuffer stored = get(txn, block);
+    public void rewriteBlock(Txn<ByteBuffer> txn, long block) {
+        ByteBuffer stored = readBlock(txn, block);
         if (stored != null) {
-            Bytes content = LmdbEnvironment.copy(stored);
+            Bytes content = LmdbEnvironment.copyToBytes(stored);
             table.reserve(txn, key(block), content.size()).put(content.asReadOnlyBuffer());
         }
     }
@@ -74,7 +74,7 @@ public final class NodeLog {
     }
 
     /** Deletes the blocks before {@code block}. LMDB reuses their pages once no reader can see them. */
-    public void dropBefore(Txn<ByteBuffer> txn, long block) {
+    public void deleteBlocksBefore(Txn<ByteBuffer> txn, long block) {
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             while (cursor.seek(SeekOp.MDB_FIRST) && cursor.key().getLong(0) < block) {
                 cursor.delete();
@@ -83,10 +83,10 @@ public final class NodeLog {
     }
 
     /** Deletes the blocks after the one that contains {@code address}, and returns whether there were any. */
-    public boolean dropAfter(Txn<ByteBuffer> txn, long address) {
+    public boolean deleteBlocksAfter(Txn<ByteBuffer> txn, long address) {
         boolean dropped = false;
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
-            while (cursor.seek(SeekOp.MDB_LAST) && cursor.key().getLong(0) > block(address)) {
+            while (cursor.seek(SeekOp.MDB_LAST) && cursor.key().getLong(0) > blockOf(address)) {
                 cursor.delete();
                 dropped = true;
             }
@@ -101,17 +101,17 @@ public final class NodeLog {
         }
     }
 
-    void drop(Txn<ByteBuffer> txn, long block) {
+    void deleteBlock(Txn<ByteBuffer> txn, long block) {
         table.delete(txn, key(block));
     }
 
     /** Returns the size of the log's pages. */
-    public long bytes(Txn<ByteBuffer> txn) {
-        return LmdbEnvironment.bytes(txn, table);
+    public long sizeBytes(Txn<ByteBuffer> txn) {
+        return LmdbEnvironment.tableBytes(txn, table);
     }
 
     /** Returns the number that follows about {@code bytes} of blocks, counted from the block {@code first}. */
-    public long blockAfter(Txn<ByteBuffer> txn, long first, long bytes) {
+    public long blockAfterBytes(Txn<ByteBuffer> txn, long first, long bytes) {
         long end = first;
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             long left = bytes;
@@ -128,7 +128,7 @@ public final class NodeLog {
     /** Selects the blocks that the next checkpoint cleans. See {@link CleaningPolicy#bytesToFree} for the sizes. */
     public CleaningPolicy planCleaning(
             Txn<ByteBuffer> txn, NodeRef root, long liveBytes, long changedBytes, long nodeBytes) {
-        long logBytes = bytes(txn);
+        long logBytes = sizeBytes(txn);
         try (Cursor<ByteBuffer> cursor = table.openCursor(txn)) {
             // Only earlier checkpoints need these blocks.
             for (boolean found = cursor.seek(SeekOp.MDB_FIRST);
@@ -141,6 +141,6 @@ public final class NodeLog {
         long bytes = Math.max(
                 CleaningPolicy.bytesToFree(logBytes, liveBytes, changedBytes, nodeBytes),
                 CleaningPolicy.agedBytesToFree(next - root.oldestBlock(), changedBytes));
-        return CleaningPolicy.upTo(blockAfter(txn, root.oldestBlock(), bytes), next);
+        return CleaningPolicy.cleaningBefore(blockAfterBytes(txn, root.oldestBlock(), bytes), next);
     }
 }

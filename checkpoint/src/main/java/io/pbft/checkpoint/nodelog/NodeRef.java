@@ -7,6 +7,6 @@ import io.pbft.crypto.Digest;
  *
  * @param address the address of the subtree's root node
  * @param oldestBlock no record of the subtree is in an earlier block
- * @param count the number of entries in the subtree
+ * @param entryCount the number of entries in the subtree
  */
-public record NodeRef(long address, long oldestBlock, long count, Digest digest) {}
+public record NodeRef(long address, long oldestBlock, long entryCount, Digest digest) {}

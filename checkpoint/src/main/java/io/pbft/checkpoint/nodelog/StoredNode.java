@@ -28,37 +28,37 @@ final class StoredNode {
 
     /** The complete record that a stored node was read from, or that its patch refers to. */
     @SuppressWarnings("ArrayRecordComponent") // Bases are never compared.
-    record Base(long address, byte[] body, int links) {}
+    record BaseRecord(long address, byte[] body, int linkCount) {}
 
     private final byte[] body;
-    private final Bytes view;
+    private final Bytes bodyView;
     private final int linkCount;
-    private final @Nullable Base base;
+    private final @Nullable BaseRecord base;
 
     /** @param base null if the node is not stored yet */
-    StoredNode(byte[] body, int linkCount, @Nullable Base base) {
+    StoredNode(byte[] body, int linkCount, @Nullable BaseRecord base) {
         this.body = body;
-        this.view = Bytes.wrap(body);
+        this.bodyView = Bytes.wrap(body);
         this.linkCount = linkCount;
         this.base = base;
     }
 
-    static StoredNode leaf(List<LeafItem> items) {
+    static StoredNode leaf(List<EncodedLeafEntry> items) {
         int size = LEAF_HEADER_BYTES;
         int links = 0;
-        for (LeafItem item : items) {
+        for (EncodedLeafEntry item : items) {
             size += item.encoded().size();
-            links += item.isLarge() ? 1 : 0;
+            links += item.isLargeValue() ? 1 : 0;
         }
         StoredNode leaf = new StoredNode(new byte[size + links * LINK_BYTES], links, null);
         leaf.body[1] = (byte) items.size();
         int at = LEAF_HEADER_BYTES;
         int link = 0;
-        for (LeafItem item : items) {
+        for (EncodedLeafEntry item : items) {
             item.encoded().copyTo(leaf.body, at);
             at += item.encoded().size();
-            if (link < links && item.isLarge()) {
-                leaf.setLink(link++, item.valueAddress(), NodeLog.block(item.valueAddress()));
+            if (link < links && item.isLargeValue()) {
+                leaf.setLink(link++, item.valueAddress(), NodeLog.blockOf(item.valueAddress()));
             }
         }
         return leaf;
@@ -72,23 +72,23 @@ final class StoredNode {
 
     /** Returns a copy of this inner node that takes the steps in the bit set {@code replaced} from {@code children}. */
     StoredNode withChildren(int replaced, @Nullable NodeRef[] children) {
-        int bitmap = bitmap() & ~replaced;
+        int bitmap = childBitmap() & ~replaced;
         for (int step = 0; step < StateTree.FANOUT; step++) {
             bitmap |= children[step] == null ? 0 : 1 << step;
         }
         int count = Integer.bitCount(bitmap);
-        StoredNode node = new StoredNode(new byte[childAt(count) + count * LINK_BYTES], count, null);
+        StoredNode node = new StoredNode(new byte[childOffset(count) + count * LINK_BYTES], count, null);
         ByteBuffer out = ByteBuffer.wrap(node.body).put(INNER_TAG).putShort((short) bitmap);
         for (int i = 0; i < count; i++, bitmap &= bitmap - 1) {
             int step = Integer.numberOfTrailingZeros(bitmap);
             NodeRef child = children[step];
             if (child == null) {
-                int old = linkOf(step);
-                System.arraycopy(body, childAt(old), node.body, childAt(i), CHILD_BYTES);
-                System.arraycopy(body, linkAt(old), node.body, node.linkAt(i), LINK_BYTES);
+                int old = linkIndexOfChild(step);
+                System.arraycopy(body, childOffset(old), node.body, childOffset(i), CHILD_BYTES);
+                System.arraycopy(body, linkOffset(old), node.body, node.linkOffset(i), LINK_BYTES);
             } else {
-                out.putLong(childAt(i), child.count());
-                child.digest().copyTo(node.body, childAt(i) + Long.BYTES);
+                out.putLong(childOffset(i), child.entryCount());
+                child.digest().copyTo(node.body, childOffset(i) + Long.BYTES);
                 node.setLink(i, child.address(), child.oldestBlock());
             }
         }
@@ -102,9 +102,9 @@ final class StoredNode {
     }
 
     private void setLink(int link, long address, long oldestBlock) {
-        ByteBuffer.wrap(body, linkAt(link), LINK_BYTES)
+        ByteBuffer.wrap(body, linkOffset(link), LINK_BYTES)
                 .putLong(address)
-                .putInt(Math.toIntExact(NodeLog.block(address) - oldestBlock));
+                .putInt(Math.toIntExact(NodeLog.blockOf(address) - oldestBlock));
     }
 
     byte[] body() {
@@ -116,26 +116,26 @@ final class StoredNode {
     }
 
     @Nullable
-    Base base() {
+    BaseRecord base() {
         return base;
     }
 
     /** Returns the encoding of the {@link TreeNode}. */
-    Bytes content() {
-        return view.view(0, linkAt(0));
+    Bytes contentWithoutLinks() {
+        return bodyView.view(0, linkOffset(0));
     }
 
     boolean isLeaf() {
         return body[0] != INNER_TAG;
     }
 
-    long count() {
+    long entryCount() {
         if (isLeaf()) {
             return body[1];
         }
         long count = 0;
         for (int link = 0; link < linkCount; link++) {
-            count += count(link);
+            count += entryCount(link);
         }
         return count;
     }
@@ -144,32 +144,32 @@ final class StoredNode {
     long liveBytes() {
         long bytes = (long) LogRecord.HEADER_BYTES + body.length;
         if (isLeaf() && linkCount > 0) {
-            for (LeafItem item : items()) {
-                bytes += item.isLarge() ? LogRecord.HEADER_BYTES + item.valueBytes() : 0;
+            for (EncodedLeafEntry item : items()) {
+                bytes += item.isLargeValue() ? LogRecord.HEADER_BYTES + item.valueBytes() : 0;
             }
         }
         return bytes;
     }
 
     /** Returns the oldest block that this subtree needs, if the node's complete record is at {@code baseAddress}. */
-    long oldestBlockFrom(long baseAddress) {
-        long oldest = NodeLog.block(baseAddress);
+    long oldestBlockGivenBase(long baseAddress) {
+        long oldest = NodeLog.blockOf(baseAddress);
         for (int link = 0; link < linkCount; link++) {
             oldest = Math.min(oldest, oldestBlock(link));
         }
         return oldest;
     }
 
-    private int linkAt(int link) {
+    private int linkOffset(int link) {
         return body.length - (linkCount - link) * LINK_BYTES;
     }
 
-    long address(int link) {
-        return view.getLong(linkAt(link));
+    long linkAddress(int link) {
+        return bodyView.getLong(linkOffset(link));
     }
 
     long oldestBlock(int link) {
-        return NodeLog.block(address(link)) - view.getInt(linkAt(link) + Long.BYTES);
+        return NodeLog.blockOf(linkAddress(link)) - bodyView.getInt(linkOffset(link) + Long.BYTES);
     }
 
     /**
@@ -179,7 +179,7 @@ final class StoredNode {
     int[] partOffsets() {
         int[] offsets = new int[2 * StateTree.FANOUT + 3];
         int count = 1;
-        int contentEnd = Math.max(0, linkAt(0));
+        int contentEnd = Math.max(0, linkOffset(0));
         int at = isLeaf() ? LEAF_HEADER_BYTES : INNER_HEADER_BYTES;
         while (at + Integer.BYTES <= contentEnd && count <= StateTree.FANOUT) {
             offsets[count++] = at;
@@ -195,75 +195,77 @@ final class StoredNode {
     private int uncheckedItemEnd(int at) {
         return keyEnd(at) + Integer.BYTES > body.length
                 ? body.length
-                : itemEnd(at, Math.max(0, view.getInt(keyEnd(at))));
+                : itemEnd(at, Math.max(0, bodyView.getInt(keyEnd(at))));
     }
 
     // Inner nodes.
 
-    private static int childAt(int link) {
+    private static int childOffset(int link) {
         return INNER_HEADER_BYTES + link * CHILD_BYTES;
     }
 
-    private int bitmap() {
+    private int childBitmap() {
         return (body[1] & 0xff) << 8 | (body[2] & 0xff);
     }
 
     /** Returns the link to the child at {@code step}, or -1 if there is no such child. */
-    int linkOf(int step) {
-        int bitmap = bitmap();
+    int linkIndexOfChild(int step) {
+        int bitmap = childBitmap();
         return (bitmap >> step & 1) == 0 ? -1 : Integer.bitCount(bitmap & ((1 << step) - 1));
     }
 
-    long count(int link) {
-        return view.getLong(childAt(link));
+    long entryCount(int link) {
+        return bodyView.getLong(childOffset(link));
     }
 
     @Nullable
     NodeRef child(int step) {
-        int link = linkOf(step);
+        int link = linkIndexOfChild(step);
         return link < 0
                 ? null
                 : new NodeRef(
-                        address(link),
+                        linkAddress(link),
                         oldestBlock(link),
-                        count(link),
-                        Digest.copyOf(body, childAt(link) + Long.BYTES, Digest.SIZE));
+                        entryCount(link),
+                        Digest.copyOf(body, childOffset(link) + Long.BYTES, Digest.SIZE));
     }
 
     // Leaves.
 
-    List<LeafItem> items() {
-        List<LeafItem> items = new ArrayList<>(body[1]);
+    List<EncodedLeafEntry> items() {
+        List<EncodedLeafEntry> items = new ArrayList<>(body[1]);
         int link = 0;
-        for (int at = LEAF_HEADER_BYTES, contentEnd = linkAt(0); at < contentEnd; ) {
-            int valueBytes = view.getInt(keyEnd(at));
+        for (int at = LEAF_HEADER_BYTES, contentEnd = linkOffset(0); at < contentEnd; ) {
+            int valueBytes = bodyView.getInt(keyEnd(at));
             int end = itemEnd(at, valueBytes);
-            items.add(new LeafItem(view.view(at, end), LeafItem.isLarge(valueBytes) ? address(link++) : 0));
+            items.add(new EncodedLeafEntry(
+                    bodyView.view(at, end), EncodedLeafEntry.isLargeValue(valueBytes) ? linkAddress(link++) : 0));
             at = end;
         }
         return items;
     }
 
     @Nullable
-    LeafItem find(byte[] key) {
+    EncodedLeafEntry find(byte[] key) {
         int link = 0;
-        for (int at = LEAF_HEADER_BYTES, contentEnd = linkAt(0); at < contentEnd; ) {
-            int valueBytes = view.getInt(keyEnd(at));
+        for (int at = LEAF_HEADER_BYTES, contentEnd = linkOffset(0); at < contentEnd; ) {
+            int valueBytes = bodyView.getInt(keyEnd(at));
             int end = itemEnd(at, valueBytes);
             if (Arrays.equals(body, at + Short.BYTES, keyEnd(at), key, 0, key.length)) {
-                return new LeafItem(view.view(at, end), LeafItem.isLarge(valueBytes) ? address(link) : 0);
+                return new EncodedLeafEntry(
+                        bodyView.view(at, end), EncodedLeafEntry.isLargeValue(valueBytes) ? linkAddress(link) : 0);
             }
-            link += LeafItem.isLarge(valueBytes) ? 1 : 0;
+            link += EncodedLeafEntry.isLargeValue(valueBytes) ? 1 : 0;
             at = end;
         }
         return null;
     }
 
     private int keyEnd(int at) {
-        return at + Short.BYTES + (view.getInt(at) >>> Short.SIZE);
+        return at + Short.BYTES + (bodyView.getInt(at) >>> Short.SIZE);
     }
 
     private int itemEnd(int at, int valueBytes) {
-        return keyEnd(at) + Integer.BYTES + (LeafItem.isLarge(valueBytes) ? Digest.SIZE : valueBytes);
+        return keyEnd(at) + Integer.BYTES + (EncodedLeafEntry.isLargeValue(valueBytes) ? Digest.SIZE : valueBytes);
     }
 }

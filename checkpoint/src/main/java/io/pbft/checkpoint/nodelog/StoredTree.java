@@ -21,18 +21,18 @@ public final class StoredTree {
     private static final int CACHED_NODES = 1024;
     private static final int CACHED_BODY_BYTES_MAX = 2048;
 
-    private record LookupResult(StoredNode leaf, int depth, LeafItem item) {}
+    private record LookupResult(StoredNode leaf, int depth, EncodedLeafEntry item) {}
 
-    private final LogReader log;
+    private final LogReader logReader;
     private final long[] cachedAddresses = new long[CACHED_NODES];
     private final @Nullable StoredNode[] cachedNodes = new StoredNode[CACHED_NODES];
 
-    public StoredTree(NodeLog log, Txn<ByteBuffer> txn) {
-        this.log = new LogReader(log, txn);
+    public StoredTree(NodeLog logReader, Txn<ByteBuffer> txn) {
+        this.logReader = new LogReader(logReader, txn);
     }
 
-    LogReader log() {
-        return log;
+    LogReader logReader() {
+        return logReader;
     }
 
     /** Returns the value of a key, or null if there is none. */
@@ -41,11 +41,11 @@ public final class StoredTree {
         if (found == null) {
             return null;
         }
-        LeafItem item = found.item();
-        if (!item.isLarge()) {
+        EncodedLeafEntry item = found.item();
+        if (!item.isLargeValue()) {
             return item.smallValue();
         }
-        Bytes value = log.value(item.valueAddress(), item.valueDigest());
+        Bytes value = logReader.value(item.valueAddress(), item.valueDigest());
         if (value == null) {
             throw new CorruptRecord(pathOf(found), item.valueDigest(), key);
         }
@@ -60,13 +60,13 @@ public final class StoredTree {
 
     private static Bytes pathOf(LookupResult found) {
         Bytes leaf = path(Digest.of(found.item().key()).toBytes(), found.depth());
-        return found.item().isLarge()
+        return found.item().isLargeValue()
                 ? StateTree.valuePath(leaf, found.leaf().items().indexOf(found.item()))
                 : leaf;
     }
 
     @Nullable
-    LeafItem item(NodeRef root, Bytes key) {
+    EncodedLeafEntry findLeafEntry(NodeRef root, Bytes key) {
         LookupResult found = find(root, key);
         return found == null ? null : found.item();
     }
@@ -80,7 +80,7 @@ public final class StoredTree {
                 throw new CorruptRecord(path(hash, depth), ref.digest(), null);
             }
             if (node.isLeaf()) {
-                LeafItem item = node.find(key.toByteArray());
+                EncodedLeafEntry item = node.find(key.toByteArray());
                 return item == null ? null : new LookupResult(node, depth, item);
             }
             ref = node.child(StateTree.childIndex(hash, depth));
@@ -101,7 +101,7 @@ public final class StoredTree {
         if (cachedAddresses[slot] == ref.address()) {
             return cachedNodes[slot];
         }
-        StoredNode node = log.node(ref.address(), ref.digest());
+        StoredNode node = logReader.node(ref.address(), ref.digest());
         if (node != null && depth <= CACHED_DEPTH_MAX && node.body().length <= CACHED_BODY_BYTES_MAX) {
             cachedAddresses[slot] = ref.address();
             cachedNodes[slot] = node;
@@ -113,31 +113,31 @@ public final class StoredTree {
      * Returns the content of the node or large value at {@code path}, or null if there is none. Peers and backups
      * receive it, so it is verified by its digest and not just by its checksum.
      */
-    public @Nullable Bytes content(NodeRef root, Bytes path) {
+    public @Nullable Bytes verifiedContent(NodeRef root, Bytes path) {
         boolean isValue = StateTree.isValuePath(path);
         Bytes nodePath = isValue ? path.view(0, path.size() - 2) : path;
-        NodeRef ref = descend(root, nodePath);
+        NodeRef ref = refAtPath(root, nodePath);
         if (ref == null) {
             return null;
         }
         StoredNode node = loadVerified(ref, nodePath);
         if (!isValue) {
-            return node.content();
+            return node.contentWithoutLinks();
         }
-        List<LeafItem> items = node.isLeaf() ? node.items() : List.of();
+        List<EncodedLeafEntry> items = node.isLeaf() ? node.items() : List.of();
         int index = path.get(path.size() - 1);
-        return index >= 0 && index < items.size() && items.get(index).isLarge()
+        return index >= 0 && index < items.size() && items.get(index).isLargeValue()
                 ? verifiedValue(items.get(index), path)
                 : null;
     }
 
     /** Returns the tree at {@code root} as a source that reports corrupt content as missing. */
-    public TreeSource source(NodeRef root) {
+    public TreeSource asTreeSource(NodeRef root) {
         return new TreeSource() {
             @Override
             public @Nullable Bytes node(Bytes path, Digest digest) {
                 try {
-                    return content(root, path);
+                    return verifiedContent(root, path);
                 } catch (CorruptRecord corrupt) {
                     return null;
                 }
@@ -150,7 +150,7 @@ public final class StoredTree {
         };
     }
 
-    private @Nullable NodeRef descend(NodeRef root, Bytes path) {
+    private @Nullable NodeRef refAtPath(NodeRef root, Bytes path) {
         NodeRef ref = root;
         for (int depth = 0; ref != null && depth < path.size(); depth++) {
             StoredNode node = loadCached(ref, depth);
@@ -164,7 +164,7 @@ public final class StoredTree {
     }
 
     StoredNode load(NodeRef ref, Bytes path) {
-        StoredNode node = log.node(ref.address(), ref.digest());
+        StoredNode node = logReader.node(ref.address(), ref.digest());
         if (node == null) {
             throw new CorruptRecord(path, ref.digest(), null);
         }
@@ -173,14 +173,14 @@ public final class StoredTree {
 
     StoredNode loadVerified(NodeRef ref, Bytes path) {
         StoredNode node = load(ref, path);
-        if (!Digest.of(node.content()).equals(ref.digest())) {
+        if (!Digest.of(node.contentWithoutLinks()).equals(ref.digest())) {
             throw new CorruptRecord(path, ref.digest(), null);
         }
         return node;
     }
 
-    Bytes verifiedValue(LeafItem item, Bytes path) {
-        Bytes value = log.value(item.valueAddress(), item.valueDigest());
+    Bytes verifiedValue(EncodedLeafEntry item, Bytes path) {
+        Bytes value = logReader.value(item.valueAddress(), item.valueDigest());
         if (value == null || !TreeNode.digestOfValue(value).equals(item.valueDigest())) {
             throw new CorruptRecord(path, item.valueDigest(), item.key().compact());
         }

@@ -11,15 +11,15 @@ import org.jspecify.annotations.Nullable;
 /** Compares the keys and sizes of two stored trees. It reads only the subtrees whose digests differ. Single use. */
 public final class TreeDifference {
     private final StoredTree tree;
-    private final KeyChanges keys;
-    private final Runnable onNode;
+    private final KeyChangeListener keyListener;
+    private final Runnable onNodeRead;
     private long liveBytesAdded;
 
-    /** @param onNode called for each node that is read */
-    public TreeDifference(StoredTree tree, KeyChanges keys, Runnable onNode) {
+    /** @param onNodeRead called for each node that is read */
+    public TreeDifference(StoredTree tree, KeyChangeListener keyListener, Runnable onNodeRead) {
         this.tree = tree;
-        this.keys = keys;
-        this.onNode = onNode;
+        this.keyListener = keyListener;
+        this.onNodeRead = onNodeRead;
     }
 
     /**
@@ -41,21 +41,21 @@ public final class TreeDifference {
         StoredNode old = load(before, path, -1);
         StoredNode now = load(after, path, 1);
         if (old == null || old.isLeaf()) {
-            Set<Bytes> gone = keysOf(old);
+            Set<Bytes> removedKeys = keysOf(old);
             forEachKey(now, path, 1, key -> {
-                if (!gone.remove(key)) {
-                    keys.added(key);
+                if (!removedKeys.remove(key)) {
+                    keyListener.onKeyAdded(key);
                 }
             });
-            gone.forEach(keys::removed);
+            removedKeys.forEach(keyListener::onKeyRemoved);
         } else if (now == null || now.isLeaf()) {
             Set<Bytes> added = keysOf(now);
             forEachKey(old, path, -1, key -> {
                 if (!added.remove(key)) {
-                    keys.removed(key);
+                    keyListener.onKeyRemoved(key);
                 }
             });
-            added.forEach(keys::added);
+            added.forEach(keyListener::onKeyAdded);
         } else {
             for (int step = 0; step < StateTree.FANOUT; step++) {
                 compare(StateTree.childPath(path, step), old.child(step), now.child(step));
@@ -68,7 +68,7 @@ public final class TreeDifference {
         if (ref == null) {
             return null;
         }
-        onNode.run();
+        onNodeRead.run();
         StoredNode node = tree.load(ref, path);
         liveBytesAdded += sign * node.liveBytes();
         return node;
@@ -76,7 +76,7 @@ public final class TreeDifference {
 
     private static Set<Bytes> keysOf(@Nullable StoredNode leaf) {
         Set<Bytes> keys = new TreeSet<>();
-        for (LeafItem item : leaf == null ? List.<LeafItem>of() : leaf.items()) {
+        for (EncodedLeafEntry item : leaf == null ? List.<EncodedLeafEntry>of() : leaf.items()) {
             keys.add(item.key().compact());
         }
         return keys;

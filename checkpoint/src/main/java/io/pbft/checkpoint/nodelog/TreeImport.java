@@ -19,41 +19,41 @@ public final class TreeImport {
     public static final class SourceIncomplete extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        SourceIncomplete(String what) {
-            super(what + " is missing or has a wrong digest");
+        SourceIncomplete(String missing) {
+            super(missing + " is missing or has a wrong digest");
         }
     }
 
     private final StoredTree tree;
-    private final @Nullable NodeRef local;
+    private final @Nullable NodeRef localRoot;
     private final TreeSource source;
     private final LogWriter log;
 
-    /** @param local the root of the local tree, or null if there is none */
-    public TreeImport(StoredTree tree, @Nullable NodeRef local, TreeSource source, LogWriter log) {
+    /** @param localRoot the root of the local tree, or null if there is none */
+    public TreeImport(StoredTree tree, @Nullable NodeRef localRoot, TreeSource source, LogWriter log) {
         this.tree = tree;
-        this.local = local;
+        this.localRoot = localRoot;
         this.source = source;
         this.log = log;
     }
 
     /** Copies the tree with this root digest. */
     public NodeRef copy(Digest root) {
-        return copy(Bytes.EMPTY, root, local);
+        return copy(Bytes.EMPTY, root, localRoot);
     }
 
-    private NodeRef copy(Bytes path, Digest digest, @Nullable NodeRef mine) {
-        if (mine != null && mine.digest().equals(digest)) {
-            return mine;
+    private NodeRef copy(Bytes path, Digest digest, @Nullable NodeRef existing) {
+        if (existing != null && existing.digest().equals(digest)) {
+            return existing;
         }
         Bytes content = source.node(path, digest);
         if (content == null) {
             throw new SourceIncomplete("node " + path);
         }
-        TreeNode node = TreeInstall.decodeChecked(content);
+        TreeNode node = TreeInstall.decodeValidated(content);
         NodeRef copy = log.append(
                 node instanceof TreeNode.Inner inner
-                        ? copyInner(path, inner, mine)
+                        ? copyInner(path, inner, existing)
                         : copyLeaf(path, (TreeNode.Leaf) node),
                 null);
         if (!copy.digest().equals(digest)) {
@@ -62,13 +62,13 @@ public final class TreeImport {
         return copy;
     }
 
-    private StoredNode copyInner(Bytes path, TreeNode.Inner inner, @Nullable NodeRef mine) {
-        StoredNode own = mine == null ? null : tree.load(mine, path);
+    private StoredNode copyInner(Bytes path, TreeNode.Inner inner, @Nullable NodeRef existing) {
+        StoredNode existingNode = existing == null ? null : tree.load(existing, path);
         @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
         for (int step = 0; step < StateTree.FANOUT; step++) {
             TreeNode.Child child = inner.child(step);
             if (child != null) {
-                NodeRef same = own == null || own.isLeaf() ? null : own.child(step);
+                NodeRef same = existingNode == null || existingNode.isLeaf() ? null : existingNode.child(step);
                 children[step] = copy(StateTree.childPath(path, step), child.digest(), same);
             }
         }
@@ -76,29 +76,29 @@ public final class TreeImport {
     }
 
     private StoredNode copyLeaf(Bytes path, TreeNode.Leaf leaf) {
-        List<LeafItem> items = new ArrayList<>();
+        List<EncodedLeafEntry> items = new ArrayList<>();
         for (TreeNode.LeafEntry entry : leaf.entries()) {
             Digest digest = entry.valueDigest();
             items.add(
                     digest == null
-                            ? LeafItem.of(entry.key(), entry.requireValue())
+                            ? EncodedLeafEntry.of(entry.key(), entry.requireValue())
                             : copyValue(StateTree.valuePath(path, items.size()), entry.key(), digest));
         }
         return StoredNode.leaf(items);
     }
 
-    private LeafItem copyValue(Bytes path, Bytes key, Digest digest) {
-        LeafItem mine = local == null ? null : tree.item(local, key);
-        if (mine != null
-                && mine.isLarge()
-                && tree.log().value(mine.valueAddress(), digest) != null
-                && mine.valueDigest().equals(digest)) {
-            return mine;
+    private EncodedLeafEntry copyValue(Bytes path, Bytes key, Digest digest) {
+        EncodedLeafEntry existing = localRoot == null ? null : tree.findLeafEntry(localRoot, key);
+        if (existing != null
+                && existing.isLargeValue()
+                && tree.logReader().value(existing.valueAddress(), digest) != null
+                && existing.valueDigest().equals(digest)) {
+            return existing;
         }
         Bytes value = source.value(path, key, digest);
         if (value == null) {
             throw new SourceIncomplete("the value of key " + key);
         }
-        return LeafItem.of(key, value).withValueAddress(log.appendValue(value, digest));
+        return EncodedLeafEntry.of(key, value).withValueAddress(log.appendValue(value, digest));
     }
 }

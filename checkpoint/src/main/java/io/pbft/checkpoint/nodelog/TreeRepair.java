@@ -33,37 +33,37 @@ public final class TreeRepair {
     }
 
     /** Returns the new root, or the old one unless the record at {@code path} is corrupt and has this digest. */
-    public NodeRef put(Bytes path, Bytes content, Digest digest) {
+    public NodeRef repairRecord(Bytes path, Bytes content, Digest digest) {
         try {
-            tree.content(root, path);
+            tree.verifiedContent(root, path);
             return root;
         } catch (CorruptRecord corrupt) {
             boolean wanted = corrupt.path().equals(path) && corrupt.digest().equals(digest);
-            return wanted ? replace(root, 0, corrupt, content) : root;
+            return wanted ? replaceAlongPath(root, 0, corrupt, content) : root;
         }
     }
 
-    private NodeRef replace(NodeRef ref, int depth, CorruptRecord corrupt, Bytes content) {
+    private NodeRef replaceAlongPath(NodeRef ref, int depth, CorruptRecord corrupt, Bytes content) {
         Bytes path = corrupt.path();
         if (depth == path.size()) {
-            return log.append(relink(ref, path, content), null);
+            return log.append(restoreLinks(ref, path, content), null);
         }
         StoredNode node = tree.load(ref, path.view(0, depth));
         if (node.isLeaf()) {
-            List<LeafItem> items = node.items();
+            List<EncodedLeafEntry> items = node.items();
             int index = path.get(path.size() - 1);
             items.set(index, items.get(index).withValueAddress(log.appendValue(content, corrupt.digest())));
             return log.append(StoredNode.leaf(items), null);
         }
         int step = path.get(depth);
-        NodeRef child = replace(Objects.requireNonNull(node.child(step)), depth + 1, corrupt, content);
-        return log.append(node.withLink(node.linkOf(step), child.address(), child.oldestBlock()), null);
+        NodeRef child = replaceAlongPath(Objects.requireNonNull(node.child(step)), depth + 1, corrupt, content);
+        return log.append(node.withLink(node.linkIndexOfChild(step), child.address(), child.oldestBlock()), null);
     }
 
-    private StoredNode relink(NodeRef ref, Bytes path, Bytes content) {
-        List<CorruptRecord> targets = linkTargets(TreeInstall.decodeChecked(content), path);
+    private StoredNode restoreLinks(NodeRef ref, Bytes path, Bytes content) {
+        List<CorruptRecord> targets = linkTargets(TreeInstall.decodeValidated(content), path);
         int size = content.size() + targets.size() * StoredNode.LINK_BYTES;
-        byte[] remains = tree.log().unverifiedBody(ref.address());
+        byte[] remains = tree.logReader().unverifiedBody(ref.address());
         byte[] body = new byte[size];
         if (remains != null) {
             // A corrupt patch can change the size of the remains, but their links are still at the end.
@@ -73,13 +73,13 @@ public final class TreeRepair {
         content.copyTo(body, 0);
         StoredNode node = new StoredNode(body, targets.size(), null);
         for (int link = 0; link < targets.size(); link++) {
-            long address = node.address(link);
+            long address = node.linkAddress(link);
             long oldest = oldestBlock(address, targets.get(link));
             if (oldest < root.oldestBlock()) {
                 onCorrupt.accept(targets.get(link));
                 // The target's own links may help to repair it, so a plausible address stays and protects all blocks.
-                long block = NodeLog.block(address);
-                boolean plausible = oldest == NOT_FOUND && block >= root.oldestBlock() && block < log.block();
+                long block = NodeLog.blockOf(address);
+                boolean plausible = oldest == NOT_FOUND && block >= root.oldestBlock() && block < log.currentBlock();
                 address = plausible ? address : NodeLog.address(root.oldestBlock(), 0);
                 oldest = root.oldestBlock();
             }
@@ -91,12 +91,13 @@ public final class TreeRepair {
     /** Returns the oldest block of a link's target, or {@link #NOT_FOUND}. */
     private long oldestBlock(long address, CorruptRecord target) {
         if (target.key() != null) {
-            return tree.log().value(address, target.digest()) == null ? NOT_FOUND : NodeLog.block(address);
+            return tree.logReader().value(address, target.digest()) == null ? NOT_FOUND : NodeLog.blockOf(address);
         }
-        StoredNode child = tree.log().node(address, target.digest());
+        StoredNode child = tree.logReader().node(address, target.digest());
         return child == null
                 ? NOT_FOUND
-                : child.oldestBlockFrom(Objects.requireNonNull(child.base()).address());
+                : child.oldestBlockGivenBase(
+                        Objects.requireNonNull(child.base()).address());
     }
 
     /** Describes the target of each link of a node, in the form in which it is reported if it cannot be found. */

@@ -18,15 +18,15 @@ public final class TreeUpdate {
     /** Cleaning moves leaves of up to this many entries along with their siblings, to share the parent's rewrite. */
     private static final int TINY_LEAF_ENTRIES = 4;
 
-    private static final StoredNode EMPTY = StoredNode.leaf(List.of());
+    private static final StoredNode EMPTY_LEAF = StoredNode.leaf(List.of());
 
     /** A node that is not written yet, because its parent may still absorb it, and the record that it replaces. */
-    private record Draft(StoredNode node, StoredNode.@Nullable Base base) {}
+    private record UnwrittenNode(StoredNode node, StoredNode.@Nullable BaseRecord base) {}
 
     private final StoredTree tree;
     private final LogWriter log;
-    private final CleaningPolicy cleaning;
-    private final KeyChanges keys;
+    private final CleaningPolicy cleaningPolicy;
+    private final KeyChangeListener keyListener;
     private final Consumer<CorruptRecord> onCorrupt;
     private final byte[] path = new byte[2 * Digest.SIZE];
     private long liveBytesAdded;
@@ -36,19 +36,19 @@ public final class TreeUpdate {
     public TreeUpdate(
             StoredTree tree,
             LogWriter log,
-            CleaningPolicy cleaning,
-            KeyChanges keys,
+            CleaningPolicy cleaningPolicy,
+            KeyChangeListener keyListener,
             Consumer<CorruptRecord> onCorrupt) {
         this.tree = tree;
         this.log = log;
-        this.cleaning = cleaning;
-        this.keys = keys;
+        this.cleaningPolicy = cleaningPolicy;
+        this.keyListener = keyListener;
         this.onCorrupt = onCorrupt;
     }
 
-    /** Returns the new root. The changes must be {@linkplain Change#sort sorted} and have distinct keys. */
+    /** Returns the new root. The changes must be {@linkplain Change#sortInTreeOrder sorted} and have distinct keys. */
     public NodeRef apply(NodeRef root, List<Change> changes) {
-        Draft draft = visit(root, 0, changes, cleaning.requiredBefore());
+        UnwrittenNode draft = updateSubtree(root, 0, changes, cleaningPolicy.mustMoveBeforeBlock());
         return draft == null ? root : write(draft);
     }
 
@@ -63,8 +63,9 @@ public final class TreeUpdate {
     }
 
     /** Returns the replacement of a subtree, or null if it stays. Records in blocks before {@code moveBefore} move. */
-    private @Nullable Draft visit(@Nullable NodeRef ref, int depth, List<Change> changes, long moveBefore) {
-        StoredNode node = ref == null ? EMPTY : tree.log().node(ref.address(), ref.digest());
+    private @Nullable UnwrittenNode updateSubtree(
+            @Nullable NodeRef ref, int depth, List<Change> changes, long moveBefore) {
+        StoredNode node = ref == null ? EMPTY_LEAF : tree.logReader().node(ref.address(), ref.digest());
         if (node == null) {
             CorruptRecord corrupt =
                     new CorruptRecord(path(depth), Objects.requireNonNull(ref).digest(), null);
@@ -74,12 +75,13 @@ public final class TreeUpdate {
             onCorrupt.accept(corrupt);
             return null;
         }
-        StoredNode.Base base = node.base();
+        StoredNode.BaseRecord base = node.base();
         boolean cleans = ref != null && ref.oldestBlock() < moveBefore;
         // After a repair, a link may protect more blocks than its subtree needs. Rewriting the node corrects it.
         boolean mustMove = cleans
                 && base != null
-                && (NodeLog.block(base.address()) < moveBefore || node.oldestBlockFrom(base.address()) >= moveBefore);
+                && (NodeLog.blockOf(base.address()) < moveBefore
+                        || node.oldestBlockGivenBase(base.address()) >= moveBefore);
         StoredNode updated =
                 node.isLeaf() ? updateLeaf(node, depth, changes, cleans) : updateInner(node, depth, changes, cleans);
         if (updated == null && !mustMove) {
@@ -87,38 +89,38 @@ public final class TreeUpdate {
         }
         liveBytesAdded -= ref == null ? 0 : node.liveBytes();
         changedNodeBytes += changes.isEmpty() ? 0 : node.body().length;
-        boolean patchable = base != null && NodeLog.block(base.address()) >= cleaning.preferredBefore();
-        return new Draft(updated == null ? node : updated, patchable ? base : null);
+        boolean patchable = base != null && NodeLog.blockOf(base.address()) >= cleaningPolicy.mayMoveBeforeBlock();
+        return new UnwrittenNode(updated == null ? node : updated, patchable ? base : null);
     }
 
     private Bytes path(int depth) {
         return Bytes.copyOf(path, 0, depth);
     }
 
-    private NodeRef write(Draft draft) {
+    private NodeRef write(UnwrittenNode draft) {
         liveBytesAdded += draft.node().liveBytes();
         return log.append(draft.node(), draft.base());
     }
 
     private @Nullable StoredNode updateInner(StoredNode node, int depth, List<Change> changes, boolean cleans) {
-        @Nullable Draft[] drafts = new Draft[StateTree.FANOUT];
+        @Nullable UnwrittenNode[] drafts = new UnwrittenNode[StateTree.FANOUT];
         int replaced = 0;
-        long count = node.count();
+        long count = node.entryCount();
         for (int step = 0, from = 0; step < StateTree.FANOUT; step++) {
             int to = from;
             while (to < changes.size() && changes.get(to).childIndex(depth) == step) {
                 to++;
             }
-            int link = node.linkOf(step);
-            boolean tiny = cleans && link >= 0 && node.count(link) <= TINY_LEAF_ENTRIES;
-            long moveBefore = tiny ? cleaning.preferredBefore() : cleaning.requiredBefore();
+            int link = node.linkIndexOfChild(step);
+            boolean tiny = cleans && link >= 0 && node.entryCount(link) <= TINY_LEAF_ENTRIES;
+            long moveBefore = tiny ? cleaningPolicy.mayMoveBeforeBlock() : cleaningPolicy.mustMoveBeforeBlock();
             if (to > from || (cleans && link >= 0 && node.oldestBlock(link) < moveBefore)) {
                 path[depth] = (byte) step;
-                Draft draft = visit(node.child(step), depth + 1, changes.subList(from, to), moveBefore);
+                UnwrittenNode draft = updateSubtree(node.child(step), depth + 1, changes.subList(from, to), moveBefore);
                 if (draft != null) {
                     drafts[step] = draft;
                     replaced |= 1 << step;
-                    count += draft.node().count() - (link < 0 ? 0 : node.count(link));
+                    count += draft.node().entryCount() - (link < 0 ? 0 : node.entryCount(link));
                 }
             }
             from = to;
@@ -127,21 +129,21 @@ public final class TreeUpdate {
             return null;
         }
         if (count <= StateTree.LEAF_ENTRIES_MAX) {
-            return collapse(node, depth, drafts);
+            return collapseIntoLeaf(node, depth, drafts);
         }
         @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
         for (int step = 0; step < StateTree.FANOUT; step++) {
-            Draft draft = drafts[step];
-            children[step] = draft == null || draft.node().count() == 0 ? null : write(draft);
+            UnwrittenNode draft = drafts[step];
+            children[step] = draft == null || draft.node().entryCount() == 0 ? null : write(draft);
         }
         return node.withChildren(replaced, children);
     }
 
     /** Merges the children into one leaf. The shape rule guarantees that children this small are leaves. */
-    private StoredNode collapse(StoredNode node, int depth, @Nullable Draft[] drafts) {
-        List<LeafItem> items = new ArrayList<>();
+    private StoredNode collapseIntoLeaf(StoredNode node, int depth, @Nullable UnwrittenNode[] drafts) {
+        List<EncodedLeafEntry> items = new ArrayList<>();
         for (int step = 0; step < StateTree.FANOUT; step++) {
-            Draft draft = drafts[step];
+            UnwrittenNode draft = drafts[step];
             NodeRef child = node.child(step);
             if (draft != null) {
                 items.addAll(draft.node().items());
@@ -155,7 +157,7 @@ public final class TreeUpdate {
     }
 
     private @Nullable StoredNode updateLeaf(StoredNode leaf, int depth, List<Change> changes, boolean cleans) {
-        List<LeafItem> items = leaf.items();
+        List<EncodedLeafEntry> items = leaf.items();
         boolean changed = cleans && leaf.linkCount() > 0 && moveValues(items, depth, changes);
         List<Change> inserted = new ArrayList<>();
         for (Change change : changes) {
@@ -169,10 +171,10 @@ public final class TreeUpdate {
         if (inserted.isEmpty()) {
             return changed ? StoredNode.leaf(items) : null;
         }
-        return build(insert(items, inserted), depth);
+        return buildSubtree(insert(items, inserted), depth);
     }
 
-    private static int indexOf(List<LeafItem> items, Bytes key) {
+    private static int indexOf(List<EncodedLeafEntry> items, Bytes key) {
         for (int i = 0; i < items.size(); i++) {
             if (items.get(i).key().equals(key)) {
                 return i;
@@ -182,44 +184,44 @@ public final class TreeUpdate {
     }
 
     /** Overwrites or deletes an entry, and returns whether that changed it. */
-    private boolean replace(List<LeafItem> items, int index, Change change) {
+    private boolean replace(List<EncodedLeafEntry> items, int index, Change change) {
         Bytes value = change.value();
         if (value == null) {
             items.remove(index);
-            keys.removed(change.key());
+            keyListener.onKeyRemoved(change.key());
             return true;
         }
-        LeafItem item = LeafItem.of(change.key(), value);
+        EncodedLeafEntry item = EncodedLeafEntry.of(change.key(), value);
         // An equal large value is written again, because moveValues has skipped it and it may be corrupt.
-        if (!item.isLarge() && item.encoded().equals(items.get(index).encoded())) {
+        if (!item.isLargeValue() && item.encoded().equals(items.get(index).encoded())) {
             return false;
         }
-        items.set(index, withValue(item, value));
+        items.set(index, appendValueIfLarge(item, value));
         return true;
     }
 
-    private LeafItem withValue(LeafItem item, Bytes value) {
-        return item.isLarge() ? item.withValueAddress(log.appendValue(value, item.valueDigest())) : item;
+    private EncodedLeafEntry appendValueIfLarge(EncodedLeafEntry item, Bytes value) {
+        return item.isLargeValue() ? item.withValueAddress(log.appendValue(value, item.valueDigest())) : item;
     }
 
     /** Moves the old large values that are not about to change, and returns whether there were any. */
-    private boolean moveValues(List<LeafItem> items, int depth, List<Change> changes) {
+    private boolean moveValues(List<EncodedLeafEntry> items, int depth, List<Change> changes) {
         boolean moved = false;
         for (int i = 0; i < items.size(); i++) {
-            LeafItem item = items.get(i);
-            if (!item.isLarge()
-                    || NodeLog.block(item.valueAddress()) >= cleaning.requiredBefore()
+            EncodedLeafEntry item = items.get(i);
+            if (!item.isLargeValue()
+                    || NodeLog.blockOf(item.valueAddress()) >= cleaningPolicy.mustMoveBeforeBlock()
                     || changes.stream().anyMatch(change -> change.key().equals(item.key()))) {
                 continue;
             }
-            Bytes value = tree.log().value(item.valueAddress(), item.valueDigest());
+            Bytes value = tree.logReader().value(item.valueAddress(), item.valueDigest());
             if (value == null) {
                 onCorrupt.accept(new CorruptRecord(
                         StateTree.valuePath(path(depth), i),
                         item.valueDigest(),
                         item.key().compact()));
             } else {
-                items.set(i, withValue(item, value));
+                items.set(i, appendValueIfLarge(item, value));
                 moved = true;
             }
         }
@@ -227,8 +229,8 @@ public final class TreeUpdate {
     }
 
     /** Merges new entries into a leaf's entries. A binary search avoids hashing most of the existing keys. */
-    private List<LeafItem> insert(List<LeafItem> items, List<Change> inserted) {
-        List<LeafItem> merged = new ArrayList<>(items.size() + inserted.size());
+    private List<EncodedLeafEntry> insert(List<EncodedLeafEntry> items, List<Change> inserted) {
+        List<EncodedLeafEntry> merged = new ArrayList<>(items.size() + inserted.size());
         int next = 0;
         for (Change change : inserted) {
             int low = next;
@@ -244,28 +246,29 @@ public final class TreeUpdate {
                 merged.add(items.get(next++));
             }
             Bytes value = Objects.requireNonNull(change.value());
-            merged.add(withValue(LeafItem.of(change.key(), value), value));
-            keys.added(change.key());
+            merged.add(appendValueIfLarge(EncodedLeafEntry.of(change.key(), value), value));
+            keyListener.onKeyAdded(change.key());
         }
         merged.addAll(items.subList(next, items.size()));
         return merged;
     }
 
-    private static Bytes hash(LeafItem item) {
+    private static Bytes keyHash(EncodedLeafEntry item) {
         return Digest.of(item.key()).toBytes();
     }
 
     /** Builds the subtree for entries in hash order, and writes all of it except its root. */
-    private StoredNode build(List<LeafItem> items, int depth) {
+    private StoredNode buildSubtree(List<EncodedLeafEntry> items, int depth) {
         if (items.size() <= StateTree.LEAF_ENTRIES_MAX) {
             return StoredNode.leaf(items);
         }
         int[] counts = new int[StateTree.FANOUT];
-        items.forEach(item -> counts[StateTree.childIndex(hash(item), depth)]++);
+        items.forEach(item -> counts[StateTree.childIndex(keyHash(item), depth)]++);
         @Nullable NodeRef[] children = new NodeRef[StateTree.FANOUT];
         for (int step = 0, from = 0; step < StateTree.FANOUT; from += counts[step++]) {
             if (counts[step] > 0) {
-                children[step] = write(new Draft(build(items.subList(from, from + counts[step]), depth + 1), null));
+                children[step] = write(new UnwrittenNode(
+                        buildSubtree(items.subList(from, from + counts[step]), depth + 1), null));
             }
         }
         return StoredNode.inner(children);

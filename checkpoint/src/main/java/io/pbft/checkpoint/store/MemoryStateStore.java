@@ -44,7 +44,7 @@ public final class MemoryStateStore implements StateStore {
         private long seq;
 
         private TreeNode root = Leaf.EMPTY;
-        private final TreeMap<Bytes, Bytes> staged = new TreeMap<>();
+        private final TreeMap<Bytes, Bytes> stagedNodes = new TreeMap<>();
         private @Nullable MemoryStateStore owner;
 
         public Disk() {
@@ -61,12 +61,12 @@ public final class MemoryStateStore implements StateStore {
             owner = null;
             checkpoints.clear();
             retakenCheckpoints.clear();
-            staged.clear();
-            write(0, Leaf.EMPTY, 0);
+            stagedNodes.clear();
+            writeCheckpoint(0, Leaf.EMPTY, 0);
         }
 
         /** Writes a checkpoint and discards the checkpoints before {@code first}. */
-        private void write(long nextSeq, TreeNode nextRoot, long first) {
+        private void writeCheckpoint(long nextSeq, TreeNode nextRoot, long first) {
             seq = nextSeq;
             root = nextRoot;
             TreeNode earlier = checkpoints.putIfAbsent(nextSeq, nextRoot);
@@ -79,32 +79,32 @@ public final class MemoryStateStore implements StateStore {
 
         /** Returns the checkpoint with this sequence number and root, or null. */
         @Nullable
-        TreeNode find(long number, Digest wanted) {
-            TreeNode told = checkpoints.get(number);
-            TreeNode anew = retakenCheckpoints.get(number);
-            if (told != null && told.digest().equals(wanted)) {
-                return told;
+        TreeNode findCheckpoint(long number, Digest wanted) {
+            TreeNode reported = checkpoints.get(number);
+            TreeNode retaken = retakenCheckpoints.get(number);
+            if (reported != null && reported.digest().equals(wanted)) {
+                return reported;
             }
-            return anew != null && anew.digest().equals(wanted) ? anew : null;
+            return retaken != null && retaken.digest().equals(wanted) ? retaken : null;
         }
     }
 
-    private static final StateTree TREE = new StateTree(StateTree.IN_MEMORY);
+    private static final StateTree TREE = new StateTree(StateTree.IN_MEMORY_NODE_STORE);
 
     private final Disk disk;
-    private final Consumer<Runnable> scheduler;
+    private final Consumer<Runnable> writeScheduler;
     private final MemoryState state = new MemoryState();
-    private final RetainedCheckpoints retained;
+    private final RetainedCheckpoints retainedCheckpoints;
 
     /** The tree of the last checkpoint taken, which may not be durable yet. */
-    private TreeNode lastTakenTree;
+    private TreeNode lastCheckpointTree;
 
-    private long lastTakenSeq;
+    private long lastCheckpointSeq;
 
     /** The number of checkpoints in flight. */
     private int checkpointsInFlight;
 
-    private @Nullable TreeInstall install;
+    private @Nullable TreeInstall activeInstall;
 
     private long certifiedSeq = -1;
     private Digest certifiedRoot = Digest.ZERO;
@@ -117,17 +117,17 @@ public final class MemoryStateStore implements StateStore {
     /**
      * Creates a store with simulated disk latency.
      *
-     * @param scheduler runs each task when the virtual disk has finished its write, in order, on the thread that calls
+     * @param writeScheduler runs each task when the virtual disk has finished its write, in order, on the thread that calls
      *     this store. It drops the task if the replica crashes first
      */
-    public MemoryStateStore(Disk disk, Consumer<Runnable> scheduler) {
+    public MemoryStateStore(Disk disk, Consumer<Runnable> writeScheduler) {
         this.disk = disk;
-        this.scheduler = scheduler;
-        this.retained = new RetainedCheckpoints(disk.checkpoints.keySet());
-        this.lastTakenSeq = disk.seq();
-        this.lastTakenTree = durableTree();
+        this.writeScheduler = writeScheduler;
+        this.retainedCheckpoints = new RetainedCheckpoints(disk.checkpoints.keySet());
+        this.lastCheckpointSeq = disk.seq();
+        this.lastCheckpointTree = durableTree();
         disk.owner = this;
-        state.load(lastTakenTree);
+        state.load(lastCheckpointTree);
     }
 
     private TreeNode durableTree() {
@@ -140,22 +140,22 @@ public final class MemoryStateStore implements StateStore {
     }
 
     @Override
-    public void mark() {
+    public void setUndoMark() {
         state.undoLog.clear();
     }
 
     @Override
-    public void undo() {
+    public void undoToMark() {
         state.undo();
     }
 
     @Override
-    public long seq() {
+    public long durableSeq() {
         return disk.seq();
     }
 
     @Override
-    public Digest root() {
+    public Digest durableRoot() {
         return durableTree().digest();
     }
 
@@ -163,7 +163,7 @@ public final class MemoryStateStore implements StateStore {
     public List<StateView.Entry> systemEntries() {
         TreeMap<Bytes, Bytes> entries = new TreeMap<>();
         TREE.forEach(durableTree(), entry -> {
-            if (entry.key().get(0) == StateTree.SYSTEM) {
+            if (entry.key().get(0) == StateTree.SYSTEM_KEYSPACE) {
                 entries.put(StateTree.stripKeyspace(entry.key()), entry.requireValue());
             }
         });
@@ -173,32 +173,32 @@ public final class MemoryStateStore implements StateStore {
     }
 
     @Override
-    public void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
-        if (install != null && !install.isFetching() && !install.isFinished()) {
+    public void takeCheckpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable) {
+        if (activeInstall != null && !activeInstall.isFetching() && !activeInstall.isFinished()) {
             throw new IllegalStateException("checkpoint " + seq + " while a state is being installed");
         }
-        if (seq <= lastTakenSeq) {
-            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + lastTakenSeq);
+        if (seq <= lastCheckpointSeq) {
+            throw new IllegalArgumentException("checkpoint " + seq + " after checkpoint " + lastCheckpointSeq);
         }
         TreeMap<Bytes, Optional<Bytes>> changes = state.drainChanges();
         systemChanges.forEach((key, value) -> {
             StateLimits.requireSystemEntry(key, value.orElse(Bytes.EMPTY));
-            changes.put(StateTree.key(StateTree.SYSTEM, key), value);
+            changes.put(StateTree.prefixedKey(StateTree.SYSTEM_KEYSPACE, key), value);
         });
-        TreeNode root = TREE.update(lastTakenTree, changes);
-        lastTakenTree = root;
-        lastTakenSeq = seq;
+        TreeNode root = TREE.update(lastCheckpointTree, changes);
+        lastCheckpointTree = root;
+        lastCheckpointSeq = seq;
         checkpointsInFlight++;
-        long first = retained.oldest();
-        scheduler.accept(() -> {
+        long first = retainedCheckpoints.oldestSeq();
+        writeScheduler.accept(() -> {
             if (disk.owner != this) {
                 return;
             }
             checkpointsInFlight--;
-            disk.write(seq, root, first);
-            retained.add(seq);
-            if (install != null) {
-                install.replan();
+            disk.writeCheckpoint(seq, root, first);
+            retainedCheckpoints.add(seq);
+            if (activeInstall != null) {
+                activeInstall.onLocalTreeChanged();
             }
             onDurable.accept(root.digest());
         });
@@ -206,7 +206,7 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public boolean hasCheckpoint(long seq) {
-        return retained.contains(seq);
+        return retainedCheckpoints.contains(seq);
     }
 
     @Override
@@ -216,13 +216,13 @@ public final class MemoryStateStore implements StateStore {
     }
 
     private @Nullable TreeNode treeToServe(long seq) {
-        TreeNode certified = seq == certifiedSeq ? disk.find(seq, certifiedRoot) : null;
+        TreeNode certified = seq == certifiedSeq ? disk.findCheckpoint(seq, certifiedRoot) : null;
         return certified == null ? disk.checkpoints.get(seq) : certified;
     }
 
     @Override
     public Optional<StateNodes.Node> node(long seq, Bytes path) {
-        TreeNode root = retained.contains(seq) ? treeToServe(seq) : null;
+        TreeNode root = retainedCheckpoints.contains(seq) ? treeToServe(seq) : null;
         if (root == null) {
             return Optional.empty();
         }
@@ -243,23 +243,23 @@ public final class MemoryStateStore implements StateStore {
 
     @Override
     public Optional<StateNodes.Node> fetchedNode(long seq, Bytes path) {
-        return install == null ? Optional.empty() : install.fetchedNode(seq, path);
+        return activeInstall == null ? Optional.empty() : activeInstall.fetchedNode(seq, path);
     }
 
     @Override
-    public void release(long seq, Set<Long> served) {
-        retained.release(seq, served);
+    public void markStable(long seq, Set<Long> served) {
+        retainedCheckpoints.markStable(seq, served);
     }
 
     @Override
     public StateInstall install(long seq, Digest root) {
-        TreeInstall before = install;
+        TreeInstall before = activeInstall;
         if (before != null) {
             before.abandon();
         }
-        TreeInstall begun = new TreeInstall(seq, root, new InstallTarget(), before);
-        install = begun;
-        return begun;
+        TreeInstall newInstall = new TreeInstall(seq, root, new InstallTarget(), before);
+        activeInstall = newInstall;
+        return newInstall;
     }
 
     @Override
@@ -282,16 +282,16 @@ public final class MemoryStateStore implements StateStore {
     private final class InstallTarget implements TreeInstall.Target {
         @Override
         public boolean hasCheckpoint(long seq, Digest root) {
-            return retained.contains(seq) && disk.find(seq, root) != null;
+            return retainedCheckpoints.contains(seq) && disk.findCheckpoint(seq, root) != null;
         }
 
         @Override
-        public @Nullable TreeNode node(Bytes path) {
+        public @Nullable TreeNode localNode(Bytes path) {
             return TREE.find(durableTree(), path);
         }
 
         @Override
-        public @Nullable Bytes value(Bytes key) {
+        public @Nullable Bytes localValue(Bytes key) {
             Bytes hash = Digest.of(key).toBytes();
             TreeNode node = durableTree();
             for (int depth = 0; node instanceof Inner inner; depth++) {
@@ -300,7 +300,7 @@ public final class MemoryStateStore implements StateStore {
             }
             if (node instanceof Leaf leaf) {
                 for (LeafEntry entry : leaf.entries()) {
-                    if (entry.hash().equals(hash)) {
+                    if (entry.keyHash().equals(hash)) {
                         return entry.requireValue();
                     }
                 }
@@ -309,17 +309,17 @@ public final class MemoryStateStore implements StateStore {
         }
 
         @Override
-        public @Nullable Bytes staged(Bytes path) {
-            return disk.staged.get(path);
+        public @Nullable Bytes stagedContent(Bytes path) {
+            return disk.stagedNodes.get(path);
         }
 
         @Override
         public void stage(Bytes path, Bytes content) {
-            disk.staged.put(path, content);
+            disk.stagedNodes.put(path, content);
         }
 
         @Override
-        public boolean isIdle() {
+        public boolean hasNoCheckpointInFlight() {
             return checkpointsInFlight == 0;
         }
 
@@ -330,14 +330,14 @@ public final class MemoryStateStore implements StateStore {
 
         @Override
         public void install(TreeInstall complete) {
-            scheduler.accept(() -> {
+            writeScheduler.accept(() -> {
                 if (disk.owner == MemoryStateStore.this) {
                     if (hasCheckpoint(complete.seq(), complete.root())) {
                         rollBack(complete);
                     } else {
                         installStaged(complete);
                     }
-                    install = null;
+                    activeInstall = null;
                     complete.onCommitEnded(true);
                 }
             });
@@ -345,14 +345,14 @@ public final class MemoryStateStore implements StateStore {
 
         /** Rolls back but retains the later checkpoints, because peers may request one that this replica announced. */
         private void rollBack(TreeInstall target) {
-            TreeNode root = Objects.requireNonNull(disk.find(target.seq(), target.root()));
-            disk.write(target.seq(), root, disk.checkpoints.firstKey());
+            TreeNode root = Objects.requireNonNull(disk.findCheckpoint(target.seq(), target.root()));
+            disk.writeCheckpoint(target.seq(), root, disk.checkpoints.firstKey());
             makeCurrent(target.seq(), root);
         }
 
         private void installStaged(TreeInstall complete) {
-            TreeNode mine = durableTree();
-            TreeNode root = mine.digest().equals(complete.root()) ? mine : assemble(Bytes.EMPTY);
+            TreeNode local = durableTree();
+            TreeNode root = local.digest().equals(complete.root()) ? local : assembleSubtree(Bytes.EMPTY);
             if (!root.digest().equals(complete.root())) {
                 throw new IllegalStateException(
                         "the root of the transferred state tree differs from the certified root");
@@ -360,56 +360,57 @@ public final class MemoryStateStore implements StateStore {
             // Earlier checkpoints diverge from the certified history or are far behind it.
             disk.checkpoints.clear();
             disk.retakenCheckpoints.clear();
-            disk.staged.clear();
-            disk.write(complete.seq(), root, complete.seq());
-            retained.resetTo(complete.seq());
+            disk.stagedNodes.clear();
+            disk.writeCheckpoint(complete.seq(), root, complete.seq());
+            retainedCheckpoints.resetTo(complete.seq());
             makeCurrent(complete.seq(), root);
         }
 
         private void makeCurrent(long seq, TreeNode root) {
-            lastTakenTree = root;
-            lastTakenSeq = seq;
+            lastCheckpointTree = root;
+            lastCheckpointSeq = seq;
             state.load(root);
         }
 
         /** Builds the certified subtree at {@code path} from staged nodes and unchanged local nodes. */
-        private TreeNode assemble(Bytes path) {
-            TreeNode node = TreeInstall.decodeChecked(require(disk.staged.get(path), path));
+        private TreeNode assembleSubtree(Bytes path) {
+            TreeNode node = TreeInstall.decodeValidated(requireStaged(disk.stagedNodes.get(path), path));
             if (node instanceof Leaf leaf) {
                 List<LeafEntry> entries = new ArrayList<>();
                 for (int i = 0; i < leaf.entries().size(); i++) {
-                    entries.add(withValue(path, i, leaf.entries().get(i)));
+                    entries.add(resolveLargeValue(path, i, leaf.entries().get(i)));
                 }
                 return new Leaf(entries);
             }
-            Inner mine = node(path) instanceof Inner inner ? inner : null;
+            Inner local = localNode(path) instanceof Inner inner ? inner : null;
             @Nullable Child[] children = ((Inner) node).copyOfChildren();
             for (int i = 0; i < StateTree.FANOUT; i++) {
                 Child child = children[i];
                 if (child != null) {
-                    Child same = mine == null ? null : mine.child(i);
+                    Child same = local == null ? null : local.child(i);
                     children[i] = same != null && same.digest().equals(child.digest())
                             ? same
-                            : new Child(child.count(), child.digest(), assemble(StateTree.childPath(path, i)));
+                            : new Child(
+                                    child.entryCount(), child.digest(), assembleSubtree(StateTree.childPath(path, i)));
                 }
             }
             return new Inner(children);
         }
 
-        private LeafEntry withValue(Bytes leaf, int index, LeafEntry entry) {
+        private LeafEntry resolveLargeValue(Bytes leaf, int index, LeafEntry entry) {
             Digest digest = entry.valueDigest();
             if (digest == null) {
                 return entry;
             }
             Bytes path = StateTree.valuePath(leaf, index);
-            Bytes mine = value(entry.key());
-            Bytes value = mine != null && TreeNode.digestOfValue(mine).equals(digest)
-                    ? mine
-                    : require(disk.staged.get(path), path);
-            return new LeafEntry(entry.hash(), entry.key(), entry.valueBytes(), digest, value);
+            Bytes local = localValue(entry.key());
+            Bytes value = local != null && TreeNode.digestOfValue(local).equals(digest)
+                    ? local
+                    : requireStaged(disk.stagedNodes.get(path), path);
+            return new LeafEntry(entry.keyHash(), entry.key(), entry.valueBytes(), digest, value);
         }
 
-        private Bytes require(@Nullable Bytes content, Bytes path) {
+        private Bytes requireStaged(@Nullable Bytes content, Bytes path) {
             if (content == null) {
                 throw new IllegalStateException("node " + path + " of a complete transfer is missing");
             }
@@ -428,21 +429,21 @@ public final class MemoryStateStore implements StateStore {
         /**
          * An entry as it was before a write.
          *
-         * @param value the previous value, or null if the key was absent
-         * @param changed whether the key had already changed since the last checkpoint
+         * @param previousValue the previous value, or null if the key was absent
+         * @param wasAlreadyChanged whether the key had already changed since the last checkpoint
          */
-        private record UndoRecord(Bytes key, @Nullable Bytes value, boolean changed) {}
+        private record UndoRecord(Bytes key, @Nullable Bytes previousValue, boolean wasAlreadyChanged) {}
 
         void undo() {
             for (int i = undoLog.size() - 1; i >= 0; i--) {
                 UndoRecord before = undoLog.get(i);
-                if (before.value() == null) {
+                if (before.previousValue() == null) {
                     entries.remove(before.key());
                 } else {
-                    entries.put(before.key(), before.value());
+                    entries.put(before.key(), before.previousValue());
                 }
-                if (before.changed()) {
-                    changes.put(before.key(), Optional.ofNullable(before.value()));
+                if (before.wasAlreadyChanged()) {
+                    changes.put(before.key(), Optional.ofNullable(before.previousValue()));
                 } else {
                     changes.remove(before.key());
                 }
@@ -455,7 +456,7 @@ public final class MemoryStateStore implements StateStore {
             changes.clear();
             undoLog.clear();
             TREE.forEach(root, entry -> {
-                if (entry.key().get(0) == StateTree.APPLICATION) {
+                if (entry.key().get(0) == StateTree.APPLICATION_KEYSPACE) {
                     entries.put(StateTree.stripKeyspace(entry.key()), entry.requireValue());
                 }
             });
@@ -463,7 +464,8 @@ public final class MemoryStateStore implements StateStore {
 
         TreeMap<Bytes, Optional<Bytes>> drainChanges() {
             TreeMap<Bytes, Optional<Bytes>> drained = new TreeMap<>();
-            changes.forEach((key, value) -> drained.put(StateTree.key(StateTree.APPLICATION, key), value));
+            changes.forEach(
+                    (key, value) -> drained.put(StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key), value));
             changes.clear();
             undoLog.clear();
             return drained;
@@ -492,8 +494,9 @@ public final class MemoryStateStore implements StateStore {
         public void put(Bytes key, Bytes value) {
             StateLimits.requireKey(key);
             StateLimits.requireValue(value);
-            Bytes own = value.compact();
-            undoLog.add(new UndoRecord(key, entries.put(key, own), changes.put(key, Optional.of(own)) != null));
+            Bytes compacted = value.compact();
+            undoLog.add(
+                    new UndoRecord(key, entries.put(key, compacted), changes.put(key, Optional.of(compacted)) != null));
         }
 
         @Override

@@ -13,7 +13,7 @@ import java.util.TreeSet;
  *
  * <pre>
  * 64   128   192   256   320     128 is stable, and a peer is fetching 64
- * ^ {@link #oldest}: the next checkpoint deletes earlier ones from disk
+ * ^ {@link #oldestSeq}: the next checkpoint deletes earlier ones from disk
  * </pre>
  */
 public final class RetainedCheckpoints {
@@ -24,18 +24,18 @@ public final class RetainedCheckpoints {
     static final int RETAINED_MIN = 2;
 
     private final TreeSet<Long> seqs;
-    private long stable;
+    private long stableSeq;
 
     /** Creates the policy from the checkpoints found at startup, of which there must be at least one. */
     public RetainedCheckpoints(Collection<Long> onDisk) {
         this.seqs = new TreeSet<>(onDisk);
-        this.stable = seqs.first();
+        this.stableSeq = seqs.first();
     }
 
     /** Records a checkpoint that has become durable. */
     public void add(long seq) {
         seqs.add(seq);
-        while (seqs.size() > RETAINED_MAX && seqs.first() < stable) {
+        while (seqs.size() > RETAINED_MAX && seqs.first() < stableSeq) {
             seqs.pollFirst();
         }
     }
@@ -44,20 +44,20 @@ public final class RetainedCheckpoints {
         return seqs.contains(seq);
     }
 
-    /** Records that the checkpoint at {@code seq} is stable; see {@link StateStore#release}. */
-    public void release(long seq, Set<Long> served) {
-        stable = Math.max(stable, seq);
+    /** Records that the checkpoint at {@code seq} is stable; see {@link StateStore#markStable}. */
+    public void markStable(long seq, Set<Long> served) {
+        stableSeq = Math.max(stableSeq, seq);
         Iterator<Long> oldest = seqs.iterator();
         for (int i = seqs.size(); i > RETAINED_MIN; i--) {
             long next = oldest.next();
-            if (next < stable && !served.contains(next)) {
+            if (next < stableSeq && !served.contains(next)) {
                 oldest.remove();
             }
         }
     }
 
     /** Returns the oldest checkpoint that must remain on disk. */
-    public long oldest() {
+    public long oldestSeq() {
         return seqs.first();
     }
 
@@ -65,6 +65,6 @@ public final class RetainedCheckpoints {
     public void resetTo(long seq) {
         seqs.clear();
         seqs.add(seq);
-        stable = seq;
+        stableSeq = seq;
     }
 }

@@ -34,17 +34,17 @@ public interface StateStore extends AutoCloseable {
     /** Returns the current state, which operations read and write. */
     State state();
 
-    /** Sets the point to which {@link #undo} rolls back. It is valid until the next mark or checkpoint. */
-    void mark();
+    /** Sets the point to which {@link #undoToMark} rolls back. It is valid until the next mark or checkpoint. */
+    void setUndoMark();
 
-    /** Rolls {@link #state} back to the last {@link #mark}. */
-    void undo();
+    /** Rolls {@link #state} back to the last {@link #setUndoMark}. */
+    void undoToMark();
 
     /** Returns the sequence number of the last durable checkpoint, initially 0. */
-    long seq();
+    long durableSeq();
 
     /** Returns the root of the last durable checkpoint. */
-    Digest root();
+    Digest durableRoot();
 
     /** Returns the system entries of the last durable checkpoint in ascending key order. */
     List<StateView.Entry> systemEntries();
@@ -64,11 +64,11 @@ public interface StateStore extends AutoCloseable {
      * @param systemChanges the changes to system entries since the last checkpoint; an empty value is a deletion
      * @param onDurable receives the root once the checkpoint is durable, on the thread that calls this store
      */
-    void checkpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable);
+    void takeCheckpoint(long seq, Map<Bytes, Optional<Bytes>> systemChanges, Consumer<Digest> onDurable);
 
     /**
      * Returns whether the checkpoint at {@code seq} can be served to peers and rolled back to. This is always true for
-     * the last checkpoint {@link #release released} as stable and for all later ones, even after a crash or restart. It
+     * the last checkpoint {@link #markStable released} as stable and for all later ones, even after a crash or restart. It
      * is also true for the last two checkpoints.
      */
     boolean hasCheckpoint(long seq);
@@ -97,7 +97,7 @@ public interface StateStore extends AutoCloseable {
      * checkpoint is deleted from disk with the next checkpoint, so it may reappear if the replica restarts before then.
      * If its disk is full, a store may discard all earlier checkpoints.
      */
-    void release(long seq, Set<Long> served);
+    void markStable(long seq, Set<Long> served);
 
     /**
      * Starts replacing the state with the checkpoint at {@code seq}, whose certified root is {@code root}. Nodes that

@@ -9,25 +9,25 @@ import java.util.TreeSet;
 /** Counts the accesses to the states that it wraps, so that a test can bound work without measuring time. */
 public final class AccessCounter {
     /** The entries that were read, written or deleted. */
-    public long entries;
+    public long entriesAccessed;
 
     /** The size of those entries' keys and values. */
-    public long bytes;
+    public long bytesAccessed;
 
     /** The size of the values that {@link State#get} returned. */
     public long bytesRead;
 
-    public long scans;
+    public long scanCount;
     public long entriesScanned;
 
     /** The durable store visits a deleted entry until its checkpoint is on disk. */
     public long deletedEntriesScanned;
 
-    public final TreeSet<Bytes> deleted = new TreeSet<>();
+    public final TreeSet<Bytes> deletedKeys = new TreeSet<>();
 
-    private void count(Bytes key, Bytes value) {
-        entries++;
-        bytes += key.size() + value.size();
+    private void countAccess(Bytes key, Bytes value) {
+        entriesAccessed++;
+        bytesAccessed += key.size() + value.size();
     }
 
     public State wrap(State state) {
@@ -35,33 +35,33 @@ public final class AccessCounter {
             @Override
             public Optional<Bytes> get(Bytes key) {
                 Optional<Bytes> value = super.get(key);
-                count(key, value.orElse(Bytes.EMPTY));
+                countAccess(key, value.orElse(Bytes.EMPTY));
                 bytesRead += value.map(Bytes::size).orElse(0);
                 return value;
             }
 
             @Override
             public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-                scans++;
-                deletedEntriesScanned += deleted.tailSet(from.compareTo(prefix) > 0 ? from : prefix).stream()
+                scanCount++;
+                deletedEntriesScanned += deletedKeys.tailSet(from.compareTo(prefix) > 0 ? from : prefix).stream()
                         .takeWhile(key -> key.startsWith(prefix))
                         .count();
                 List<Entry> found = super.scan(prefix, from, limit);
                 entriesScanned += found.size();
-                found.forEach(entry -> count(entry.key(), entry.value()));
+                found.forEach(entry -> countAccess(entry.key(), entry.value()));
                 return found;
             }
 
             @Override
             public void put(Bytes key, Bytes value) {
-                count(key, value);
+                countAccess(key, value);
                 super.put(key, value);
             }
 
             @Override
             public boolean delete(Bytes key) {
-                count(key, Bytes.EMPTY);
-                deleted.add(key);
+                countAccess(key, Bytes.EMPTY);
+                deletedKeys.add(key);
                 return super.delete(key);
             }
         };

@@ -36,13 +36,14 @@ public final class RootCalculator {
         root.fillLookahead();
         return root.lookahead.isEmpty()
                 ? Leaf.EMPTY.digest()
-                : root.buildNode(root.lookahead.element().hash(), 0).digest();
+                : root.buildNode(root.lookahead.element().keyHash(), 0).digest();
     }
 
     /** Builds the node for all entries whose hashes share the first {@code depth} steps of {@code hash}. */
     private TreeNode buildNode(Bytes hash, int depth) {
-        long count =
-                lookahead.stream().filter(entry -> isBelow(entry, hash, depth)).count();
+        long count = lookahead.stream()
+                .filter(entry -> sharesHashPrefix(entry, hash, depth))
+                .count();
         if (count <= StateTree.LEAF_ENTRIES_MAX) {
             List<LeafEntry> entries = new ArrayList<>();
             for (long i = 0; i < count; i++) {
@@ -52,17 +53,17 @@ public final class RootCalculator {
             return new Leaf(entries);
         }
         @Nullable Child[] children = new Child[StateTree.FANOUT];
-        while (!lookahead.isEmpty() && isBelow(lookahead.element(), hash, depth)) {
-            Bytes next = lookahead.element().hash();
+        while (!lookahead.isEmpty() && sharesHashPrefix(lookahead.element(), hash, depth)) {
+            Bytes next = lookahead.element().keyHash();
             TreeNode child = buildNode(next, depth + 1);
-            children[StateTree.childIndex(next, depth)] = new Child(child.count(), child.digest(), null);
+            children[StateTree.childIndex(next, depth)] = new Child(child.entryCount(), child.digest(), null);
         }
         return new Inner(children);
     }
 
-    private static boolean isBelow(LeafEntry entry, Bytes hash, int depth) {
+    private static boolean sharesHashPrefix(LeafEntry entry, Bytes hash, int depth) {
         for (int i = 0; i < depth; i++) {
-            if (StateTree.childIndex(entry.hash(), i) != StateTree.childIndex(hash, i)) {
+            if (StateTree.childIndex(entry.keyHash(), i) != StateTree.childIndex(hash, i)) {
                 return false;
             }
         }

@@ -10,12 +10,12 @@ import io.pbft.crypto.Digest;
  */
 public record StateEntry(boolean system, Bytes key, Bytes value) {
     public static StateEntry of(Bytes placed, Bytes value) {
-        return new StateEntry(placed.get(0) == StateTree.SYSTEM, StateTree.stripKeyspace(placed), value);
+        return new StateEntry(placed.get(0) == StateTree.SYSTEM_KEYSPACE, StateTree.stripKeyspace(placed), value);
     }
 
     /** Returns the key with its keyspace prefix. */
     Bytes prefixedKey() {
-        return StateTree.key(system ? StateTree.SYSTEM : StateTree.APPLICATION, key);
+        return StateTree.prefixedKey(system ? StateTree.SYSTEM_KEYSPACE : StateTree.APPLICATION_KEYSPACE, key);
     }
 
     /** Returns the key hash, by which the tree orders entries. */

@@ -59,7 +59,7 @@ public interface StateInstall {
     }
 
     /** Accepts a node. Returns false without changes if its content does not match the certified tree. */
-    boolean offer(StateNodes.Node node);
+    boolean offerNode(StateNodes.Node node);
 
     /**
      * Returns whether no node is missing and no local checkpoint is in flight, which could invalidate the comparison.
@@ -73,7 +73,7 @@ public interface StateInstall {
      * checkpoint or other transfer may start meanwhile.
      *
      * @param onEnd called on the thread that calls the store. True means that {@link
-     *     io.pbft.checkpoint.store.StateStore#seq} is now this checkpoint. False means that some nodes were corrupted
+     *     io.pbft.checkpoint.store.StateStore#durableSeq} is now this checkpoint. False means that some nodes were corrupted
      *     on disk and are missing again
      * @throws IllegalStateException if the transfer is not complete
      */

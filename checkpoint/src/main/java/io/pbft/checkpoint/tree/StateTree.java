@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * paths once. For example, 1,000 changes in 10^7 entries touch about 1,000 leaves and as many nodes on each lower
  * level, while the upper levels are shared.
  *
- * <p><b>Keyspaces.</b> The first byte of a tree key is {@link #SYSTEM} (client table, agreed time) or {@link
- * #APPLICATION}. One root covers both, and neither side can address the other's keys.
+ * <p><b>Keyspaces.</b> The first byte of a tree key is {@link #SYSTEM_KEYSPACE} (client table, agreed time) or {@link
+ * #APPLICATION_KEYSPACE}. One root covers both, and neither side can address the other's keys.
  *
  * <p><b>Values.</b> A small value is stored in its leaf. For a large value the leaf stores the digest, and the value is
  * a separate node below the leaf. This bounds the node size, and a change to one entry does not require transferring
@@ -56,8 +56,8 @@ public final class StateTree {
     /** Separates the leaf's path from the entry index in the path of a large value. */
     static final byte VALUE_PATH_MARKER = FANOUT;
 
-    public static final byte SYSTEM = 0x00;
-    public static final byte APPLICATION = 0x01;
+    public static final byte SYSTEM_KEYSPACE = 0x00;
+    public static final byte APPLICATION_KEYSPACE = 0x01;
 
     private static final Bytes[] CHILD_PATH_BYTES = new Bytes[FANOUT];
 
@@ -82,7 +82,7 @@ public final class StateTree {
     }
 
     /** In-memory storage, in which each child references its node and versions share unchanged subtrees. */
-    public static final NodeStore IN_MEMORY = new NodeStore() {
+    public static final NodeStore IN_MEMORY_NODE_STORE = new NodeStore() {
         @Override
         public TreeNode load(Bytes path, Child child) {
             TreeNode node = child.node();
@@ -94,7 +94,7 @@ public final class StateTree {
 
         @Override
         public Child store(Bytes path, TreeNode node) {
-            return new Child(node.count(), node.digest(), node);
+            return new Child(node.entryCount(), node.digest(), node);
         }
 
         @Override
@@ -106,13 +106,13 @@ public final class StateTree {
     /** A change to a key. A null {@code entry} is a deletion. */
     private record Change(Bytes hash, @Nullable LeafEntry entry) {}
 
-    private final NodeStore nodes;
+    private final NodeStore nodeStore;
 
-    public StateTree(NodeStore nodes) {
-        this.nodes = nodes;
+    public StateTree(NodeStore nodeStore) {
+        this.nodeStore = nodeStore;
     }
 
-    public static Bytes key(byte space, Bytes key) {
+    public static Bytes prefixedKey(byte space, Bytes key) {
         byte[] bytes = new byte[key.size() + 1];
         bytes[0] = space;
         key.copyTo(bytes, 1);
@@ -155,7 +155,7 @@ public final class StateTree {
         sorted.sort((left, right) -> left.hash().compareTo(right.hash()));
         TreeNode updated = update(root, Bytes.EMPTY, sorted);
         if (updated != root) {
-            nodes.store(Bytes.EMPTY, updated);
+            nodeStore.store(Bytes.EMPTY, updated);
         }
         return updated;
     }
@@ -163,8 +163,8 @@ public final class StateTree {
     /** Stores the new nodes below {@code path}. The caller stores the returned node. */
     private TreeNode update(TreeNode node, Bytes path, List<Change> changes) {
         if (node instanceof Leaf leaf) {
-            List<LeafEntry> merged = merge(leaf.entries(), changes);
-            return merged == leaf.entries() ? leaf : build(merged, path);
+            List<LeafEntry> merged = mergeChanges(leaf.entries(), changes);
+            return merged == leaf.entries() ? leaf : buildSubtree(merged, path);
         }
         return updateInner((Inner) node, path, changes);
     }
@@ -181,11 +181,11 @@ public final class StateTree {
             }
             Child before = children[step];
             Bytes below = childPath(path, step);
-            TreeNode old = before == null ? Leaf.EMPTY : nodes.load(below, before);
+            TreeNode old = before == null ? Leaf.EMPTY : nodeStore.load(below, before);
             TreeNode updated = update(old, below, changes.subList(from, to));
             if (updated != old) {
                 changed = true;
-                children[step] = replace(below, before, updated);
+                children[step] = storeOrRemoveChild(below, before, updated);
             }
             from = to;
         }
@@ -194,72 +194,73 @@ public final class StateTree {
         }
         long count = 0;
         for (Child child : children) {
-            count += child == null ? 0 : child.count();
+            count += child == null ? 0 : child.entryCount();
         }
-        return count <= LEAF_ENTRIES_MAX ? collapse(children, path) : new Inner(children);
+        return count <= LEAF_ENTRIES_MAX ? collapseIntoLeaf(children, path) : new Inner(children);
     }
 
-    private @Nullable Child replace(Bytes path, @Nullable Child before, TreeNode updated) {
-        if (updated.count() > 0) {
-            return nodes.store(path, updated);
+    private @Nullable Child storeOrRemoveChild(Bytes path, @Nullable Child before, TreeNode updated) {
+        if (updated.entryCount() > 0) {
+            return nodeStore.store(path, updated);
         }
         if (before != null) {
-            nodes.remove(path);
+            nodeStore.remove(path);
         }
         return null;
     }
 
     /** Merges children into one leaf. The shape rule guarantees that children this small are leaves. */
-    private Leaf collapse(@Nullable Child[] children, Bytes path) {
+    private Leaf collapseIntoLeaf(@Nullable Child[] children, Bytes path) {
         List<LeafEntry> entries = new ArrayList<>(LEAF_ENTRIES_MAX);
         for (int i = 0; i < FANOUT; i++) {
             Child child = children[i];
             if (child != null) {
                 Bytes below = childPath(path, i);
-                entries.addAll(((Leaf) nodes.load(below, child)).entries());
-                nodes.remove(below);
+                entries.addAll(((Leaf) nodeStore.load(below, child)).entries());
+                nodeStore.remove(below);
             }
         }
         return new Leaf(entries);
     }
 
     /** Builds the subtree for {@code entries}, which must be in ascending hash order. */
-    private TreeNode build(List<LeafEntry> entries, Bytes path) {
+    private TreeNode buildSubtree(List<LeafEntry> entries, Bytes path) {
         if (entries.size() <= LEAF_ENTRIES_MAX) {
             return entries.isEmpty() ? Leaf.EMPTY : new Leaf(entries);
         }
         @Nullable Child[] children = new Child[FANOUT];
         int from = 0;
         while (from < entries.size()) {
-            int step = childIndex(entries.get(from).hash(), path.size());
+            int step = childIndex(entries.get(from).keyHash(), path.size());
             int to = from + 1;
-            while (to < entries.size() && childIndex(entries.get(to).hash(), path.size()) == step) {
+            while (to < entries.size() && childIndex(entries.get(to).keyHash(), path.size()) == step) {
                 to++;
             }
             Bytes below = childPath(path, step);
-            children[step] = nodes.store(below, build(entries.subList(from, to), below));
+            children[step] = nodeStore.store(below, buildSubtree(entries.subList(from, to), below));
             from = to;
         }
         return new Inner(children);
     }
 
     /** Applies changes to the entries of a leaf. Returns {@code entries} itself if nothing changes. */
-    private static List<LeafEntry> merge(List<LeafEntry> entries, List<Change> changes) {
+    private static List<LeafEntry> mergeChanges(List<LeafEntry> entries, List<Change> changes) {
         List<LeafEntry> merged = new ArrayList<>(entries.size() + changes.size());
         boolean changed = false;
         int next = 0;
         for (Change change : changes) {
-            while (next < entries.size() && entries.get(next).hash().compareTo(change.hash()) < 0) {
+            while (next < entries.size() && entries.get(next).keyHash().compareTo(change.hash()) < 0) {
                 merged.add(entries.get(next++));
             }
-            LeafEntry before = next < entries.size() && entries.get(next).hash().equals(change.hash())
-                    ? entries.get(next++)
-                    : null;
+            LeafEntry before =
+                    next < entries.size() && entries.get(next).keyHash().equals(change.hash())
+                            ? entries.get(next++)
+                            : null;
             LeafEntry after = change.entry();
             if (after != null) {
                 merged.add(after);
             }
-            changed |= before == null ? after != null : after == null || !before.sameAs(after);
+            changed |= before == null ? after != null : after == null || !before.hasSameKeyAndValue(after);
         }
         if (!changed) {
             return entries;
@@ -286,7 +287,7 @@ public final class StateTree {
             if (child == null) {
                 return null;
             }
-            node = nodes.load(path.slice(0, depth + 1), child);
+            node = nodeStore.load(path.slice(0, depth + 1), child);
         }
         return node;
     }
@@ -306,7 +307,7 @@ public final class StateTree {
             Child child = inner.child(i);
             if (child != null) {
                 Bytes below = childPath(path, i);
-                forEach(nodes.load(below, child), below, each);
+                forEach(nodeStore.load(below, child), below, each);
             }
         }
     }

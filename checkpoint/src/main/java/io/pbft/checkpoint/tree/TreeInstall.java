@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 public final class TreeInstall implements StateInstall {
-    /** The maximum number of nodes that one call of {@link #missing} examines, which takes a few milliseconds. */
+    /** The maximum number of nodes that one call of {@link #missingNodes} examines, which takes a few milliseconds. */
     static final int EXAMINED_PER_CALL_MAX = 512;
 
     /** The maximum number of missing parts that a gap lists individually. */
@@ -52,17 +52,17 @@ public final class TreeInstall implements StateInstall {
 
         /** Returns the node at {@code path} in the last durable checkpoint, or null. */
         @Nullable
-        TreeNode node(Bytes path);
+        TreeNode localNode(Bytes path);
 
         /** Returns the value of a key, including its keyspace prefix, in the last durable checkpoint, or null. */
         @Nullable
-        Bytes value(Bytes key);
+        Bytes localValue(Bytes key);
 
         @Nullable
-        Bytes staged(Bytes path);
+        Bytes stagedContent(Bytes path);
 
         /** Returns the node or large value with this digest from a quarantined state, or null if none is indexed. */
-        default @Nullable Bytes salvaged(Digest digest, boolean value) {
+        default @Nullable Bytes salvagedContent(Digest digest, boolean value) {
             return null;
         }
 
@@ -83,7 +83,7 @@ public final class TreeInstall implements StateInstall {
         boolean hasStagingCapacity();
 
         /** Returns whether no checkpoint is in flight. A completing checkpoint would change the local tree. */
-        boolean isIdle();
+        boolean hasNoCheckpointInFlight();
 
         /** Replaces the state, and calls {@link TreeInstall#onCommitEnded}. */
         void install(TreeInstall complete);
@@ -97,13 +97,13 @@ public final class TreeInstall implements StateInstall {
     /**
      * The expected content at a path.
      *
-     * @param entries the number of entries below the node, or 0 if it is unknown
+     * @param entryCount the number of entries below the node, or 0 if it is unknown
      */
-    private record ExpectedContent(Digest digest, int valueBytes, long entries) {
-        static final int NODE = -1;
+    private record ExpectedContent(Digest digest, int valueBytes, long entryCount) {
+        static final int NOT_A_VALUE = -1;
 
         boolean isNode() {
-            return valueBytes == NODE;
+            return valueBytes == NOT_A_VALUE;
         }
 
         boolean matches(Bytes content) {
@@ -136,8 +136,8 @@ public final class TreeInstall implements StateInstall {
     private final long seq;
     private final Digest root;
     private final Target target;
-    private final TreeMap<Bytes, ExpectedContent> unexamined = new TreeMap<>();
-    private final TreeMap<Bytes, ExpectedContent> missing = new TreeMap<>();
+    private final TreeMap<Bytes, ExpectedContent> unexaminedNodes = new TreeMap<>();
+    private final TreeMap<Bytes, ExpectedContent> missingNodes = new TreeMap<>();
     private final TreeMap<Bytes, IncompleteNode> incompleteNodes = new TreeMap<>();
 
     /** The inner nodes whose subtrees are complete, in the local tree or the staging area. */
@@ -147,11 +147,11 @@ public final class TreeInstall implements StateInstall {
     private int searchedCopyCount;
 
     private Phase phase = Phase.FETCHING;
-    private Consumer<Boolean> onEnd = installed -> {};
+    private Consumer<Boolean> onCommitEnd = installed -> {};
     private long bytesReceived;
     private long entriesReceived;
     private long entriesMissing;
-    private long entries;
+    private long totalEntries;
 
     /**
      * Starts a transfer.
@@ -163,26 +163,26 @@ public final class TreeInstall implements StateInstall {
         this.root = root;
         this.target = target;
         this.completeSubtrees = before == null ? new TreeMap<>() : before.completeSubtrees;
-        plan();
+        restartFromRoot();
     }
 
     /** Recomputes the missing nodes after the local tree has changed. */
-    public void replan() {
+    public void onLocalTreeChanged() {
         completeSubtrees.clear();
-        plan();
+        restartFromRoot();
     }
 
-    private void plan() {
-        unexamined.clear();
-        missing.clear();
+    private void restartFromRoot() {
+        unexaminedNodes.clear();
+        missingNodes.clear();
         incompleteNodes.clear();
         entriesMissing = 0;
         if (target.hasCheckpoint(seq, root)) {
             return;
         }
-        TreeNode mine = target.node(Bytes.EMPTY);
-        if (mine == null || !mine.digest().equals(root)) {
-            unexamined.put(Bytes.EMPTY, new ExpectedContent(root, ExpectedContent.NODE, 0));
+        TreeNode local = target.localNode(Bytes.EMPTY);
+        if (local == null || !local.digest().equals(root)) {
+            unexaminedNodes.put(Bytes.EMPTY, new ExpectedContent(root, ExpectedContent.NOT_A_VALUE, 0));
         }
     }
 
@@ -203,21 +203,21 @@ public final class TreeInstall implements StateInstall {
         }
         if (searchedCopyCount != target.indexedCopyCount()) {
             searchedCopyCount = target.indexedCopyCount();
-            unexamined.putAll(missing);
-            missing.clear();
+            unexaminedNodes.putAll(missingNodes);
+            missingNodes.clear();
         }
         int wanted = Math.max(1, except.size() + max);
         for (int i = 0;
                 i < EXAMINED_PER_CALL_MAX
-                        && missing.size() < wanted
-                        && !unexamined.isEmpty()
+                        && missingNodes.size() < wanted
+                        && !unexaminedNodes.isEmpty()
                         && target.hasStagingCapacity();
                 i++) {
-            Map.Entry<Bytes, ExpectedContent> next = unexamined.pollFirstEntry();
-            examine(next.getKey(), next.getValue());
+            Map.Entry<Bytes, ExpectedContent> next = unexaminedNodes.pollFirstEntry();
+            resolveLocally(next.getKey(), next.getValue());
         }
-        List<Bytes> paths = new ArrayList<>(Math.min(max, missing.size()));
-        for (Bytes path : missing.keySet()) {
+        List<Bytes> paths = new ArrayList<>(Math.min(max, missingNodes.size()));
+        for (Bytes path : missingNodes.keySet()) {
             if (paths.size() >= max) {
                 break;
             }
@@ -228,23 +228,23 @@ public final class TreeInstall implements StateInstall {
         return paths;
     }
 
-    private void examine(Bytes path, ExpectedContent expected) {
+    private void resolveLocally(Bytes path, ExpectedContent expected) {
         if (Objects.equals(completeSubtrees.get(path), expected.digest())) {
-            entriesMissing -= expected.entries();
-            completeSubtree(path);
+            entriesMissing -= expected.entryCount();
+            notifyParentOfCompletion(path);
             return;
         }
-        Bytes staged = target.staged(path);
+        Bytes staged = target.stagedContent(path);
         if (staged != null && expected.matches(staged) && isWellFormed(path, staged, expected)) {
-            descend(path, staged, expected);
+            expectDescendants(path, staged, expected);
             return;
         }
-        Bytes saved = target.salvaged(expected.digest(), !expected.isNode());
+        Bytes saved = target.salvagedContent(expected.digest(), !expected.isNode());
         if (saved != null && expected.matches(saved) && isWellFormed(path, saved, expected)) {
             stage(path, saved);
-            descend(path, saved, expected);
+            expectDescendants(path, saved, expected);
         } else {
-            missing.put(path, expected);
+            missingNodes.put(path, expected);
         }
     }
 
@@ -257,10 +257,10 @@ public final class TreeInstall implements StateInstall {
 
     /** Accepts a node. An unexpected node is ignored and not rejected, because a source may respond twice. */
     @Override
-    public boolean offer(StateNodes.Node node) {
+    public boolean offerNode(StateNodes.Node node) {
         requirePhase(Phase.FETCHING);
         Bytes path = node.path();
-        ExpectedContent expected = missing.containsKey(path) ? missing.get(path) : unexamined.get(path);
+        ExpectedContent expected = missingNodes.containsKey(path) ? missingNodes.get(path) : unexaminedNodes.get(path);
         if (expected == null) {
             return true;
         }
@@ -269,9 +269,9 @@ public final class TreeInstall implements StateInstall {
         }
         stage(path, node.content());
         bytesReceived += node.content().size();
-        missing.remove(path);
-        unexamined.remove(path);
-        entriesReceived += descend(path, node.content(), expected);
+        missingNodes.remove(path);
+        unexaminedNodes.remove(path);
+        entriesReceived += expectDescendants(path, node.content(), expected);
         return true;
     }
 
@@ -283,13 +283,13 @@ public final class TreeInstall implements StateInstall {
         long lost = 0;
         List<String> places = new ArrayList<>();
         for (Bytes path : paths) {
-            ExpectedContent expected = missing.get(path);
+            ExpectedContent expected = missingNodes.get(path);
             if (expected == null) {
                 continue;
             }
-            lost += expected.isNode() ? expected.entries() : 1;
+            lost += expected.isNode() ? expected.entryCount() : 1;
             if (places.size() < GAP_DESCRIPTIONS_MAX) {
-                places.add(expected.isNode() ? describeNode(path, expected.entries()) : describeValue(path));
+                places.add(expected.isNode() ? describeNode(path, expected.entryCount()) : describeValue(path));
             }
         }
         return Optional.of(new Gap(lost, places));
@@ -308,7 +308,7 @@ public final class TreeInstall implements StateInstall {
 
     private String describeValue(Bytes path) {
         return fetchedNode(seq, path.slice(0, path.size() - 2))
-                .map(leaf -> decodeChecked(leaf.content()))
+                .map(leaf -> decodeValidated(leaf.content()))
                 .map(leaf -> ((Leaf) leaf).entries().get(path.get(path.size() - 1)))
                 .map(entry -> "the value of the key with these bytes: " + StateTree.stripKeyspace(entry.key()))
                 .orElse("a large value");
@@ -321,23 +321,23 @@ public final class TreeInstall implements StateInstall {
         Bytes content = phase == Phase.OVER || wantedSeq != seq ? null : fetchedNodeContent(Bytes.EMPTY, root);
         for (int i = 0; i < depth && content != null; i++) {
             int step = path.get(i);
-            Child child = step >= 0 && step < StateTree.FANOUT && decodeChecked(content) instanceof Inner inner
+            Child child = step >= 0 && step < StateTree.FANOUT && decodeValidated(content) instanceof Inner inner
                     ? inner.child(step)
                     : null;
             content = child == null ? null : fetchedNodeContent(path.slice(0, i + 1), child.digest());
         }
         if (isValue && content != null) {
-            content = fetchedValue(path, decodeChecked(content));
+            content = fetchedValue(path, decodeValidated(content));
         }
         return Optional.ofNullable(content).map(found -> new StateNodes.Node(path, found));
     }
 
     private @Nullable Bytes fetchedNodeContent(Bytes path, Digest digest) {
-        TreeNode mine = target.node(path);
-        if (mine != null && mine.digest().equals(digest)) {
-            return mine.encode();
+        TreeNode local = target.localNode(path);
+        if (local != null && local.digest().equals(digest)) {
+            return local.encode();
         }
-        Bytes staged = target.staged(path);
+        Bytes staged = target.stagedContent(path);
         return staged != null && Digest.of(staged).equals(digest) ? staged : null;
     }
 
@@ -353,28 +353,31 @@ public final class TreeInstall implements StateInstall {
             return null;
         }
         ExpectedContent expected = new ExpectedContent(entry.valueDigest(), entry.valueBytes(), 0);
-        Bytes mine = target.value(entry.key());
-        if (mine != null && expected.matches(mine)) {
-            return mine;
+        Bytes local = target.localValue(entry.key());
+        if (local != null && expected.matches(local)) {
+            return local;
         }
-        Bytes staged = target.staged(path);
+        Bytes staged = target.stagedContent(path);
         return staged != null && expected.matches(staged) ? staged : null;
     }
 
     @Override
     public boolean isComplete() {
-        return phase == Phase.FETCHING && unexamined.isEmpty() && missing.isEmpty() && target.isIdle();
+        return phase == Phase.FETCHING
+                && unexaminedNodes.isEmpty()
+                && missingNodes.isEmpty()
+                && target.hasNoCheckpointInFlight();
     }
 
     @Override
-    public void commit(Consumer<Boolean> toldAtTheEnd) {
+    public void commit(Consumer<Boolean> endCallback) {
         requirePhase(Phase.FETCHING);
         if (!isComplete()) {
-            throw new IllegalStateException("the state of checkpoint " + seq + " lacks " + missing.size()
+            throw new IllegalStateException("the state of checkpoint " + seq + " lacks " + missingNodes.size()
                     + " nodes, or a checkpoint is still being written to disk");
         }
         phase = Phase.COMMITTING;
-        onEnd = toldAtTheEnd;
+        onCommitEnd = endCallback;
         target.install(this);
     }
 
@@ -383,9 +386,9 @@ public final class TreeInstall implements StateInstall {
         requirePhase(Phase.COMMITTING);
         phase = installed ? Phase.OVER : Phase.FETCHING;
         if (!installed) {
-            replan();
+            onLocalTreeChanged();
         }
-        onEnd.accept(installed);
+        onCommitEnd.accept(installed);
     }
 
     @Override
@@ -403,8 +406,9 @@ public final class TreeInstall implements StateInstall {
 
     @Override
     public Progress progress() {
-        long toCome = entriesReceived == 0 ? 0 : Math.round((double) bytesReceived / entriesReceived * entriesMissing);
-        return new Progress(bytesReceived, bytesReceived + toCome, entriesMissing, entries);
+        long remainingBytes =
+                entriesReceived == 0 ? 0 : Math.round((double) bytesReceived / entriesReceived * entriesMissing);
+        return new Progress(bytesReceived, bytesReceived + remainingBytes, entriesMissing, totalEntries);
     }
 
     public boolean isFetching() {
@@ -435,44 +439,44 @@ public final class TreeInstall implements StateInstall {
     }
 
     /** Adds a node's children to the expected nodes, and returns the number of entries in the node itself. */
-    private int descend(Bytes path, Bytes content, ExpectedContent expected) {
+    private int expectDescendants(Bytes path, Bytes content, ExpectedContent expected) {
         if (!expected.isNode()) {
-            completeSubtree(path);
+            notifyParentOfCompletion(path);
             return 0;
         }
-        TreeNode node = decodeChecked(content);
+        TreeNode node = decodeValidated(content);
         if (path.isEmpty()) {
-            entries = node.count();
+            totalEntries = node.entryCount();
         }
-        entriesMissing -= expected.entries();
-        int before = unexamined.size();
-        int here = 0;
+        entriesMissing -= expected.entryCount();
+        int before = unexaminedNodes.size();
+        int entryCount = 0;
         if (node instanceof Leaf leaf) {
-            here = leaf.entries().size();
-            for (int i = 0; i < here; i++) {
+            entryCount = leaf.entries().size();
+            for (int i = 0; i < entryCount; i++) {
                 expectValue(path, i, leaf.entries().get(i));
             }
         } else {
             expectChildren(path, (Inner) node);
         }
-        int waiting = unexamined.size() - before;
+        int waiting = unexaminedNodes.size() - before;
         incompleteNodes.put(path, new IncompleteNode(expected.digest(), node instanceof Inner, waiting));
         if (waiting == 0) {
             completeNode(path);
         }
-        return here;
+        return entryCount;
     }
 
     private void expectChildren(Bytes path, Inner inner) {
-        Inner mine = target.node(path) instanceof Inner localInner ? localInner : null;
+        Inner local = target.localNode(path) instanceof Inner localInner ? localInner : null;
         for (int i = 0; i < StateTree.FANOUT; i++) {
             Child child = inner.child(i);
-            Child same = mine == null ? null : mine.child(i);
+            Child same = local == null ? null : local.child(i);
             if (child != null && (same == null || !same.digest().equals(child.digest()))) {
-                unexamined.put(
+                unexaminedNodes.put(
                         StateTree.childPath(path, i),
-                        new ExpectedContent(child.digest(), ExpectedContent.NODE, child.count()));
-                entriesMissing += child.count();
+                        new ExpectedContent(child.digest(), ExpectedContent.NOT_A_VALUE, child.entryCount()));
+                entriesMissing += child.entryCount();
             }
         }
     }
@@ -483,9 +487,9 @@ public final class TreeInstall implements StateInstall {
             return;
         }
         ExpectedContent expected = new ExpectedContent(digest, entry.valueBytes(), 0);
-        Bytes mine = target.value(entry.key());
-        if (mine == null || !expected.matches(mine)) {
-            unexamined.put(StateTree.valuePath(leaf, index), expected);
+        Bytes local = target.localValue(entry.key());
+        if (local == null || !expected.matches(local)) {
+            unexaminedNodes.put(StateTree.valuePath(leaf, index), expected);
         }
     }
 
@@ -495,10 +499,10 @@ public final class TreeInstall implements StateInstall {
         if (node != null && node.inner) {
             completeSubtrees.put(path, node.digest);
         }
-        completeSubtree(path);
+        notifyParentOfCompletion(path);
     }
 
-    private void completeSubtree(Bytes path) {
+    private void notifyParentOfCompletion(Bytes path) {
         if (path.isEmpty()) {
             return;
         }
@@ -510,7 +514,7 @@ public final class TreeInstall implements StateInstall {
     }
 
     /** Decodes content that was already validated. */
-    public static TreeNode decodeChecked(Bytes content) {
+    public static TreeNode decodeValidated(Bytes content) {
         try {
             return TreeNode.decode(content);
         } catch (MalformedNode e) {

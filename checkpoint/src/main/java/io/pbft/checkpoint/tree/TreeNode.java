@@ -31,7 +31,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
     private static final int CHILD_BYTES = Long.BYTES + Digest.SIZE;
 
     /** Returns the number of entries in this subtree. */
-    public abstract long count();
+    public abstract long entryCount();
 
     /** Computed lazily. The race is benign, because all threads compute the same value. */
     private @Nullable Digest digest;
@@ -64,12 +64,12 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
     /**
      * An entry of a leaf.
      *
-     * @param hash SHA-256(key), which determines the position in the tree
+     * @param keyHash SHA-256(key), which determines the position in the tree
      * @param valueDigest the digest of a large value, or null if the value is inline
      * @param value the value, or null if it is large and not loaded
      */
     public record LeafEntry(
-            Bytes hash,
+            Bytes keyHash,
             Bytes key,
             int valueBytes,
             @Nullable Digest valueDigest,
@@ -84,7 +84,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         }
 
         /** Returns whether both entries have the same key and value. Large values are compared by digest. */
-        public boolean sameAs(LeafEntry other) {
+        public boolean hasSameKeyAndValue(LeafEntry other) {
             if (valueBytes != other.valueBytes || !key.equals(other.key)) {
                 return false;
             }
@@ -146,7 +146,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         }
 
         @Override
-        public long count() {
+        public long entryCount() {
             return entries.size();
         }
 
@@ -165,21 +165,22 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
     }
 
     /** A parent's reference to a child. The {@code node} is null if it is not in memory. */
-    public record Child(long count, Digest digest, @Nullable TreeNode node) {}
+    public record Child(
+            long entryCount, Digest digest, @Nullable TreeNode node) {}
 
     /** A node with more than {@link StateTree#LEAF_ENTRIES_MAX} entries, partitioned by the next four hash bits. */
     public static final class Inner extends TreeNode {
         private final @Nullable Child[] children;
-        private final long count;
+        private final long entryCount;
 
         /** Takes ownership of an array of {@link StateTree#FANOUT} children, in which absent children are null. */
         public Inner(@Nullable Child[] children) {
             this.children = children;
             long sum = 0;
             for (Child child : children) {
-                sum += child == null ? 0 : child.count();
+                sum += child == null ? 0 : child.entryCount();
             }
-            this.count = sum;
+            this.entryCount = sum;
         }
 
         public @Nullable Child child(int index) {
@@ -191,8 +192,8 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         }
 
         @Override
-        public long count() {
-            return count;
+        public long entryCount() {
+            return entryCount;
         }
 
         @Override
@@ -205,7 +206,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
             out.put(INNER_TAG).putShort((short) bitmap);
             for (Child child : children) {
                 if (child != null) {
-                    out.putLong(child.count());
+                    out.putLong(child.entryCount());
                     child.digest().copyTo(out.array(), out.position());
                     out.position(out.position() + Digest.SIZE);
                 }
@@ -247,7 +248,7 @@ public abstract sealed class TreeNode permits TreeNode.Leaf, TreeNode.Inner {
         List<LeafEntry> entries = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             LeafEntry entry = LeafEntry.decode(in);
-            if (i > 0 && entries.get(i - 1).hash().compareTo(entry.hash()) >= 0) {
+            if (i > 0 && entries.get(i - 1).keyHash().compareTo(entry.keyHash()) >= 0) {
                 throw new MalformedNode("a leaf out of order");
             }
             entries.add(entry);

@@ -3,11 +3,11 @@ package io.pbft.checkpoint.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
-import io.pbft.checkpoint.nodelog.BlockSweep;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.nodelog.Change;
 import io.pbft.checkpoint.nodelog.NodeRef;
-import io.pbft.checkpoint.nodelog.TreeScan;
+import io.pbft.checkpoint.nodelog.TreeVerifier;
+import io.pbft.checkpoint.nodelog.UnusedBlockSweep;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -34,10 +34,10 @@ class BlockSweepTest {
 
     @BeforeEach
     void open() {
-        StateCheck check = new StateCheck();
-        PartSize part = new PartSize(LmdbStateStore.PART_BYTES, () -> {});
+        StateFileCheck check = new StateFileCheck();
+        TransactionLimit part = new TransactionLimit(LmdbStateStore.TRANSACTION_BYTES, () -> {});
         env = LmdbEnvironment.open(folder, "the state", 1 << 30, StateTables.TABLES_MAX, check);
-        tables = new StateTables(StateSetup.prepare(env, check, part));
+        tables = new StateTables(StateFileSetup.prepare(env, check, part));
         writer = new CheckpointWriter(
                 env,
                 tables,
@@ -58,7 +58,9 @@ class BlockSweepTest {
         random.ints(0, 60).distinct().limit(1 + random.nextInt(4)).forEach(key -> {
             Bytes value = BulkLoad.value(random, random.nextBoolean() ? 100 : 400);
             changes.add(new Change(
-                    StateTree.APPLICATION, BulkLoad.key(key), random.nextInt(100) < deletePercent ? null : value));
+                    StateTree.APPLICATION_KEYSPACE,
+                    BulkLoad.key(key),
+                    random.nextInt(100) < deletePercent ? null : value));
         });
         seq++;
         writer.write(seq, changes, seq - 2, corrupt -> {
@@ -67,17 +69,17 @@ class BlockSweepTest {
     }
 
     private List<NodeRef> roots() {
-        return env.read(tables::versions).all().stream()
+        return env.read(tables::checkpoints).all().stream()
                 .map(StoredCheckpoint::root)
                 .toList();
     }
 
-    private void advance(BlockSweep sweep, List<NodeRef> roots, long bytes) {
-        env.write(txn -> env.read(old -> sweep.advance(tables.tree(old), roots, tables.log(), txn, bytes)));
+    private void advance(UnusedBlockSweep sweep, List<NodeRef> roots, long bytes) {
+        env.write(txn -> env.read(old -> sweep.advance(tables.tree(old), roots, tables.nodeLog(), txn, bytes)));
     }
 
-    private BlockSweep newSweep() {
-        return new BlockSweep(env.read(tables::versions).lastAddress());
+    private UnusedBlockSweep newSweep() {
+        return new UnusedBlockSweep(env.read(tables::checkpoints).lastAddress());
     }
 
     /** The root splits and collapses repeatedly, so values change their paths during a sweep. */
@@ -85,7 +87,7 @@ class BlockSweepTest {
     @ValueSource(longs = {1, 2, 3})
     void smallStepsBetweenCheckpointsKeepEveryRetainedTree(long seed) {
         Random random = new Random(seed);
-        BlockSweep sweep = newSweep();
+        UnusedBlockSweep sweep = newSweep();
         int sweeps = 0;
         for (int round = 0; round < 200; round++) {
             checkpoint(random, round / 25 % 2 == 0 ? 50 : 95);
@@ -95,7 +97,7 @@ class BlockSweepTest {
                 sweep = newSweep();
             }
             for (NodeRef root : roots()) {
-                env.read(txn -> new TreeScan(tables.tree(txn), key -> {}, corrupt -> {
+                env.read(txn -> new TreeVerifier(tables.tree(txn), key -> {}, corrupt -> {
                             throw corrupt;
                         })
                         .run(root, Bytes.EMPTY, Long.MAX_VALUE));
@@ -110,11 +112,11 @@ class BlockSweepTest {
         for (int round = 0; round < 20; round++) {
             checkpoint(random, 0);
         }
-        long before = env.read(tables.log()::bytes);
+        long before = env.read(tables.nodeLog()::sizeBytes);
         NodeRef root = roots().get(0);
-        BlockSweep sweep = newSweep();
+        UnusedBlockSweep sweep = newSweep();
         advance(sweep, List.of(new NodeRef(root.address(), root.oldestBlock(), 1, Digest.ZERO)), Long.MAX_VALUE);
         assertThat(sweep.isDone()).isTrue();
-        assertThat(env.read(tables.log()::bytes)).isEqualTo(before);
+        assertThat(env.read(tables.nodeLog()::sizeBytes)).isEqualTo(before);
     }
 }

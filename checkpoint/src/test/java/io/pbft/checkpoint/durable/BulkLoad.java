@@ -24,7 +24,7 @@ public final class BulkLoad {
                 store.state().put(key(i), value(new Random(i), valueBytes));
                 if ((i + 1) % PER_CHECKPOINT == 0 || i + 1 == keys) {
                     checkpoint(store, callbacks);
-                    store.release(store.seq(), Set.of());
+                    store.markStable(store.durableSeq(), Set.of());
                 }
             }
         }
@@ -39,13 +39,13 @@ public final class BulkLoad {
 
     /** Takes the next checkpoint and waits for it, and thereby for all earlier tasks of the writer thread. */
     static Digest checkpoint(StateStore store, BlockingQueue<Runnable> callbacks) {
-        store.checkpoint(store.seq() + 1, Map.of(), root -> {});
+        store.takeCheckpoint(store.durableSeq() + 1, Map.of(), root -> {});
         try {
             callbacks.take().run();
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
         }
-        return store.root();
+        return store.durableRoot();
     }
 
     static Bytes key(int number) {

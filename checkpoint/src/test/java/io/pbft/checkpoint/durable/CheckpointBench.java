@@ -64,7 +64,7 @@ final class CheckpointBench {
                 store.state().put(BulkLoad.key(random.nextInt(keys)), BulkLoad.value(random, VALUE_BYTES));
             }
             BulkLoad.checkpoint(store, callbacks);
-            store.release(store.seq(), Set.of());
+            store.markStable(store.durableSeq(), Set.of());
         }
         return done;
     }

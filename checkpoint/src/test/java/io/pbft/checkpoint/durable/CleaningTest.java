@@ -39,20 +39,22 @@ class CleaningTest {
 
     private Log log() {
         try (LmdbEnvironment env = LmdbEnvironment.open(
-                folder.resolve("state"), "the state", 1 << 30, StateTables.TABLES_MAX, new StateCheck())) {
+                folder.resolve("state"), "the state", 1 << 30, StateTables.TABLES_MAX, new StateFileCheck())) {
             StateTables tables = new StateTables(StateTables.Databases.open(env));
             try (Txn<ByteBuffer> txn = env.read()) {
-                StoredCheckpoint current = tables.versions(txn).current();
-                long live = new TreeDifference(tables.tree(txn), KeyIndex.changes((key, record) -> {}), () -> {})
+                StoredCheckpoint current = tables.checkpoints(txn).current();
+                long live = new TreeDifference(
+                                tables.tree(txn), KeyIndex.keyChangeAdapter((key, record) -> {}), () -> {})
                         .compare(null, current.root());
                 assertThat(current.liveBytes()).isEqualTo(live);
-                assertThat(tables.log().get(txn, tables.versions(txn).oldestBlock() - 1))
+                assertThat(tables.nodeLog()
+                                .readBlock(txn, tables.checkpoints(txn).oldestBlock() - 1))
                         .isNull();
                 long bytes = 0;
                 for (long block = current.root().oldestBlock();
-                        block < tables.log().nextBlock(txn);
+                        block < tables.nodeLog().nextBlock(txn);
                         block++) {
-                    ByteBuffer content = tables.log().get(txn, block);
+                    ByteBuffer content = tables.nodeLog().readBlock(txn, block);
                     bytes += content == null ? 0 : content.remaining();
                 }
                 return new Log(current.root().oldestBlock(), bytes, live);
@@ -68,13 +70,13 @@ class CleaningTest {
         for (int phase = 0; phase < 6; phase++) {
             try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
                 for (int round = 0; round < 30; round++) {
-                    long stable = store.seq();
-                    Digest stableRoot = store.root();
+                    long stable = store.durableSeq();
+                    Digest stableRoot = store.durableRoot();
                     checkpointBoth(store, random, phase % 3 == 2 ? 90 : 10);
                     if (random.nextInt(10) == 0) {
                         install(store, stable, stableRoot);
                         install(model, stable, stableRoot);
-                        store.release(stable, Set.of());
+                        store.markStable(stable, Set.of());
                     }
                     if (round % 10 == 9) {
                         assertThat(Trees.contents(store, stable)).isEqualTo(Trees.contents(model, stable));
@@ -104,12 +106,12 @@ class CleaningTest {
                 }
             }
         }
-        store.release(store.seq(), Set.of());
-        model.release(model.seq(), Set.of());
-        store.checkpoint(++seq, Map.of(), root -> {});
-        model.checkpoint(seq, Map.of(), root -> {});
+        store.markStable(store.durableSeq(), Set.of());
+        model.markStable(model.durableSeq(), Set.of());
+        store.takeCheckpoint(++seq, Map.of(), root -> {});
+        model.takeCheckpoint(seq, Map.of(), root -> {});
         callbacks.take().run();
-        assertThat(store.root()).isEqualTo(model.root());
+        assertThat(store.durableRoot()).isEqualTo(model.durableRoot());
     }
 
     private void install(StateStore store, long target, Digest root) throws InterruptedException {
@@ -144,7 +146,7 @@ class CleaningTest {
                     store.state().put(BulkLoad.key(i), Bytes.wrap(new byte[round]));
                 }
                 BulkLoad.checkpoint(store, callbacks);
-                store.release(store.seq(), Set.of());
+                store.markStable(store.durableSeq(), Set.of());
             }
         }
         Log log = log();
@@ -191,7 +193,7 @@ class CleaningTest {
                     store.state().put(BulkLoad.key(i), BulkLoad.value(random, valueBytes));
                 }
                 BulkLoad.checkpoint(store, callbacks);
-                store.release(store.seq(), Set.of());
+                store.markStable(store.durableSeq(), Set.of());
             }
             assertThat(store.fileBytes()).isLessThan(7L * keys * valueBytes / 2);
         }
@@ -205,7 +207,7 @@ class CleaningTest {
                     store.state().put(BulkLoad.key(i), BulkLoad.value(random, 100));
                 }
                 BulkLoad.checkpoint(store, callbacks);
-                store.release(store.seq(), Set.of());
+                store.markStable(store.durableSeq(), Set.of());
             }
         }
     }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.tree.RootCalculator;
 import io.pbft.checkpoint.tree.StateInstall;
@@ -59,7 +59,7 @@ class ConversionTest {
     void createModel() {
         for (int seq = 1; seq <= 3; seq++) {
             change(model.state(), seq);
-            model.checkpoint(seq, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("" + seq))), roots::add);
+            model.takeCheckpoint(seq, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("" + seq))), roots::add);
         }
     }
 
@@ -77,7 +77,7 @@ class ConversionTest {
 
     private void assertConverted(long firstHeld) {
         try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
-            assertThat(store.seq()).isEqualTo(3);
+            assertThat(store.durableSeq()).isEqualTo(3);
             assertThat(store.systemEntries()).isEqualTo(model.systemEntries());
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1_000))
                     .isEqualTo(model.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1_000));
@@ -88,7 +88,7 @@ class ConversionTest {
         }
         LmdbStateStore.StateSummary found = LmdbStateStore.inspect(folder);
         assertThat(found.problems()).isEmpty();
-        assertThat(found.root()).isEqualTo(model.root());
+        assertThat(found.root()).isEqualTo(model.durableRoot());
     }
 
     /** Interrupts the conversion after each transaction in turn. */
@@ -99,7 +99,7 @@ class ConversionTest {
         for (boolean crashed = true; crashed; ) {
             unpack(name);
             int[] left = {crashes + 1};
-            PartSize part = new PartSize(256 << 10, () -> {
+            TransactionLimit part = new TransactionLimit(256 << 10, () -> {
                 if (--left[0] == 0) {
                     throw new IllegalStateException("simulated crash");
                 }
@@ -122,7 +122,7 @@ class ConversionTest {
     void inspectionAndBackupReadTheOldFormatUnchanged() throws IOException {
         unpack("checkpoints");
         byte[] before = Files.readAllBytes(data());
-        assertThat(LmdbStateStore.inspect(folder).root()).isEqualTo(model.root());
+        assertThat(LmdbStateStore.inspect(folder).root()).isEqualTo(model.durableRoot());
         try (StateSnapshot snapshot =
                 StateSnapshot.open(folder, false, 2, roots.get(1)).orElseThrow()) {
             assertThat(snapshot.systemEntry(Bytes.utf8("T"))).contains(Bytes.utf8("2"));
@@ -159,14 +159,15 @@ class ConversionTest {
                                 .isTrue());
         LmdbStateStore.quarantine(folder);
         try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
-            StateInstall install = store.install(3, model.root());
-            while (store.searchableCopyCount() == 0) {
+            StateInstall install = store.install(3, model.durableRoot());
+            while (store.indexedQuarantineCount() == 0) {
                 LockSupport.parkNanos(1_000_000);
             }
             int fetched = 0;
             while (!install.isComplete()) {
                 for (Bytes path : install.missingPaths(Set.of(), 10)) {
-                    assertThat(install.offer(model.node(3, path).orElseThrow())).isTrue();
+                    assertThat(install.offerNode(model.node(3, path).orElseThrow()))
+                            .isTrue();
                     fetched++;
                 }
             }

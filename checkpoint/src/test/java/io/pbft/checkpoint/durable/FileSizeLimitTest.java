@@ -71,7 +71,7 @@ class FileSizeLimitTest {
 
         private static void checkpoint(LmdbStateStore store) {
             BulkLoad.checkpoint(store, CALLBACKS);
-            store.release(store.seq(), Set.of());
+            store.markStable(store.durableSeq(), Set.of());
         }
     }
 }

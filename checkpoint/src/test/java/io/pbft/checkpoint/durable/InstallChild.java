@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.ChildProcess;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
@@ -28,25 +28,25 @@ final class InstallChild {
         MemoryStateStore source = source();
         LmdbStateStore target = LmdbStateStore.open(
                 Path.of(args[0]),
-                LmdbStateStore.MAP_BYTES,
-                new PartSize(1 << 20, () -> {}),
+                LmdbStateStore.INITIAL_MAP_BYTES,
+                new TransactionLimit(1 << 20, () -> {}),
                 callbacks::add,
                 failure -> {
                     out.println(failure);
                     Runtime.getRuntime().halt(1);
                 });
-        for (long seq = target.seq() + 1; ; seq++) {
+        for (long seq = target.durableSeq() + 1; ; seq++) {
             Digest[] root = new Digest[1];
             change(source, seq, digest -> root[0] = digest);
             StateInstall install = target.install(seq, root[0]);
             while (!install.isComplete()) {
                 for (Bytes path : install.missingPaths(Set.of(), 64)) {
-                    install.offer(source.node(seq, path).orElseThrow());
+                    install.offerNode(source.node(seq, path).orElseThrow());
                 }
             }
             install.commit(end -> {});
             callbacks.take().run();
-            out.println(target.seq());
+            out.println(target.durableSeq());
         }
     }
 
@@ -65,6 +65,6 @@ final class InstallChild {
                 store.state().put(key, Bytes.wrap(new byte[random.nextInt(20) == 0 ? 1_000 : random.nextInt(200)]));
             }
         }
-        store.checkpoint(seq, Map.of(Bytes.utf8("t"), Optional.of(Bytes.utf8("" + seq))), onDurable);
+        store.takeCheckpoint(seq, Map.of(Bytes.utf8("t"), Optional.of(Bytes.utf8("" + seq))), onDurable);
     }
 }

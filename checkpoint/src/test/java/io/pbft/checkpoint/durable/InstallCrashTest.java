@@ -8,7 +8,7 @@ import io.pbft.checkpoint.State;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.io.Directories;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.tree.StateInstall;
 import io.pbft.crypto.Bytes;
@@ -57,7 +57,7 @@ class InstallCrashTest {
 
     private LmdbStateStore open() {
         return LmdbStateStore.open(
-                folder, MAP_BYTES, new PartSize(PART_BYTES, this::committed), callbacks::add, failures::add);
+                folder, MAP_BYTES, new TransactionLimit(PART_BYTES, this::committed), callbacks::add, failures::add);
     }
 
     private void committed() {
@@ -84,14 +84,14 @@ class InstallCrashTest {
         for (int i = 0; i < entries; i += 7) {
             source.state().delete(Bytes.utf8("key " + i));
         }
-        source.checkpoint(SEQ, Map.of(Bytes.utf8("t"), Optional.of(Bytes.utf8("now"))), root -> target = root);
+        source.takeCheckpoint(SEQ, Map.of(Bytes.utf8("t"), Optional.of(Bytes.utf8("now"))), root -> target = root);
     }
 
     private void localWith(int entries) throws Exception {
         Directories.delete(folder.resolve("state"));
         try (LmdbStateStore store = open()) {
             put(store.state(), 0, entries, 1);
-            store.checkpoint(5, Map.of(), root -> {});
+            store.takeCheckpoint(5, Map.of(), root -> {});
             callbacks.take().run();
         }
     }
@@ -105,7 +105,7 @@ class InstallCrashTest {
         StateInstall.Progress progress = install.progress();
         while (progress.entries() == 0 || 2 * progress.entriesMissing() > progress.entries()) {
             for (Bytes path : install.missingPaths(Set.of(), 7)) {
-                assertThat(install.offer(source.node(SEQ_BEFORE, path).orElseThrow()))
+                assertThat(install.offerNode(source.node(SEQ_BEFORE, path).orElseThrow()))
                         .isTrue();
             }
             progress = install.progress();
@@ -125,16 +125,18 @@ class InstallCrashTest {
             partsLeft = Integer.MAX_VALUE;
             boolean whole = failures.isEmpty();
             failures.clear();
-            assertThat(store.seq()).isEqualTo(whole ? SEQ : 5);
+            assertThat(store.durableSeq()).isEqualTo(whole ? SEQ : 5);
             return whole;
         }
     }
 
     private long unreferencedBlocks() {
-        try (LmdbEnvironment env = LmdbEnvironment.openStopped(folder.resolve("state"), "the state", 4)) {
+        try (LmdbEnvironment env = LmdbEnvironment.openWithoutLock(folder.resolve("state"), "the state", 4)) {
             StateTables tables = new StateTables(StateTables.Databases.open(env));
             try (Txn<ByteBuffer> txn = env.read()) {
-                return tables.log().nextBlock(txn) - 1 - (tables.versions(txn).lastAddress() >>> 16);
+                return tables.nodeLog().nextBlock(txn)
+                        - 1
+                        - (tables.checkpoints(txn).lastAddress() >>> 16);
             }
         }
     }
@@ -147,8 +149,8 @@ class InstallCrashTest {
 
     private void assertWhole() {
         try (LmdbStateStore store = open()) {
-            assertThat(store.seq()).isEqualTo(SEQ);
-            assertThat(store.root()).isEqualTo(target);
+            assertThat(store.durableSeq()).isEqualTo(SEQ);
+            assertThat(store.durableRoot()).isEqualTo(target);
             assertThat(store.systemEntries()).isEqualTo(source.systemEntries());
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000))
                     .isEqualTo(source.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000));
@@ -215,7 +217,7 @@ class InstallCrashTest {
         for (int i = 0; i < 1_600; i += 5) {
             source.state().delete(Bytes.utf8("key " + i));
         }
-        source.checkpoint(SEQ_BEFORE, Map.of(), root -> targetBefore = root);
+        source.takeCheckpoint(SEQ_BEFORE, Map.of(), root -> targetBefore = root);
         for (int i = 1_050; i < 1_600; i++) {
             source.state().delete(Bytes.utf8("key " + i));
         }
@@ -236,7 +238,7 @@ class InstallCrashTest {
     @Test
     void checkpointWithManyKeysResumesAfterEachTransaction() throws Exception {
         put(source.state(), 50, 150, 1);
-        source.checkpoint(SEQ, Map.of(), root -> target = root);
+        source.takeCheckpoint(SEQ, Map.of(), root -> target = root);
         int parts = 0;
         do {
             localWith(100);
@@ -247,7 +249,7 @@ class InstallCrashTest {
                 }
                 failures.clear();
                 partsLeft = ++parts;
-                store.checkpoint(SEQ, Map.of(), root -> {});
+                store.takeCheckpoint(SEQ, Map.of(), root -> {});
                 callbacks.take().run();
                 partsLeft = Integer.MAX_VALUE;
             }
@@ -272,7 +274,7 @@ class InstallCrashTest {
             install.commit(installed -> {});
             callbacks.take().run();
             betweenParts = () -> {};
-            assertThat(store.repairs()).isEqualTo(new LmdbStateStore.RepairCounts(0, 0));
+            assertThat(store.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(0, 0));
         }
         assertThat(failures).isEmpty();
         assertWhole();
@@ -285,7 +287,7 @@ class InstallCrashTest {
         localWith(1_000);
         crashDuringSwitch();
         put(source.state(), 0, 1_000, 3);
-        source.checkpoint(SEQ + 1, Map.of(), root -> target = root);
+        source.takeCheckpoint(SEQ + 1, Map.of(), root -> target = root);
         try (LmdbStateStore store = open()) {
             Semaphore mayBegin = new Semaphore(0);
             store.setPauseHook(() -> {
@@ -299,7 +301,7 @@ class InstallCrashTest {
             mayBegin.release();
             callbacks.take().run();
             assertThat(committed).isZero();
-            assertThat(store.seq()).isEqualTo(SEQ + 1);
+            assertThat(store.durableSeq()).isEqualTo(SEQ + 1);
         }
     }
 

@@ -92,10 +92,10 @@ class InterruptionTest {
         Thread.currentThread().interrupt();
         for (int start = 0; start < 3; start++) {
             try (LmdbStateStore store = LmdbStateStore.open(folder, Runnable::run, failures::add)) {
-                assertThat(store.seq()).isEqualTo(start);
+                assertThat(store.durableSeq()).isEqualTo(start);
                 store.state().put(Bytes.utf8("key"), Bytes.utf8("value " + start));
                 CompletableFuture<Boolean> durable = new CompletableFuture<>();
-                store.checkpoint(start + 1, Map.of(), root -> durable.complete(true));
+                store.takeCheckpoint(start + 1, Map.of(), root -> durable.complete(true));
                 assertThat(durable.join()).isTrue();
                 while (!store.scrub()) {
                     // Run one full pass.

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.lmdb.CheckedRecords;
+import io.pbft.checkpoint.lmdb.ChecksummedRecords;
 import io.pbft.checkpoint.lmdb.LmdbEnvironment;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.lmdb.LongKeys;
 import io.pbft.checkpoint.tree.StateTree;
 import io.pbft.crypto.Bytes;
@@ -62,7 +62,7 @@ class KeyIndexTest {
     }
 
     private static Bytes stored(Bytes key) {
-        return StateTree.key(StateTree.APPLICATION, key);
+        return StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, key);
     }
 
     private static List<Bytes> scan(LmdbStateStore store, Bytes prefix, Bytes from, int limit) {
@@ -73,14 +73,14 @@ class KeyIndexTest {
 
     private void edit(Consumer<StateTables.Databases> edit) {
         try (LmdbEnvironment env = LmdbEnvironment.open(
-                folder.resolve("state"), "the state", 1 << 30, StateTables.TABLES_MAX, new StateCheck())) {
+                folder.resolve("state"), "the state", 1 << 30, StateTables.TABLES_MAX, new StateFileCheck())) {
             edit.accept(StateTables.Databases.open(env));
         }
     }
 
     private void assertIntact() {
         try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
-            assertThat(store.root()).isEqualTo(root);
+            assertThat(store.durableRoot()).isEqualTo(root);
             assertThat(scan(store, Bytes.EMPTY, Bytes.EMPTY, Integer.MAX_VALUE)).isEqualTo(List.copyOf(keys));
         }
     }
@@ -118,10 +118,10 @@ class KeyIndexTest {
     @Test
     void sortedKeysCanBeAppended() {
         edit(databases -> databases.env().write(txn -> {
-            KeyIndex index = new StateTables(databases).keys();
+            KeyIndex index = new StateTables(databases).keyIndex();
             index.clear(txn);
-            keys.forEach(key -> KeyIndex.changes((place, record) -> index.write(txn, place, record, true))
-                    .added(stored(key)));
+            keys.forEach(key -> KeyIndex.keyChangeAdapter((place, record) -> index.write(txn, place, record, true))
+                    .onKeyAdded(stored(key)));
         }));
         assertIntact();
     }
@@ -129,7 +129,7 @@ class KeyIndexTest {
     private void deleteLink(StateTables.Databases databases) {
         Bytes key =
                 keys.stream().filter(some -> some.size() > 1_000).findFirst().orElseThrow();
-        Bytes link = IndexKeys.path(stored(key)).get(1);
+        Bytes link = IndexKeys.lmdbKeysOf(stored(key)).get(1);
         databases.env().write(txn -> databases.keys().delete(txn, buffer.of(link)));
     }
 
@@ -146,11 +146,11 @@ class KeyIndexTest {
         edit(databases -> {
             deleteLink(databases);
             StateScrubber scrub = new StateScrubber(databases.env(), new StateTables(databases));
-            List<RecordLocation> found = new ArrayList<>();
+            List<CorruptRecordId> found = new ArrayList<>();
             do {
-                found.addAll(scrub.step());
-            } while (!scrub.isAtEnd());
-            new CorruptRecords(databases.env(), new StateTables(databases), Runnable::run, () -> {})
+                found.addAll(scrub.checkNextPages());
+            } while (!scrub.isPassComplete());
+            new CorruptRecordRepairer(databases.env(), new StateTables(databases), Runnable::run, () -> {})
                     .reportCorrupt(found);
         });
         assertIntact();
@@ -163,15 +163,15 @@ class KeyIndexTest {
             for (Bytes bare : keys) {
                 // The layout of release 0.3.0.
                 Bytes key = stored(bare);
-                Bytes lmdbKey = LongKeys.lmdbKey(key);
-                Bytes record = CheckedRecords.encode(lmdbKey, LongKeys.isLong(key) ? key : Bytes.EMPTY);
+                Bytes lmdbKey = LongKeys.legacyLmdbKey(key);
+                Bytes record = ChecksummedRecords.encode(lmdbKey, LongKeys.isLong(key) ? key : Bytes.EMPTY);
                 databases.keys().reserve(txn, buffer.of(lmdbKey), record.size()).put(record.asReadOnlyBuffer());
             }
         }));
         int crashes = 0;
         for (boolean converted = false; !converted; ) {
             assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
-            PartSize crashing = new PartSize(1 << 20, () -> {
+            TransactionLimit crashing = new TransactionLimit(1 << 20, () -> {
                 throw new IllegalStateException("crash");
             });
             try {

@@ -24,15 +24,15 @@ class LmdbReadersTest {
 
     private void work(int rounds) {
         try (LmdbStateStore store = LmdbStateStore.open(folder, Runnable::run, failure -> {})) {
-            long last = store.seq() + rounds;
-            for (long seq = store.seq() + 1; seq <= last; seq++) {
+            long last = store.durableSeq() + rounds;
+            for (long seq = store.durableSeq() + 1; seq <= last; seq++) {
                 for (int i = 0; i < 500; i++) {
                     store.state().put(Bytes.utf8("key " + i), Bytes.utf8(("value " + seq).repeat(40)));
                 }
                 CompletableFuture<Boolean> durable = new CompletableFuture<>();
-                store.checkpoint(seq, Map.of(), root -> durable.complete(true));
+                store.takeCheckpoint(seq, Map.of(), root -> durable.complete(true));
                 assertThat(durable.join()).isTrue();
-                store.release(seq, Set.of());
+                store.markStable(seq, Set.of());
             }
         }
     }

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.ChildProcess;
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.lmdb.LmdbBuffers;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbBufferProxy;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.checkpoint.store.StateStoreContract;
@@ -42,8 +42,8 @@ public class LmdbStateStoreTest extends StateStoreContract {
 
     private final LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final LinkedBlockingQueue<StorageFailure> failures = new LinkedBlockingQueue<>();
-    private long mapBytes = LmdbStateStore.MAP_BYTES;
-    private final PartSize part = new PartSize(LmdbStateStore.PART_BYTES, () -> {});
+    private long mapBytes = LmdbStateStore.INITIAL_MAP_BYTES;
+    private final TransactionLimit part = new TransactionLimit(LmdbStateStore.TRANSACTION_BYTES, () -> {});
 
     private LmdbStateStore open(String name) {
         return LmdbStateStore.open(folder.resolve(name), mapBytes, part, callbacks::add, failures::add);
@@ -91,7 +91,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 long reported = seq;
                 store.state().put(key, utf8("v" + seq));
                 store.state().put(utf8("only" + seq), utf8("x"));
-                store.checkpoint(seq, Map.of(), root -> durable.add(reported));
+                store.takeCheckpoint(seq, Map.of(), root -> durable.add(reported));
                 assertThat(store.state().get(key)).contains(utf8("v" + seq));
             }
             store.state().put(key, utf8("after"));
@@ -101,7 +101,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 assertThat(store.state().scan(utf8("only"), Bytes.EMPTY, 9)).hasSize(5);
             }
             assertThat(durable).containsExactly(1L, 2L, 3L, 4L, 5L);
-            assertThat(store.seq()).isEqualTo(5);
+            assertThat(store.durableSeq()).isEqualTo(5);
         }
         try (LmdbStateStore store = open()) {
             assertThat(store.state().get(key)).contains(utf8("v5"));
@@ -127,8 +127,8 @@ public class LmdbStateStoreTest extends StateStoreContract {
                     assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 100))
                             .isEqualTo(model.state().scan(Bytes.EMPTY, Bytes.EMPTY, 100));
                 }
-                model.checkpoint(seq, Map.of(), expected::add);
-                store.checkpoint(seq, Map.of(), found::add);
+                model.takeCheckpoint(seq, Map.of(), expected::add);
+                store.takeCheckpoint(seq, Map.of(), found::add);
             }
             while (found.size() < expected.size()) {
                 settle();
@@ -143,7 +143,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
         long writes = random.nextLong();
         for (StateStore store : List.of(one, other)) {
             Random same = new Random(writes);
-            store.mark();
+            store.setUndoMark();
             for (int i = same.nextInt(6); i > 0; i--) {
                 Bytes key = utf8("k" + same.nextInt(12));
                 if (same.nextBoolean()) {
@@ -153,7 +153,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 }
             }
             if (fails) {
-                store.undo();
+                store.undoToMark();
             }
         }
     }
@@ -170,8 +170,8 @@ public class LmdbStateStoreTest extends StateStoreContract {
                     model.state().put(utf8("k" + seq + "/" + i), value);
                 }
                 Digest[] roots = new Digest[2];
-                store.checkpoint(seq, Map.of(), root -> roots[0] = root);
-                model.checkpoint(seq, Map.of(), root -> roots[1] = root);
+                store.takeCheckpoint(seq, Map.of(), root -> roots[0] = root);
+                model.takeCheckpoint(seq, Map.of(), root -> roots[1] = root);
                 settle();
                 assertThat(roots[0]).isEqualTo(roots[1]);
                 assertThat(store.node(seq, Bytes.EMPTY)).isEqualTo(model.node(seq, Bytes.EMPTY));
@@ -180,7 +180,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
         }
         assertThat(failures).isEmpty();
         try (LmdbStateStore store = open()) {
-            assertThat(store.root()).isEqualTo(model.root());
+            assertThat(store.durableRoot()).isEqualTo(model.durableRoot());
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1000)).hasSize(200);
         }
     }
@@ -194,9 +194,9 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 for (int i = 0; i < 50; i++) {
                     store.state().put(utf8("k" + (seq * 7 + i * 13L) % 500), large((int) seq * 100 + i, 1_000));
                 }
-                store.checkpoint(seq, Map.of(), root -> {});
+                store.takeCheckpoint(seq, Map.of(), root -> {});
                 settle();
-                store.release(seq, Set.of());
+                store.markStable(seq, Set.of());
                 if (seq == 40) {
                     early = Files.size(data);
                 }
@@ -212,22 +212,22 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 source.state().put(utf8("k" + i), large(i, i % 7 == 0 ? 50_000 : 20));
             }
             Digest[] root = new Digest[1];
-            source.checkpoint(10, Map.of(), digest -> root[0] = digest);
+            source.takeCheckpoint(10, Map.of(), digest -> root[0] = digest);
             settle();
             long received;
             try (StateStore target = open()) {
                 StateInstall install = target.install(10, root[0]);
                 for (int i = 0; i < 100; i++) {
                     Bytes path = install.missingPaths(Set.of(), 1).get(0);
-                    assertThat(install.offer(source.node(10, path).orElseThrow()))
+                    assertThat(install.offerNode(source.node(10, path).orElseThrow()))
                             .isTrue();
                 }
                 received = install.progress().bytesReceived();
             }
             try (StateStore target = open()) {
-                assertThat(target.seq()).isZero();
+                assertThat(target.durableSeq()).isZero();
                 long rest = transfer(source, target, 10, root[0]);
-                assertThat(target.root()).isEqualTo(root[0]);
+                assertThat(target.durableRoot()).isEqualTo(root[0]);
                 try (StateStore fresh = openThird()) {
                     assertThat(rest + received).isEqualTo(transfer(source, fresh, 10, root[0]));
                 }
@@ -242,7 +242,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 source.state().put(utf8("k" + i), large(i, i % 9 == 0 ? 20_000 : 100));
             }
             Digest[] root = new Digest[1];
-            source.checkpoint(10, Map.of(), digest -> root[0] = digest);
+            source.takeCheckpoint(10, Map.of(), digest -> root[0] = digest);
             settle();
             mapBytes = 1 << 20;
             try (LmdbStateStore target = open()) {
@@ -261,16 +261,16 @@ public class LmdbStateStoreTest extends StateStoreContract {
         try (StateStore source = openOther();
                 LmdbStateStore target = open()) {
             target.state().put(utf8("k"), utf8("v"));
-            target.checkpoint(1, Map.of(), digest -> {});
+            target.takeCheckpoint(1, Map.of(), digest -> {});
             settle();
             for (long seq = 2; seq <= 14; seq++) {
                 for (int i = 0; i < 120; i++) {
                     source.state().put(utf8("k" + i), large((int) seq * 1_000 + i, 50_000));
                 }
                 Digest[] root = new Digest[1];
-                source.checkpoint(seq, Map.of(), digest -> root[0] = digest);
+                source.takeCheckpoint(seq, Map.of(), digest -> root[0] = digest);
                 settle();
-                source.release(seq, Set.of());
+                source.markStable(seq, Set.of());
                 fetch(source, target.install(seq, root[0]));
             }
             assertThat(Files.size(folder.resolve("one/state/data.mdb"))).isLessThan(30_000_000);
@@ -285,7 +285,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 source.state().put(utf8("k" + i), i == 50 ? utf8(text) : large(i, 20));
             }
             Digest[] root = new Digest[1];
-            source.checkpoint(10, Map.of(), digest -> root[0] = digest);
+            source.takeCheckpoint(10, Map.of(), digest -> root[0] = digest);
             settle();
             // Fetch all but one of the root's sixteen leaves, including the leaf that contains the text.
             Bytes held = Bytes.fromHex("00");
@@ -299,7 +299,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 List<Bytes> missing = install.missingPaths(Set.of(held), 100);
                 while (!missing.isEmpty()) {
                     for (Bytes path : missing) {
-                        assertThat(install.offer(source.node(10, path).orElseThrow()))
+                        assertThat(install.offerNode(source.node(10, path).orElseThrow()))
                                 .isTrue();
                     }
                     missing = install.missingPaths(Set.of(held), 100);
@@ -309,17 +309,17 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 StateInstall install = target.install(10, root[0]);
                 assertThat(install.missingPaths(Set.of(), 9)).containsExactly(last.path());
                 flip(folder.resolve("one/state/data.mdb"), text);
-                install.offer(last);
+                install.offerNode(last);
                 List<Boolean> ends = new ArrayList<>();
                 install.commit(ends::add);
                 settle();
                 assertThat(ends).containsExactly(false);
-                assertThat(target.seq()).isZero();
+                assertThat(target.durableSeq()).isZero();
                 long before = install.progress().bytesReceived();
                 fetch(source, install);
                 assertThat(install.progress().bytesReceived()).isGreaterThan(before);
                 commit(install);
-                assertThat(target.root()).isEqualTo(root[0]);
+                assertThat(target.durableRoot()).isEqualTo(root[0]);
                 assertThat(target.state().get(utf8("k50"))).contains(utf8(text));
             }
         }
@@ -334,7 +334,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 source.state().put(utf8("k" + i), large(i, i % 4 == 0 ? 5_000 : 50));
             }
             Digest[] root = new Digest[1];
-            source.checkpoint(10, Map.of(), digest -> root[0] = digest);
+            source.takeCheckpoint(10, Map.of(), digest -> root[0] = digest);
             settle();
             StateInstall install = target.install(10, root[0]);
             fetch(source, install);
@@ -358,10 +358,10 @@ public class LmdbStateStoreTest extends StateStoreContract {
             ChildProcess.Output said = ChildProcess.run("true", InstallChild.class, 12L * round, folder.resolve("one"));
             assertThat(said.otherLines()).isEmpty();
             try (LmdbStateStore store = open()) {
-                assertThat(store.seq()).isGreaterThanOrEqualTo(said.last());
+                assertThat(store.durableSeq()).isGreaterThanOrEqualTo(said.last());
                 MemoryStateStore model = InstallChild.source();
                 InstallChild.change(
-                        model, store.seq(), digest -> assertThat(digest).isEqualTo(store.root()));
+                        model, store.durableSeq(), digest -> assertThat(digest).isEqualTo(store.durableRoot()));
                 assertThat(store.systemEntries()).isEqualTo(model.systemEntries());
                 assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000))
                         .isEqualTo(model.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000));
@@ -375,7 +375,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
         Path data = folder.resolve("one/state/data.mdb");
         try (StateStore store = open()) {
             store.state().put(utf8("k"), utf8(value.repeat(10)));
-            store.checkpoint(10, Map.of(), root -> {});
+            store.takeCheckpoint(10, Map.of(), root -> {});
             settle();
             flip(data, value);
             assertThatThrownBy(() -> store.state().get(utf8("k")))
@@ -389,13 +389,13 @@ public class LmdbStateStoreTest extends StateStoreContract {
                 .hasMessageContaining("checksum");
     }
 
-    /** {@link ScrubberTest} checks that the node is then fetched from peers. */
+    /** {@link BackgroundScrubberTest} checks that the node is then fetched from peers. */
     @Test
     void aDamagedNodeIsNotServed() throws IOException {
         String value = "a short value in a leaf";
         try (StateStore store = open()) {
             store.state().put(utf8("k"), utf8(value));
-            store.checkpoint(10, Map.of(), root -> {});
+            store.takeCheckpoint(10, Map.of(), root -> {});
             settle();
             flip(folder.resolve("one/state/data.mdb"), value);
             assertThat(store.node(10, Bytes.EMPTY)).isEmpty();
@@ -421,7 +421,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     @Test
     void unsupportedFormatIsRejected() {
         open().close();
-        try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())
+        try (Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
                 .setMaxDbs(StateTables.TABLES_MAX)
                 .open(folder.resolve("one/state").toFile())) {
             java.util.zip.CRC32C crc = new java.util.zip.CRC32C();
@@ -438,7 +438,7 @@ public class LmdbStateStoreTest extends StateStoreContract {
     @Test
     void directoryCannotBeOpenedTwice() {
         try (StateStore store = open()) {
-            assertThat(store.seq()).isZero();
+            assertThat(store.durableSeq()).isZero();
             assertThatThrownBy(this::open).isInstanceOf(StorageFailure.class).hasMessageContaining("in use");
         }
     }
@@ -448,13 +448,13 @@ public class LmdbStateStoreTest extends StateStoreContract {
         List<Digest> durable = new ArrayList<>();
         StateStore store = open();
         store.state().put(utf8("k"), utf8("v"));
-        store.checkpoint(10, Map.of(utf8("t"), Optional.of(utf8("1"))), durable::add);
+        store.takeCheckpoint(10, Map.of(utf8("t"), Optional.of(utf8("1"))), durable::add);
         store.close();
         store.close();
         settle();
         assertThat(durable).isEmpty();
         try (StateStore again = open()) {
-            assertThat(again.seq()).isEqualTo(10);
+            assertThat(again.durableSeq()).isEqualTo(10);
             assertThat(again.systemEntries()).containsExactly(new StateView.Entry(utf8("t"), utf8("1")));
         }
     }
@@ -468,11 +468,11 @@ public class LmdbStateStoreTest extends StateStoreContract {
             ChildProcess.Output said = ChildProcess.run("true", StateChild.class, killAt, folder.resolve("one"));
             assertThat(said.last()).isGreaterThanOrEqualTo(killAt);
             try (LmdbStateStore store = open()) {
-                assertThat(store.seq()).isGreaterThanOrEqualTo(said.last());
-                while (model.seq() < store.seq()) {
-                    StateChild.change(model, model.seq() + 1, root -> {});
+                assertThat(store.durableSeq()).isGreaterThanOrEqualTo(said.last());
+                while (model.durableSeq() < store.durableSeq()) {
+                    StateChild.change(model, model.durableSeq() + 1, root -> {});
                 }
-                assertThat(store.root()).isEqualTo(model.root());
+                assertThat(store.durableRoot()).isEqualTo(model.durableRoot());
                 assertThat(store.systemEntries()).isEqualTo(model.systemEntries());
                 assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1000))
                         .isEqualTo(model.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1000));

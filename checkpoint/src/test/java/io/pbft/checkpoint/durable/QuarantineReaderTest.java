@@ -63,12 +63,12 @@ class QuarantineReaderTest {
             for (int i = 0; i < ENTRIES; i++) {
                 store.state().put(key(i), value(i));
             }
-            store.checkpoint(1, Map.of(Bytes.utf8("S"), Optional.of(Bytes.utf8("system"))), made -> root = made);
+            store.takeCheckpoint(1, Map.of(Bytes.utf8("S"), Optional.of(Bytes.utf8("system"))), made -> root = made);
             callbacks.take().run();
             for (int i = 0; i < ENTRIES; i += 7) {
                 store.state().put(key(i), Bytes.utf8("later"));
             }
-            store.checkpoint(2, Map.of(), made -> {});
+            store.takeCheckpoint(2, Map.of(), made -> {});
             callbacks.take().run();
         }
     }
@@ -136,7 +136,7 @@ class QuarantineReaderTest {
     }
 
     private static void awaitCopies(LmdbStateStore store, int copies) throws InterruptedException {
-        while (store.searchableCopyCount() < copies) {
+        while (store.indexedQuarantineCount() < copies) {
             LockSupport.parkNanos(1_000_000);
         }
     }
@@ -151,7 +151,7 @@ class QuarantineReaderTest {
     }
 
     private void assertWhole(LmdbStateStore store) {
-        assertThat(store.root()).isEqualTo(root);
+        assertThat(store.durableRoot()).isEqualTo(root);
         for (int i = 0; i < ENTRIES; i++) {
             assertThat(store.state().get(key(i))).contains(value(i));
         }
@@ -173,7 +173,7 @@ class QuarantineReaderTest {
             int asked = 0;
             while (!install.isComplete()) {
                 for (Bytes path : install.missingPaths(Set.of(), 100)) {
-                    assertThat(install.offer(source.node(1, path).orElseThrow()))
+                    assertThat(install.offerNode(source.node(1, path).orElseThrow()))
                             .isTrue();
                     asked++;
                 }
@@ -213,7 +213,7 @@ class QuarantineReaderTest {
             for (int page = 0; page < 40; page++) {
                 int at = page * PAGE_BYTES;
                 garbage.putLong(at, page)
-                        .putShort(at + 10, (short) (page % 3 == 0 ? LmdbPage.OVERFLOW : LmdbPage.LEAF));
+                        .putShort(at + 10, (short) (page % 3 == 0 ? LmdbPage.OVERFLOW_FLAG : LmdbPage.LEAF_FLAG));
                 for (int node = 16; node < 2_000; node += 8) {
                     // Use small offsets, sizes and page numbers, so that many are in bounds.
                     garbage.putShort(at + node, (short) random.nextInt(PAGE_BYTES));

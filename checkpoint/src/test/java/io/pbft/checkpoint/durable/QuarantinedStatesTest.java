@@ -31,9 +31,9 @@ class QuarantinedStatesTest {
         })) {
             for (long seq = first; seq <= last; seq++) {
                 store.state().put(Bytes.utf8("k"), Bytes.utf8("of " + seq));
-                store.checkpoint(seq, Map.of(), root -> {});
+                store.takeCheckpoint(seq, Map.of(), root -> {});
                 callbacks.take().run();
-                store.release(Math.min(seq, stable), Set.of());
+                store.markStable(Math.min(seq, stable), Set.of());
             }
         }
         LmdbStateStore.quarantine(replica);
@@ -76,9 +76,9 @@ class QuarantinedStatesTest {
         try (LmdbStateStore store = LmdbStateStore.open(replica, callbacks::add, failure -> {
             throw failure;
         })) {
-            store.release(100, Set.of());
-            store.release(99 + Limits.WINDOW_MAX, Set.of());
-            store.release(100 + Limits.WINDOW_MAX, Set.of());
+            store.markStable(100, Set.of());
+            store.markStable(99 + Limits.WINDOW_MAX, Set.of());
+            store.markStable(100 + Limits.WINDOW_MAX, Set.of());
         }
         assertThat(holds("state.aside")).as("the copy is certainly superseded").isFalse();
     }

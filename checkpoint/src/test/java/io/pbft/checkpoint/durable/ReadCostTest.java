@@ -117,9 +117,9 @@ class ReadCostTest {
         for (int i = 0; i < 50; i++) {
             scan("q/", shape.key(random.nextInt(KEYS)), 1);
             // A failed operation must not make the next scan pass the deleted keys again.
-            store.mark();
+            store.setUndoMark();
             store.state().delete(model.lastKey());
-            store.undo();
+            store.undoToMark();
         }
     }
 
@@ -138,11 +138,11 @@ class ReadCostTest {
     @Test
     void unrelatedScansDoNotEnterLongKeys() throws InterruptedException {
         load(Shape.COMMON_LONG_PREFIX);
-        long before = store.recordsRead();
+        long before = store.recordReadCount();
         assertThat(store.systemEntries()).isEmpty();
         assertThat(scan("a/", Bytes.EMPTY, 1)).isEmpty();
         assertThat(scan("q/" + "k".repeat(400) + "a", Bytes.EMPTY, 1)).isEmpty();
-        assertThat(store.recordsRead() - before).isEqualTo(3);
+        assertThat(store.recordReadCount() - before).isEqualTo(3);
     }
 
     @ParameterizedTest
@@ -151,7 +151,7 @@ class ReadCostTest {
         load(keys);
         for (int operation = 0; operation < 150; operation++) {
             TreeMap<Bytes, Bytes> before = new TreeMap<>(model);
-            store.mark();
+            store.setUndoMark();
             int start = random.nextInt(KEYS);
             boolean deletes = random.nextInt(3) > 0;
             for (int i = random.nextInt(deletes ? 100 : 20); i >= 0; i--) {
@@ -163,7 +163,7 @@ class ReadCostTest {
             }
             scan("q/", shape.key(start), 2);
             if (random.nextInt(4) == 0) {
-                store.undo();
+                store.undoToMark();
                 model = before;
             }
             if (random.nextInt(30) == 0) {
@@ -228,22 +228,22 @@ class ReadCostTest {
     }
 
     private void startCheckpoint() {
-        store.checkpoint(++seq, Map.of(), root -> {});
+        store.takeCheckpoint(++seq, Map.of(), root -> {});
         inFlight++;
     }
 
     private void finishCheckpoint() throws InterruptedException {
         callbacks.take().run();
-        store.release(seq - --inFlight, Set.of());
+        store.markStable(seq - --inFlight, Set.of());
     }
 
     private List<Entry> scan(String prefixText, Bytes from, int limit) {
         Bytes prefix = Bytes.utf8(prefixText);
-        long records = -store.recordsRead();
+        long records = -store.recordReadCount();
         long bytes = -THREADS.getCurrentThreadAllocatedBytes();
         List<Entry> found = store.state().scan(prefix, from, limit);
         bytes += THREADS.getCurrentThreadAllocatedBytes();
-        records += store.recordsRead();
+        records += store.recordReadCount();
 
         List<Entry> expected = new ArrayList<>();
         for (Map.Entry<Bytes, Bytes> entry :

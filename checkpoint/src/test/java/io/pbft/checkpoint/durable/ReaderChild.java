@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.ChildProcess;
-import io.pbft.checkpoint.lmdb.LmdbBuffers;
+import io.pbft.checkpoint.lmdb.LmdbBufferProxy;
 import io.pbft.checkpoint.lmdb.LmdbHistory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -23,10 +23,10 @@ final class ReaderChild {
     /** Takes the state directory and a directory for the marker files that synchronize it with the test. */
     public static void main(String[] arguments) throws IOException {
         Path signs = Path.of(arguments[1]);
-        try (Env<ByteBuffer> env = Env.create(new LmdbBuffers())
+        try (Env<ByteBuffer> env = Env.create(new LmdbBufferProxy())
                 .setMaxDbs(StateTables.TABLES_MAX)
                 .open(Path.of(arguments[0]).toFile(), EnvFlags.MDB_RDONLY_ENV, EnvFlags.MDB_NOTLS)) {
-            Dbi<ByteBuffer> blocks = env.openDbi(StateTables.BLOCKS);
+            Dbi<ByteBuffer> blocks = env.openDbi(StateTables.BLOCKS_TABLE);
             read(env, blocks, signs);
         }
     }
@@ -44,7 +44,7 @@ final class ReaderChild {
 
     private static long sum(Dbi<ByteBuffer> blocks, Txn<ByteBuffer> txn) {
         LmdbHistory.Sum sum = new LmdbHistory.Sum();
-        blocks.iterate(txn).forEach(record -> sum.check(StateTables.BLOCKS, record.key(), record.val()));
+        blocks.iterate(txn).forEach(record -> sum.check(StateTables.BLOCKS_TABLE, record.key(), record.val()));
         return sum.value();
     }
 }

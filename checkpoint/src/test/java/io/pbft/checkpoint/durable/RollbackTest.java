@@ -42,7 +42,7 @@ class RollbackTest {
             store.state().put(Bytes.utf8("k" + i), Bytes.utf8(value + i));
         }
         Digest[] root = new Digest[1];
-        store.checkpoint(seq, Map.of(), digest -> root[0] = digest);
+        store.takeCheckpoint(seq, Map.of(), digest -> root[0] = digest);
         callbacks.take().run();
         return root[0];
     }
@@ -60,7 +60,7 @@ class RollbackTest {
         flip(folder.resolve("one/state/data.mdb"), "the first value of 7");
         try (LmdbStateStore store = open("one");
                 LmdbStateStore other = open("other")) {
-            assertThat(store.seq()).isEqualTo(20);
+            assertThat(store.durableSeq()).isEqualTo(20);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("second7"));
             StateInstall install = store.install(10, root);
             assertThat(install.isComplete()).isTrue();
@@ -68,12 +68,12 @@ class RollbackTest {
             install.commit(ends::add);
             callbacks.take().run();
             assertThat(ends).containsExactly(false);
-            assertThat(store.seq()).isEqualTo(20);
+            assertThat(store.durableSeq()).isEqualTo(20);
             StateStoreContract.fetch(other, install);
             install.commit(ends::add);
             callbacks.take().run();
             assertThat(ends).containsExactly(false, true);
-            assertThat(store.root()).isEqualTo(root);
+            assertThat(store.durableRoot()).isEqualTo(root);
             assertThat(store.state().get(Bytes.utf8("k7"))).contains(Bytes.utf8("the first value of 7"));
             assertThat(install.missingPaths(Set.of(), 1)).isEmpty();
         }

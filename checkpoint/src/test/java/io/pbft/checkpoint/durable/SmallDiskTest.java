@@ -71,7 +71,7 @@ class SmallDiskTest {
 
     private void checkpoint() {
         BulkLoad.checkpoint(store, callbacks);
-        store.release(store.seq(), Set.of());
+        store.markStable(store.durableSeq(), Set.of());
     }
 
     private static int batch(int valueBytes) {
@@ -213,7 +213,7 @@ class SmallDiskTest {
         restart();
         add(200);
         for (int key = 0; key < keys; key += 15_000) {
-            long stable = store.seq();
+            long stable = store.durableSeq();
             deleteInOneCheckpoint(key, 15_000);
             assertThat(Trees.contents(store, stable)).isNotEmpty();
             assertThat(store.hasCheckpoint(stable - 1))
@@ -229,7 +229,7 @@ class SmallDiskTest {
         addUntilTheStoreHalts(200);
         restart();
         add(200);
-        long stable = store.seq();
+        long stable = store.durableSeq();
         assertThatThrownBy(() -> {
                     for (int key = 0; key < keys; key++) {
                         store.state().delete(BulkLoad.key(key));
@@ -242,7 +242,7 @@ class SmallDiskTest {
         restart();
         assertThat(Trees.contents(store, stable)).isNotEmpty();
         // The replayed checkpoint fits once its predecessor is stable.
-        store.release(store.seq(), Set.of());
+        store.markStable(store.durableSeq(), Set.of());
         deleteInOneCheckpoint(15_000, 15_000);
     }
 
@@ -258,13 +258,13 @@ class SmallDiskTest {
         for (int key = 0; key < keys; key += 7) {
             peer.state().put(BulkLoad.key(key), value(key + 1, valueBytes));
         }
-        peer.checkpoint(store.seq() + 10, Map.of(), root -> {});
-        StateInstall install = store.install(peer.seq(), peer.root());
+        peer.takeCheckpoint(store.durableSeq() + 10, Map.of(), root -> {});
+        StateInstall install = store.install(peer.durableSeq(), peer.durableRoot());
         StateStoreContract.fetch(peer, install);
         install.commit(installed -> {});
         callbacks.take().run();
         restart();
-        assertThat(store.root()).isEqualTo(peer.root());
+        assertThat(store.durableRoot()).isEqualTo(peer.durableRoot());
     }
 
     private void deleteInOneCheckpoint(int first, int count) {

@@ -1,7 +1,7 @@
 package io.pbft.checkpoint.durable;
 
 import io.pbft.checkpoint.ChildProcess;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.store.StateStore;
 import io.pbft.crypto.Bytes;
 import java.io.PrintStream;
@@ -22,12 +22,12 @@ public final class StateChild {
         PrintStream out = ChildProcess.reports();
         LinkedBlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
         LmdbStateStore store = LmdbStateStore.open(
-                Path.of(args[0]), 1 << 20, new PartSize(1 << 20, () -> {}), callbacks::add, failure -> {
+                Path.of(args[0]), 1 << 20, new TransactionLimit(1 << 20, () -> {}), callbacks::add, failure -> {
                     out.println(failure);
                     Runtime.getRuntime().halt(1);
                 });
         int underWay = 0;
-        for (long seq = store.seq() + 1; ; seq++) {
+        for (long seq = store.durableSeq() + 1; ; seq++) {
             long reported = seq;
             change(store, seq, root -> out.println(reported));
             underWay++;
@@ -35,7 +35,7 @@ public final class StateChild {
                 callbacks.take().run();
                 underWay--;
             }
-            store.release(seq - 3, Set.of());
+            store.markStable(seq - 3, Set.of());
         }
     }
 
@@ -49,6 +49,6 @@ public final class StateChild {
                 store.state().put(key, Bytes.utf8("v" + seq + "/" + i + ".".repeat((int) (seq * i % 400))));
             }
         }
-        store.checkpoint(seq, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("" + seq))), onDurable);
+        store.takeCheckpoint(seq, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("" + seq))), onDurable);
     }
 }

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.checkpoint.StorageFailure;
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -42,9 +42,9 @@ class StateCompactionTest {
             for (int i = 0; i < 4; i++) {
                 store.state().put(Bytes.utf8("k".repeat(600) + i), BulkLoad.value(new Random(i), 10));
                 BulkLoad.checkpoint(store, callbacks);
-                store.release(store.seq(), Set.of());
+                store.markStable(store.durableSeq(), Set.of());
             }
-            seq = store.seq();
+            seq = store.durableSeq();
         }
         expected = contents();
     }
@@ -52,7 +52,7 @@ class StateCompactionTest {
     private List<Object> contents() {
         try (LmdbStateStore store = BulkLoad.open(folder, callbacks)) {
             List<StateView.Entry> entries = store.state().scan(Bytes.EMPTY, Bytes.EMPTY, KEYS);
-            return List.of(store.root(), entries, Trees.contents(store, seq - 1), Trees.contents(store, seq));
+            return List.of(store.durableRoot(), entries, Trees.contents(store, seq - 1), Trees.contents(store, seq));
         }
     }
 
@@ -77,7 +77,7 @@ class StateCompactionTest {
         byte[] before = Files.readAllBytes(folder.resolve("state/data.mdb"));
         for (int parts = 1; parts <= 6; parts++) {
             AtomicInteger left = new AtomicInteger(parts);
-            PartSize failing = new PartSize(64 << 10, () -> {
+            TransactionLimit failing = new TransactionLimit(64 << 10, () -> {
                 if (left.decrementAndGet() == 0) {
                     throw new IllegalStateException("simulated failure");
                 }

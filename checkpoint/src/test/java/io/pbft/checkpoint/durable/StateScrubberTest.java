@@ -39,9 +39,9 @@ class StateScrubberTest {
         env = LmdbEnvironment.open(
                 folder.resolve("state"),
                 "the state",
-                LmdbStateStore.MAP_BYTES,
+                LmdbStateStore.INITIAL_MAP_BYTES,
                 StateTables.TABLES_MAX,
-                new StateCheck());
+                new StateFileCheck());
         databases = StateTables.Databases.open(env);
         tables = new StateTables(databases);
     }
@@ -51,28 +51,28 @@ class StateScrubberTest {
         env.close();
     }
 
-    private List<RecordLocation> look() {
+    private List<CorruptRecordId> look() {
         StateScrubber scrub = new StateScrubber(env, new StateTables(databases));
-        List<RecordLocation> found = new ArrayList<>(scrub.step());
-        while (!scrub.isAtEnd()) {
-            found.addAll(scrub.step());
+        List<CorruptRecordId> found = new ArrayList<>(scrub.checkNextPages());
+        while (!scrub.isPassComplete()) {
+            found.addAll(scrub.checkNextPages());
         }
         return found;
     }
 
     private static Bytes key(int number) {
-        return StateTree.key(StateTree.APPLICATION, BulkLoad.key(number));
+        return StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, BulkLoad.key(number));
     }
 
     @Test
     void missingKeyIsRepairedFromTheTree() {
         assertThat(look()).isEmpty();
-        env.write(txn -> tables.keys().write(txn, key(5), null, false));
-        List<RecordLocation> found = look();
-        assertThat(found).containsExactly(new RecordLocation(RecordLocation.Kind.ENTRY, key(5)));
-        CorruptRecords damaged = new CorruptRecords(env, tables, Runnable::run, () -> {});
+        env.write(txn -> tables.keyIndex().write(txn, key(5), null, false));
+        List<CorruptRecordId> found = look();
+        assertThat(found).containsExactly(new CorruptRecordId(CorruptRecordId.Kind.ENTRY, key(5)));
+        CorruptRecordRepairer damaged = new CorruptRecordRepairer(env, tables, Runnable::run, () -> {});
         damaged.reportCorrupt(found);
-        assertThat(damaged.repairs()).isEqualTo(new LmdbStateStore.RepairCounts(1, 1));
+        assertThat(damaged.repairCounts()).isEqualTo(new LmdbStateStore.RepairCounts(1, 1));
         assertThat(look()).isEmpty();
     }
 
@@ -96,12 +96,12 @@ class StateScrubberTest {
     @Test
     void wrongKeyIsFoundByScrubScanAndStartup() {
         env.write(txn -> {
-            tables.keys().write(txn, key(5), null, false);
-            tables.keys().add(txn, key(KEYS));
+            tables.keyIndex().write(txn, key(5), null, false);
+            tables.keyIndex().add(txn, key(KEYS));
         });
         assertThatThrownBy(this::look).isInstanceOf(StorageFailure.class).hasMessageContaining("key index");
 
-        CurrentVersionReader current = new CurrentVersionReader(databases);
+        CurrentCheckpointReader current = new CurrentCheckpointReader(databases);
         current.refresh();
         assertThatThrownBy(() -> current.scan(Bytes.EMPTY, key(0), (key, value) -> value.get() != null))
                 .isInstanceOf(StorageFailure.class)

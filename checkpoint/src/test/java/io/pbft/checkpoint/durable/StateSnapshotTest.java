@@ -42,7 +42,7 @@ class StateSnapshotTest {
             store.state().put(key(i), value(seq, i));
         }
         CompletableFuture<Digest> durable = new CompletableFuture<>();
-        store.checkpoint(seq, Map.of(Bytes.utf8("T"), Optional.of(value(seq, 1))), durable::complete);
+        store.takeCheckpoint(seq, Map.of(Bytes.utf8("T"), Optional.of(value(seq, 1))), durable::complete);
         return durable.join();
     }
 
@@ -69,7 +69,7 @@ class StateSnapshotTest {
                 StateSnapshot.open(folder, false, 20, last).orElseThrow()) {
             List<StateEntry> all = entries(snapshot);
             assertThat(all).hasSize(size + 1).contains(new StateEntry(true, Bytes.utf8("T"), value(20, 1)));
-            assertThat(snapshot.size()).isEqualTo(size + 1);
+            assertThat(snapshot.entryCount()).isEqualTo(size + 1);
             assertThat(RootCalculator.of(all.iterator())).isEqualTo(last);
             if (size > 0) {
                 Collections.swap(all, 0, size);
@@ -92,7 +92,7 @@ class StateSnapshotTest {
     void runningReplicaIsReadableAndDeadReaderIsCleared() throws Exception {
         try (LmdbStateStore store = open()) {
             Digest stable = checkpoint(store, 10, 500);
-            store.release(10, Set.of());
+            store.markStable(10, Set.of());
             checkpoint(store, 20, 500);
             // 256 GiB: half of the address space that a process has on arm64 kernels with 39-bit addresses.
             String limit = "ulimit -v " + (256L << 20);
@@ -102,7 +102,7 @@ class StateSnapshotTest {
             long[] bytes = new long[2];
             for (int seq = 21; seq <= 60; seq++) {
                 checkpoint(store, seq, 500);
-                store.release(seq, Set.of());
+                store.markStable(seq, Set.of());
                 bytes[seq > 35 ? 1 : 0] = store.fileBytes();
             }
             assertThat(bytes[1]).as("pages are used again").isEqualTo(bytes[0]);

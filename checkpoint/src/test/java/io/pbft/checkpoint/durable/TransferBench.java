@@ -61,7 +61,7 @@ final class TransferBench {
         for (long i = 0; i < (long) keys * perMille / 1000; i++) {
             source.state().put(BulkLoad.key(random.nextInt(keys)), BulkLoad.value(random, valueBytes));
         }
-        source.checkpoint(source.seq() + 1, Map.of(), root -> {});
+        source.takeCheckpoint(source.durableSeq() + 1, Map.of(), root -> {});
         callbacks.take().run();
     }
 
@@ -84,11 +84,11 @@ final class TransferBench {
     private void transfer(String what, LmdbStateStore source, LmdbStateStore target)
             throws IOException, InterruptedException {
         long started = System.nanoTime();
-        StateInstall install = target.install(source.seq(), source.root());
+        StateInstall install = target.install(source.durableSeq(), source.durableRoot());
         long nodes = 0;
         while (!install.isComplete()) {
             for (Bytes path : install.missingPaths(Set.of(), 256)) {
-                install.offer(source.node(source.seq(), path).orElseThrow());
+                install.offerNode(source.node(source.durableSeq(), path).orElseThrow());
                 nodes++;
             }
         }

@@ -24,7 +24,7 @@ final class Trees {
                 .orElseThrow(() -> new AssertionError("checkpoint " + seq + " lacks " + path))
                 .content();
         contents.put(path, content);
-        TreeNode node = StateTree.isValuePath(path) ? TreeNode.Leaf.EMPTY : TreeInstall.decodeChecked(content);
+        TreeNode node = StateTree.isValuePath(path) ? TreeNode.Leaf.EMPTY : TreeInstall.decodeValidated(content);
         for (int i = 0; i < StateTree.FANOUT; i++) {
             if (node instanceof TreeNode.Inner inner && inner.child(i) != null) {
                 collect(store, seq, StateTree.childPath(path, i), contents);

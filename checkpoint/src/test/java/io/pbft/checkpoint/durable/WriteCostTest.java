@@ -3,7 +3,7 @@ package io.pbft.checkpoint.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.pbft.checkpoint.lmdb.LmdbEnvironment.PartSize;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
 import io.pbft.checkpoint.store.MemoryStateStore;
 import io.pbft.checkpoint.store.StateStoreContract;
 import io.pbft.checkpoint.tree.StateInstall;
@@ -61,8 +61,8 @@ class WriteCostTest {
         assumeTrue(Files.isReadable(COUNTERS), "the kernel does not count writes");
         store = LmdbStateStore.open(
                 folder,
-                LmdbStateStore.MAP_BYTES,
-                new PartSize(INDEX_PART_BYTES, this::count),
+                LmdbStateStore.INITIAL_MAP_BYTES,
+                new TransactionLimit(INDEX_PART_BYTES, this::count),
                 callback -> {
                     count();
                     callbacks.add(callback);
@@ -76,8 +76,9 @@ class WriteCostTest {
     void contentMatchesTheModel() {
         if (store != null) {
             try (LmdbStateStore closing = store) {
-                assertThat(closing.root()).isEqualTo(model.root());
-                assertThat(Trees.contents(closing, model.seq())).isEqualTo(Trees.contents(model, model.seq()));
+                assertThat(closing.durableRoot()).isEqualTo(model.durableRoot());
+                assertThat(Trees.contents(closing, model.durableSeq()))
+                        .isEqualTo(Trees.contents(model, model.durableSeq()));
             }
             assertThat(LmdbStateStore.inspect(folder).problems()).isEmpty();
         }
@@ -117,22 +118,22 @@ class WriteCostTest {
     private void checkpoint() {
         long before = written() - reserved();
         BulkLoad.checkpoint(store, callbacks);
-        store.release(store.seq(), Set.of());
+        store.markStable(store.durableSeq(), Set.of());
         checkpointModel();
         assertThat(written() - reserved() - before)
-                .as("bytes written by checkpoint %d", store.seq())
+                .as("bytes written by checkpoint %d", store.durableSeq())
                 .isLessThan(WRITE_FACTOR * work + BYTES_PER_CHECKPOINT);
         work = 0;
     }
 
     private void checkpointModel() {
-        model.checkpoint(model.seq() + 1, Map.of(), root -> {});
-        model.release(model.seq(), Set.of());
+        model.takeCheckpoint(model.durableSeq() + 1, Map.of(), root -> {});
+        model.markStable(model.durableSeq(), Set.of());
     }
 
     private void idle() {
         for (int i = 0; i < 4; i++) {
-            put("idle", Bytes.utf8("" + store.seq()));
+            put("idle", Bytes.utf8("" + store.durableSeq()));
             checkpoint();
         }
     }
@@ -218,7 +219,7 @@ class WriteCostTest {
                 }
             }
             checkpointModel();
-            StateInstall install = store.install(model.seq(), model.root());
+            StateInstall install = store.install(model.durableSeq(), model.durableRoot());
             StateStoreContract.fetch(model, install);
             install.commit(installed -> {});
             callbacks.take().run();

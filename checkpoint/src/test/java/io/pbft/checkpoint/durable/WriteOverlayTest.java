@@ -59,7 +59,7 @@ class WriteOverlayTest {
             fail();
         }
         assertThat(state.sealWriteSet().changes())
-                .extracting(Change::bareKey, Change::value)
+                .extracting(Change::keyWithoutKeyspace, Change::value)
                 .containsExactly(tuple(KEY, VALUE));
         fail();
         assertThat(state.sealWriteSet().changes()).isEmpty();
@@ -152,8 +152,10 @@ class WriteOverlayTest {
 
     private void persist(WriteSet set) {
         for (Change change : set.changes()) {
-            durable.compute(StateTree.key(StateTree.APPLICATION, change.bareKey()), (key, old) -> change.value());
+            durable.compute(
+                    StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, change.keyWithoutKeyspace()),
+                    (key, old) -> change.value());
         }
-        state.dropDurable(set);
+        state.dropPersistedWriteSet(set);
     }
 }

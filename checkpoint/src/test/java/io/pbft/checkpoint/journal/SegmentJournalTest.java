@@ -110,9 +110,9 @@ class SegmentJournalTest {
         ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         List<String> order = new ArrayList<>();
         try (SegmentJournal journal = SegmentJournal.openWithoutThread(folder, tasks::add, failures::add)) {
-            journal.appendReserved(List.of(entry(Kind.PREPARE, 1, 0, "one")));
+            journal.appendWithoutSync(List.of(entry(Kind.PREPARE, 1, 0, "one")));
             drain(tasks);
-            journal.appendReserved(List.of(entry(Kind.PREPARE, 2, 0, "two")));
+            journal.appendWithoutSync(List.of(entry(Kind.PREPARE, 2, 0, "two")));
             drain(tasks);
             assertThat(journal.counters().writes()).isZero();
             assertThat(written()).isEmpty();
@@ -123,7 +123,7 @@ class SegmentJournalTest {
             assertThat(journal.counters()).isEqualTo(new SegmentJournal.Counters(1, 3, 11));
             assertThat(written()).hasSize(3);
 
-            journal.appendReserved(List.of(entry(Kind.PREPARE, 3, 0, "four")));
+            journal.appendWithoutSync(List.of(entry(Kind.PREPARE, 3, 0, "four")));
             drain(tasks);
             assertThat(written()).hasSize(3);
         }
@@ -324,7 +324,7 @@ class SegmentJournalTest {
     }
 
     private List<Path> segments() throws IOException {
-        return List.copyOf(SegmentFiles.segments(folder.resolve("journal")).values());
+        return List.copyOf(SegmentFiles.listSegments(folder.resolve("journal")).values());
     }
 
     @Test
@@ -336,10 +336,10 @@ class SegmentJournalTest {
             journal.truncate(300);
             appendAndWait(journal, entry(Kind.STABLE, 0, 0, "at 300"));
             assertThat(segments()).hasSize(2);
-            assertThat(SegmentFiles.spares(folder.resolve("journal"))).hasSize(1);
+            assertThat(SegmentFiles.listSpares(folder.resolve("journal"))).hasSize(1);
             fill(journal, 401, 600);
             // The spare was reused and still contains its old data.
-            assertThat(SegmentFiles.spares(folder.resolve("journal"))).isEmpty();
+            assertThat(SegmentFiles.listSpares(folder.resolve("journal"))).isEmpty();
         }
         List<JournalEntry> expected = new ArrayList<>();
         for (long seq = 301; seq <= 600; seq++) {
@@ -369,10 +369,10 @@ class SegmentJournalTest {
             }
             journal.truncate(4);
             fill(journal, 5, 5);
-            assertThat(SegmentFiles.spares(own)).hasSize(1);
-            assertThat(Files.size(SegmentFiles.spares(own).get(0))).isLessThan(JournalFormat.SEGMENT_BYTES);
+            assertThat(SegmentFiles.listSpares(own)).hasSize(1);
+            assertThat(Files.size(SegmentFiles.listSpares(own).get(0))).isLessThan(JournalFormat.SEGMENT_BYTES);
             fill(journal, 6, 150);
-            assertThat(SegmentFiles.spares(own)).isEmpty();
+            assertThat(SegmentFiles.listSpares(own)).isEmpty();
         }
         // The file's old data follows the last group.
         try (SegmentJournal journal = open()) {
@@ -408,7 +408,7 @@ class SegmentJournalTest {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
         }
-        byte[] mark = Files.readAllBytes(JournalMark.file(folder));
+        byte[] mark = Files.readAllBytes(JournalMarkFile.file(folder));
         before = 2 * JournalFormat.BLOCK_BYTES;
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 2, 0, "b"), large(3));
@@ -419,7 +419,7 @@ class SegmentJournalTest {
             byte[] torn = Arrays.copyOf(whole, whole.length);
             Arrays.fill(torn, cut, end, (byte) 0);
             Files.write(segments().get(0), torn);
-            Files.write(JournalMark.file(folder), mark);
+            Files.write(JournalMarkFile.file(folder), mark);
             try (SegmentJournal journal = open()) {
                 List<JournalEntry> found = journal.load();
                 assertThat(found.get(found.size() - 1))
@@ -442,16 +442,16 @@ class SegmentJournalTest {
         List<byte[]> beginnings = List.of(
                 new byte[0],
                 new byte[17],
-                new byte[SegmentWriter.GROWTH_BYTES],
+                new byte[SegmentWriter.PREALLOCATION_BYTES],
                 // A reused segment that was renamed but has no new header yet.
                 used);
         long view = 1;
         for (byte[] beginning : beginnings) {
-            Files.write(SegmentFiles.segment(folder.resolve("journal"), 2), beginning);
+            Files.write(SegmentFiles.segmentPath(folder.resolve("journal"), 2), beginning);
             try (SegmentJournal journal = open()) {
                 appendAndWait(journal, entry(Kind.COMMIT, 1, view, "a"));
             }
-            byte[] mark = Files.readAllBytes(JournalMark.file(folder));
+            byte[] mark = Files.readAllBytes(JournalMarkFile.file(folder));
             byte[] durable = Files.readAllBytes(segments().get(0));
             try (SegmentJournal journal = open()) {
                 appendAndWait(journal, large(3));
@@ -460,7 +460,7 @@ class SegmentJournalTest {
             int begin = Arrays.mismatch(durable, torn);
             Arrays.fill(torn, begin + 9 * JournalFormat.BLOCK_BYTES + 5, torn.length, (byte) 0);
             Files.write(segments().get(0), torn);
-            Files.write(JournalMark.file(folder), mark);
+            Files.write(JournalMarkFile.file(folder), mark);
             try (SegmentJournal journal = open()) {
                 assertThat(journal.load()).hasSize((int) view + 1).contains(entry(Kind.COMMIT, 1, view, "a"));
             }
@@ -476,7 +476,7 @@ class SegmentJournalTest {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, half);
         }
-        byte[] mark = Files.readAllBytes(JournalMark.file(folder));
+        byte[] mark = Files.readAllBytes(JournalMarkFile.file(folder));
         byte[] durable = Files.readAllBytes(segments().get(0));
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, large(2));
@@ -485,7 +485,7 @@ class SegmentJournalTest {
         int begin = Arrays.mismatch(durable, torn);
         Arrays.fill(torn, begin + 9 * JournalFormat.BLOCK_BYTES + 5, torn.length, (byte) 0);
         Files.write(segments().get(0), torn);
-        Files.write(JournalMark.file(folder), mark);
+        Files.write(JournalMarkFile.file(folder), mark);
         JournalEntry next = new JournalEntry(Kind.PROPOSAL, 3, 0, StateStoreContract.large(3, 9 << 20));
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, next);
@@ -575,14 +575,14 @@ class SegmentJournalTest {
                 appendAndWait(journal, entry(Kind.COMMIT, i, 0, "content " + i));
             }
         }
-        long id = JournalMark.peek(folder).orElseThrow().journalId();
+        long id = JournalMarkFile.readWithoutLock(folder).orElseThrow().journalId();
         // The segment header and each group occupy one block.
         flip(segments().get(0), 2 * JournalFormat.BLOCK_BYTES + JournalFormat.GROUP_HEADER_BYTES + 3);
         Path journal = folder.resolve("journal");
-        assertThat(JournalScan.readUncached(journal, new JournalMark.Mark(id, 1))
+        assertThat(JournalScan.readUncached(journal, new JournalMarkFile.Mark(id, 1))
                         .problems())
                 .isEmpty();
-        assertThat(JournalScan.readUncached(journal, new JournalMark.Mark(id, 3))
+        assertThat(JournalScan.readUncached(journal, new JournalMarkFile.Mark(id, 3))
                         .problems())
                 .isNotEmpty();
     }
@@ -615,8 +615,8 @@ class SegmentJournalTest {
         }
         Path away = folder.resolve("away");
         Files.move(segments().get(0), away);
-        Files.move(segments().get(0), SegmentFiles.segment(folder.resolve("journal"), 1));
-        Files.move(away, SegmentFiles.segment(folder.resolve("journal"), 2));
+        Files.move(segments().get(0), SegmentFiles.segmentPath(folder.resolve("journal"), 1));
+        Files.move(away, SegmentFiles.segmentPath(folder.resolve("journal"), 2));
         assertRefused("--rejoin");
     }
 
@@ -680,13 +680,13 @@ class SegmentJournalTest {
         try (SegmentJournal journal = open()) {
             appendAndWait(journal, entry(Kind.COMMIT, 1, 0, "a"));
         }
-        byte[] whole = Files.readAllBytes(JournalMark.file(folder));
+        byte[] whole = Files.readAllBytes(JournalMarkFile.file(folder));
         for (int i = 0; i < whole.length; i++) {
-            flip(JournalMark.file(folder), i);
+            flip(JournalMarkFile.file(folder), i);
             try (SegmentJournal journal = open()) {
                 assertThat(journal.load()).containsExactly(entry(Kind.COMMIT, 1, 0, "a"));
             }
-            assertThat(Files.readAllBytes(JournalMark.file(folder))).isEqualTo(whole);
+            assertThat(Files.readAllBytes(JournalMarkFile.file(folder))).isEqualTo(whole);
         }
     }
 

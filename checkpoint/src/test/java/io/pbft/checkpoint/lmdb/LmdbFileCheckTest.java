@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.pbft.checkpoint.StorageFailure;
 import io.pbft.checkpoint.durable.BulkLoad;
 import io.pbft.checkpoint.durable.LmdbStateStore;
-import io.pbft.checkpoint.durable.StateCheck;
+import io.pbft.checkpoint.durable.StateFileCheck;
 import io.pbft.checkpoint.store.StateStoreContract;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
@@ -36,14 +36,14 @@ class LmdbFileCheckTest {
     }
 
     private void check() throws IOException, LmdbFileCheck.CorruptionException {
-        LmdbFileCheck.check(data(), new StateCheck());
+        LmdbFileCheck.check(data(), new StateFileCheck());
     }
 
     /** Writes a varied state with small and large values, long keys, deletions and freed pages. */
     private void work(long seed, int rounds) throws IOException, LmdbFileCheck.CorruptionException {
         Random random = new Random(seed);
         try (LmdbStateStore store = LmdbStateStore.open(folder, Runnable::run, failure -> {})) {
-            long first = store.seq();
+            long first = store.durableSeq();
             for (long seq = first + 1; seq <= first + rounds; seq++) {
                 for (int i = 0; i < 200; i++) {
                     Bytes key = key(random.nextInt(1_500));
@@ -55,9 +55,9 @@ class LmdbFileCheckTest {
                     }
                 }
                 CompletableFuture<Boolean> durable = new CompletableFuture<>();
-                store.checkpoint(seq, Map.of(), root -> durable.complete(true));
+                store.takeCheckpoint(seq, Map.of(), root -> durable.complete(true));
                 durable.join();
-                store.release(seq, Set.of());
+                store.markStable(seq, Set.of());
             }
         }
         check();
@@ -141,7 +141,7 @@ class LmdbFileCheckTest {
             ByteBuffer at = ByteBuffer.wrap(whole, page * PAGE_BYTES, PAGE_BYTES)
                     .slice()
                     .order(ByteOrder.nativeOrder());
-            if (at.getShort(10) != LmdbPage.BRANCH || !isInUse(whole, page)) {
+            if (at.getShort(10) != LmdbPage.BRANCH_FLAG || !isInUse(whole, page)) {
                 continue;
             }
             for (int i = 1; i < (at.getShort(12) - LmdbPage.HEADER_BYTES) / 2; i++) {
@@ -173,14 +173,14 @@ class LmdbFileCheckTest {
             store.state().put(Bytes.utf8("small"), Bytes.utf8("value"));
             store.state().put(Bytes.utf8("large"), StateStoreContract.large(7, 20_000));
             CompletableFuture<Boolean> durable = new CompletableFuture<>();
-            store.checkpoint(1, Map.of(), root -> durable.complete(true));
+            store.takeCheckpoint(1, Map.of(), root -> durable.complete(true));
             durable.join();
             assertThat(findsNothing(store)).isTrue();
             byte[] whole = Files.readAllBytes(data());
             int tried = 0;
             for (int page = 2; page * PAGE_BYTES < whole.length; page++) {
                 int count = page * PAGE_BYTES + 12;
-                if (whole[page * PAGE_BYTES + 10] == LmdbPage.OVERFLOW && whole[count] == 5) {
+                if (whole[page * PAGE_BYTES + 10] == LmdbPage.OVERFLOW_FLAG && whole[count] == 5) {
                     write(count, 6);
                     assertThatThrownBy(this::check).isInstanceOf(LmdbFileCheck.CorruptionException.class);
                     assertThatThrownBy(() -> findsNothing(store))
@@ -199,7 +199,7 @@ class LmdbFileCheckTest {
         while (!store.scrub()) {
             // Run one full pass.
         }
-        return store.repairs().found() == 0;
+        return store.repairCounts().found() == 0;
     }
 
     private void write(int at, int value) throws IOException {

@@ -1,6 +1,6 @@
 package io.pbft.checkpoint.lmdb;
 
-import io.pbft.checkpoint.io.CheckedFile;
+import io.pbft.checkpoint.io.IntegrityCheckReader;
 import io.pbft.crypto.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -71,7 +71,7 @@ public final class LmdbHistory implements AutoCloseable {
     }
 
     private Env<ByteBuffer> open() {
-        Env<ByteBuffer> opened = Env.create(new LmdbBuffers())
+        Env<ByteBuffer> opened = Env.create(new LmdbBufferProxy())
                 .setMapSize(1L << 30)
                 .setMaxDbs(TABLES.size())
                 .open(folder.toFile(), EnvFlags.MDB_NOTLS, EnvFlags.MDB_NOSYNC);
@@ -173,7 +173,7 @@ public final class LmdbHistory implements AutoCloseable {
             Bytes after = Bytes.EMPTY;
             do {
                 try (Txn<ByteBuffer> txn = env.txnRead();
-                        CheckedFile file = CheckedFile.openUncached(data())) {
+                        IntegrityCheckReader file = IntegrityCheckReader.openUncached(data())) {
                     after = LmdbFileCheck.checkPartially(file, txn.getId(), table, after, 7, new Sum())
                             .resumeKey()
                             .orElse(Bytes.EMPTY);

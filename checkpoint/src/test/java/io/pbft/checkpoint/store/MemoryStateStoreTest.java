@@ -39,18 +39,18 @@ public class MemoryStateStoreTest extends StateStoreContract {
         List<Long> durable = new ArrayList<>();
         MemoryStateStore store = new MemoryStateStore(disk, writes::add);
         store.state().put(Bytes.utf8("a"), Bytes.utf8("1"));
-        store.checkpoint(10, Map.of(), root -> durable.add(10L));
+        store.takeCheckpoint(10, Map.of(), root -> durable.add(10L));
         store.state().put(Bytes.utf8("a"), Bytes.utf8("2"));
-        store.checkpoint(20, Map.of(), root -> durable.add(20L));
-        assertThat(store.seq()).isZero();
+        store.takeCheckpoint(20, Map.of(), root -> durable.add(20L));
+        assertThat(store.durableSeq()).isZero();
         writes.remove().run();
-        assertThat(store.seq()).isEqualTo(10);
+        assertThat(store.durableSeq()).isEqualTo(10);
         assertThat(store.state().get(Bytes.utf8("a"))).contains(Bytes.utf8("2"));
 
         MemoryStateStore after = new MemoryStateStore(disk);
         writes.remove().run();
         assertThat(durable).containsExactly(10L);
-        assertThat(after.seq()).isEqualTo(10);
+        assertThat(after.durableSeq()).isEqualTo(10);
         assertThat(after.state().get(Bytes.utf8("a"))).isEqualTo(Optional.of(Bytes.utf8("1")));
     }
 
@@ -64,15 +64,15 @@ public class MemoryStateStoreTest extends StateStoreContract {
             source.state().put(Bytes.utf8("k" + i), Bytes.utf8("v"));
             target.state().put(Bytes.utf8("k" + i), Bytes.utf8("v"));
         }
-        target.checkpoint(5, Map.of(), root -> {});
+        target.takeCheckpoint(5, Map.of(), root -> {});
         writes.remove().run();
         source.state().put(Bytes.utf8("k1"), Bytes.utf8("w"));
         List<Digest> root = new ArrayList<>();
-        source.checkpoint(10, Map.of(), root::add);
+        source.takeCheckpoint(10, Map.of(), root::add);
         for (int i = 50; i < 100; i++) {
             target.state().put(Bytes.utf8("k" + i), Bytes.utf8("another history"));
         }
-        target.checkpoint(6, Map.of(), ignored -> {});
+        target.takeCheckpoint(6, Map.of(), ignored -> {});
 
         StateInstall install = target.install(10, root.get(0));
         offerMissing(source, install);
@@ -87,7 +87,7 @@ public class MemoryStateStoreTest extends StateStoreContract {
         assertThat(ends).isEmpty();
         writes.remove().run();
         assertThat(ends).containsExactly(true);
-        assertThat(target.root()).isEqualTo(root.get(0));
+        assertThat(target.durableRoot()).isEqualTo(root.get(0));
         assertThat(target.state().get(Bytes.utf8("k99"))).contains(Bytes.utf8("v"));
     }
 
@@ -95,7 +95,7 @@ public class MemoryStateStoreTest extends StateStoreContract {
         List<Bytes> missing = install.missingPaths(Set.of(), 9);
         while (!missing.isEmpty()) {
             for (Bytes path : missing) {
-                assertThat(install.offer(source.node(install.seq(), path).orElseThrow()))
+                assertThat(install.offerNode(source.node(install.seq(), path).orElseThrow()))
                         .isTrue();
             }
             missing = install.missingPaths(Set.of(), 9);

@@ -32,7 +32,7 @@ public abstract class RetainedCheckpointsContract {
 
     Digest checkpoint(StateStore store, long seq, Map<Bytes, Optional<Bytes>> system) {
         Digest[] root = new Digest[1];
-        store.checkpoint(seq, system, digest -> root[0] = digest);
+        store.takeCheckpoint(seq, system, digest -> root[0] = digest);
         settle();
         assertThat(root[0]).as("checkpoint %d is durable", seq).isNotNull();
         return root[0];
@@ -63,7 +63,7 @@ public abstract class RetainedCheckpointsContract {
             }
             roots.put(seq, checkpoint(store, seq, Map.of()));
             if (seq == 30) {
-                store.release(20, Set.of());
+                store.markStable(20, Set.of());
             }
             if (seq >= 40) {
                 store.close();
@@ -77,7 +77,7 @@ public abstract class RetainedCheckpointsContract {
         for (long seq = 20; seq <= 60; seq += 10) {
             assertThat(wholeTree(store, seq)).isEqualTo(roots.get(seq));
         }
-        store.release(50, Set.of());
+        store.markStable(50, Set.of());
         assertThat(store.hasCheckpoint(40)).isFalse();
         assertThat(store.node(40, Bytes.EMPTY)).isEmpty();
         assertThat(wholeTree(store, 50)).isEqualTo(roots.get(50L));
@@ -97,7 +97,7 @@ public abstract class RetainedCheckpointsContract {
 
     private static Digest digestOf(StateStore store, long seq, Bytes path) {
         StateNodes.Node node = store.node(seq, path).orElseThrow(() -> new AssertionError(seq + " lacks " + path));
-        TreeNode content = TreeInstall.decodeChecked(node.content());
+        TreeNode content = TreeInstall.decodeValidated(node.content());
         if (content instanceof Inner inner) {
             for (int i = 0; i < StateTree.FANOUT; i++) {
                 TreeNode.Child child = inner.child(i);
@@ -123,7 +123,7 @@ public abstract class RetainedCheckpointsContract {
     private record Snapshot(Digest root, List<StateView.Entry> entries, List<StateView.Entry> system) {
         static Snapshot of(StateStore store) {
             return new Snapshot(
-                    store.root(),
+                    store.durableRoot(),
                     store.state().scan(Bytes.EMPTY, Bytes.EMPTY, Integer.MAX_VALUE),
                     store.systemEntries());
         }
@@ -135,21 +135,21 @@ public abstract class RetainedCheckpointsContract {
         TreeMap<Long, Snapshot> past = new TreeMap<>();
         StateStore store = open();
         past.put(0L, Snapshot.of(store));
-        assertThat(store.root()).isEqualTo(StateStore.INITIAL_ROOT);
+        assertThat(store.durableRoot()).isEqualTo(StateStore.INITIAL_ROOT);
         int wentBack = 0;
         int again = 0;
         for (int round = 0; round < 120; round++) {
             for (int i = random.nextInt(60); i > 0; i--) {
                 change(store.state(), random);
             }
-            long seq = store.seq() + 1 + random.nextInt(3);
+            long seq = store.durableSeq() + 1 + random.nextInt(3);
             again += past.containsKey(seq) ? 1 : 0;
             checkpoint(store, seq, Map.of(Bytes.utf8("t"), Optional.of(Bytes.utf8("at " + round))));
             // Sequence numbers repeat after a rollback. The store serves the first version, which it announced to
             // peers.
             past.putIfAbsent(seq, Snapshot.of(store));
             if (random.nextInt(3) == 0) {
-                store.release(seq - random.nextInt(6), Set.of());
+                store.markStable(seq - random.nextInt(6), Set.of());
             }
             if (random.nextInt(4) == 0) {
                 store.close();
@@ -165,7 +165,7 @@ public abstract class RetainedCheckpointsContract {
                 long target = held.get(random.nextInt(held.size()));
                 change(store.state(), random);
                 rollBack(store, target, past.get(target).root());
-                assertThat(store.seq()).isEqualTo(target);
+                assertThat(store.durableSeq()).isEqualTo(target);
                 assertThat(Snapshot.of(store)).isEqualTo(past.get(target));
                 wentBack++;
             }

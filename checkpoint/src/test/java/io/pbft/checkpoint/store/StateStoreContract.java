@@ -57,8 +57,8 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
     @Test
     void aFreshStoreIsEmptyAtZero() {
         try (StateStore store = open()) {
-            assertThat(store.seq()).isZero();
-            assertThat(store.root()).isEqualTo(TreeNode.Leaf.EMPTY.digest());
+            assertThat(store.durableSeq()).isZero();
+            assertThat(store.durableRoot()).isEqualTo(TreeNode.Leaf.EMPTY.digest());
             assertThat(store.systemEntries()).isEmpty();
             assertThat(store.state().get(utf8("a"))).isEmpty();
             assertThat(store.state().scan(Bytes.EMPTY, Bytes.EMPTY, 10)).isEmpty();
@@ -100,10 +100,10 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
         for (int round = 1; round <= 30; round++) {
             for (int i = 0; i < 10; i++) {
                 TreeMap<Bytes, Bytes> before = new TreeMap<>(model);
-                store.mark();
+                store.setUndoMark();
                 write(store, model, random);
                 if (random.nextInt(3) == 0) {
-                    store.undo();
+                    store.undoToMark();
                     model.clear();
                     model.putAll(before);
                 }
@@ -180,13 +180,13 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
                 checkpoint(store, 10, Map.of());
                 store.state().put(utf8("b"), utf8("3"));
             }
-            one.mark();
+            one.setUndoMark();
             one.state().put(utf8("a"), utf8("4"));
             one.state().put(utf8("a"), utf8("5"));
             one.state().delete(utf8("b"));
             one.state().put(utf8("c"), utf8("6"));
             assertThat(scan(one.state(), "", "", 10)).isEqualTo("a=5 c=6");
-            one.undo();
+            one.undoToMark();
             assertThat(scan(one.state(), "", "", 10)).isEqualTo("a=1 b=3");
             assertThat(checkpoint(one, 20, Map.of())).isEqualTo(checkpoint(other, 20, Map.of()));
             assertThat(scan(one.state(), "", "", 10)).isEqualTo("a=1 b=3");
@@ -211,7 +211,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             Digest second =
                     checkpoint(other, 10, Map.of(utf8("t"), Optional.of(utf8("1")), utf8("u"), Optional.empty()));
             assertThat(second).isEqualTo(first);
-            assertThat(one.root()).isEqualTo(first);
+            assertThat(one.durableRoot()).isEqualTo(first);
         }
     }
 
@@ -225,7 +225,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             assertThat(store.systemEntries()).containsExactly(new StateView.Entry(utf8("t"), utf8("1")));
         }
         try (StateStore store = open()) {
-            assertThat(store.seq()).isEqualTo(20);
+            assertThat(store.durableSeq()).isEqualTo(20);
             assertThat(store.systemEntries()).containsExactly(new StateView.Entry(utf8("t"), utf8("1")));
             assertThat(scan(store.state(), "", "", 10)).isEqualTo("t=application");
         }
@@ -255,12 +255,12 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             Digest first = checkpoint(store, 10, Map.of());
             store.state().put(utf8("k"), utf8("2"));
             Digest second = checkpoint(store, 20, Map.of());
-            store.release(20, Set.of());
+            store.markStable(20, Set.of());
             assertThat(rootOf(store, 10)).contains(first);
             assertThat(rootOf(store, 20)).contains(second);
             store.state().put(utf8("k"), utf8("3"));
             checkpoint(store, 30, Map.of());
-            store.release(30, Set.of());
+            store.markStable(30, Set.of());
             assertThat(store.hasCheckpoint(10)).isFalse();
             assertThat(store.node(10, Bytes.EMPTY)).isEmpty();
             assertThat(rootOf(store, 20)).contains(second);
@@ -285,7 +285,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
     public static void fetch(StateStore source, StateInstall install) {
         while (!install.isComplete()) {
             for (Bytes path : install.missingPaths(Set.of(), 7)) {
-                assertThat(install.offer(source.node(install.seq(), path).orElseThrow()))
+                assertThat(install.offerNode(source.node(install.seq(), path).orElseThrow()))
                         .isTrue();
             }
         }
@@ -316,8 +316,8 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             target.state().put(utf8("written since"), utf8("x"));
 
             transfer(source, target, 10, root);
-            assertThat(target.seq()).isEqualTo(10);
-            assertThat(target.root()).isEqualTo(root);
+            assertThat(target.durableSeq()).isEqualTo(10);
+            assertThat(target.durableRoot()).isEqualTo(root);
             assertThat(target.systemEntries()).isEqualTo(source.systemEntries());
             assertThat(target.state().scan(Bytes.EMPTY, Bytes.EMPTY, Integer.MAX_VALUE))
                     .isEqualTo(source.state().scan(Bytes.EMPTY, Bytes.EMPTY, Integer.MAX_VALUE));
@@ -327,7 +327,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             assertThat(checkpoint(target, 20, Map.of())).isEqualTo(checkpoint(source, 20, Map.of()));
         }
         try (StateStore target = open()) {
-            assertThat(target.seq()).isEqualTo(20);
+            assertThat(target.durableSeq()).isEqualTo(20);
             assertThat(target.state().scan(utf8("k"), Bytes.EMPTY, Integer.MAX_VALUE))
                     .hasSize(500);
         }
@@ -347,7 +347,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             assertThat(thirty).isGreaterThan(one).isLessThan(all / 3);
             assertThat(transfer(source, target, 40, checkpoint(source, 40, Map.of())))
                     .isZero();
-            assertThat(target.seq()).isEqualTo(40);
+            assertThat(target.durableSeq()).isEqualTo(40);
         }
     }
 
@@ -364,16 +364,16 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
                 StateNodes.Node right = source.node(10, path).orElseThrow();
                 byte[] wrong = right.content().toByteArray();
                 wrong[random.nextInt(wrong.length)] ^= (byte) (1 + random.nextInt(255));
-                assertThat(install.offer(new StateNodes.Node(path, Bytes.wrap(wrong))))
+                assertThat(install.offerNode(new StateNodes.Node(path, Bytes.wrap(wrong))))
                         .isFalse();
-                assertThat(install.offer(new StateNodes.Node(path, Bytes.EMPTY)))
+                assertThat(install.offerNode(new StateNodes.Node(path, Bytes.EMPTY)))
                         .isFalse();
                 assertThat(install.missingPaths(Set.of(), 1)).containsExactly(path);
-                assertThat(install.offer(right)).isTrue();
-                assertThat(install.offer(right)).isTrue();
+                assertThat(install.offerNode(right)).isTrue();
+                assertThat(install.offerNode(right)).isTrue();
             }
             commit(install);
-            assertThat(target.root()).isEqualTo(root);
+            assertThat(target.durableRoot()).isEqualTo(root);
         }
     }
 
@@ -385,13 +385,13 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             StateInstall first = target.install(10, checkpoint(source, 10, Map.of()));
             for (int i = 0; i < 60; i++) {
                 Bytes path = first.missingPaths(Set.of(), 1).get(0);
-                assertThat(first.offer(source.node(10, path).orElseThrow())).isTrue();
+                assertThat(first.offerNode(source.node(10, path).orElseThrow())).isTrue();
             }
             assertThatThrownBy(() -> first.commit(end -> {})).isInstanceOf(IllegalStateException.class);
             source.state().put(utf8("k7"), utf8("new"));
             Digest root = checkpoint(source, 20, Map.of());
             long rest = transfer(source, target, 20, root);
-            assertThat(target.root()).isEqualTo(root);
+            assertThat(target.durableRoot()).isEqualTo(root);
             long all;
             try (StateStore fresh = openThird()) {
                 all = transfer(source, fresh, 20, root);
@@ -415,20 +415,20 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             install.commit(ends::add);
             awaitDiskWrites();
             if (ends.isEmpty()) {
-                assertThat(target.seq()).isEqualTo(5);
-                assertThat(target.root()).isEqualTo(before);
+                assertThat(target.durableSeq()).isEqualTo(5);
+                assertThat(target.durableRoot()).isEqualTo(before);
                 assertThat(scan(target.state(), "", "", 9)).isEqualTo("k1=before k2=since");
                 assertThat(target.systemEntries()).containsExactly(new StateView.Entry(utf8("t"), utf8("5")));
                 assertThat(install.isComplete()).isFalse();
                 assertThat(install.missingPaths(Set.of(), 9)).isEmpty();
                 assertThatThrownBy(install::abandon).isInstanceOf(IllegalStateException.class);
                 assertThatThrownBy(() -> target.install(20, root)).isInstanceOf(IllegalStateException.class);
-                assertThatThrownBy(() -> target.checkpoint(6, Map.of(), digest -> {}))
+                assertThatThrownBy(() -> target.takeCheckpoint(6, Map.of(), digest -> {}))
                         .isInstanceOf(IllegalStateException.class);
             }
             settle();
             assertThat(ends).containsExactly(true);
-            assertThat(target.seq()).isEqualTo(10);
+            assertThat(target.durableSeq()).isEqualTo(10);
             assertThat(target.systemEntries()).containsExactly(new StateView.Entry(utf8("t"), utf8("10")));
             assertThat(target.state().get(utf8("k2"))).contains(large(2, 20));
         }
@@ -446,7 +446,8 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             StateInstall between = target.install(20, second);
             for (int i = 0; i < 30; i++) {
                 Bytes path = between.missingPaths(Set.of(), 1).get(0);
-                assertThat(between.offer(source.node(20, path).orElseThrow())).isTrue();
+                assertThat(between.offerNode(source.node(20, path).orElseThrow()))
+                        .isTrue();
             }
             assertThat(between.isComplete()).isFalse();
             StateInstall back = target.install(10, first);
@@ -456,7 +457,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
                     .isPositive()
                     .isLessThanOrEqualTo(between.progress().bytesReceived());
             commit(back);
-            assertThat(target.root()).isEqualTo(first);
+            assertThat(target.durableRoot()).isEqualTo(first);
             assertThat(target.state().get(utf8("k7"))).contains(large(7, 20));
         }
     }
@@ -470,7 +471,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             long missing = Long.MAX_VALUE;
             while (!install.isComplete()) {
                 for (Bytes path : install.missingPaths(Set.of(), 50)) {
-                    assertThat(install.offer(source.node(10, path).orElseThrow()))
+                    assertThat(install.offerNode(source.node(10, path).orElseThrow()))
                             .isTrue();
                 }
                 StateInstall.Progress progress = install.progress();
@@ -491,7 +492,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             for (int i = 1; i <= 6; i++) {
                 store.state().put(utf8("k"), utf8("v" + i));
                 checkpoint(store, i, Map.of());
-                store.release(i, Set.of(2L));
+                store.markStable(i, Set.of(2L));
             }
             assertThat(store.hasCheckpoint(1)).isFalse();
             assertThat(store.hasCheckpoint(2)).isTrue();
@@ -499,7 +500,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             for (int i = 7; i <= 30; i++) {
                 store.state().put(utf8("k"), utf8("v" + i));
                 checkpoint(store, i, Map.of());
-                store.release(i, LongStream.rangeClosed(1, i).boxed().collect(Collectors.toSet()));
+                store.markStable(i, LongStream.rangeClosed(1, i).boxed().collect(Collectors.toSet()));
             }
             assertThat(LongStream.rangeClosed(1, 30)
                             .filter(store::hasCheckpoint)
@@ -520,7 +521,7 @@ public abstract class StateStoreContract extends RetainedCheckpointsContract {
             transfer(source, target, 10, checkpoint(source, 10, Map.of()));
             assertThat(target.state().scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
             assertThat(target.systemEntries()).isEmpty();
-            assertThat(target.seq()).isEqualTo(10);
+            assertThat(target.durableSeq()).isEqualTo(10);
         }
     }
 }

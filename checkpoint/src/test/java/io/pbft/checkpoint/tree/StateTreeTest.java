@@ -20,10 +20,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the tree depends only on the set of entries. */
 class StateTreeTest {
-    private static final StateTree TREE = new StateTree(StateTree.IN_MEMORY);
+    private static final StateTree TREE = new StateTree(StateTree.IN_MEMORY_NODE_STORE);
 
     private static Bytes key(int i) {
-        return StateTree.key(StateTree.APPLICATION, Bytes.utf8("key" + i));
+        return StateTree.prefixedKey(StateTree.APPLICATION_KEYSPACE, Bytes.utf8("key" + i));
     }
 
     private static TreeNode rebuild(Map<Bytes, Bytes> entries) {
@@ -111,7 +111,7 @@ class StateTreeTest {
             }
             changes.forEach((key, value) -> value.ifPresentOrElse(v -> model.put(key, v), () -> model.remove(key)));
             tree = TREE.update(tree, changes);
-            assertThat(tree.count()).isEqualTo(model.size());
+            assertThat(tree.entryCount()).isEqualTo(model.size());
             assertThat(tree.digest()).isEqualTo(naive(List.copyOf(model.entrySet()), 0));
         }
         List<Bytes> order = new ArrayList<>(model.keySet());
@@ -157,7 +157,7 @@ class StateTreeTest {
             flipped[flipped.length - 1] ^= 1;
             seen.add(changed(tree, key(i), Optional.of(Bytes.wrap(flipped))));
             seen.add(changed(tree, key(1000 + i), Optional.of(value)));
-            Bytes system = StateTree.key(StateTree.SYSTEM, StateTree.stripKeyspace(key(i)));
+            Bytes system = StateTree.prefixedKey(StateTree.SYSTEM_KEYSPACE, StateTree.stripKeyspace(key(i)));
             seen.add(changed(tree, system, Optional.of(value)));
         }
         assertThat(seen).doesNotHaveDuplicates();

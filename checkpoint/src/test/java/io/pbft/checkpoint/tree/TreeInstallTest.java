@@ -32,17 +32,17 @@ class TreeInstallTest {
         boolean keepsUp = true;
 
         @Override
-        public TreeNode node(Bytes path) {
+        public TreeNode localNode(Bytes path) {
             return path.isEmpty() ? TreeNode.Leaf.EMPTY : null;
         }
 
         @Override
-        public Bytes value(Bytes key) {
+        public Bytes localValue(Bytes key) {
             return null;
         }
 
         @Override
-        public Bytes staged(Bytes path) {
+        public Bytes stagedContent(Bytes path) {
             lookedUp++;
             return staging.get(path);
         }
@@ -58,7 +58,7 @@ class TreeInstallTest {
         }
 
         @Override
-        public boolean isIdle() {
+        public boolean hasNoCheckpointInFlight() {
             return true;
         }
 
@@ -76,14 +76,14 @@ class TreeInstallTest {
     }
 
     private void checkpoint(long seq) {
-        source.checkpoint(seq, Map.of(), digest -> root = digest);
+        source.takeCheckpoint(seq, Map.of(), digest -> root = digest);
     }
 
     private int fetch(TreeInstall install) {
         int nodes = 0;
         while (!install.isComplete()) {
             for (Bytes path : install.missingPaths(Set.of(), 100)) {
-                assertThat(install.offer(source.node(install.seq(), path).orElseThrow()))
+                assertThat(install.offerNode(source.node(install.seq(), path).orElseThrow()))
                         .isTrue();
                 nodes++;
             }
@@ -138,7 +138,7 @@ class TreeInstallTest {
             List<Bytes> missing = install.missingPaths(Set.of(), 1_000_000);
             longest = Math.max(longest, missing.size());
             for (Bytes path : missing.subList(0, Math.min(8, missing.size()))) {
-                install.offer(source.node(1, path).orElseThrow());
+                install.offerNode(source.node(1, path).orElseThrow());
             }
         }
         assertThat(longest).isLessThan(8 * StateTree.FANOUT * 5);
@@ -148,9 +148,9 @@ class TreeInstallTest {
     void unrequestedNodeIsIgnored() {
         TreeInstall install = new TreeInstall(1, root, local, null);
         Bytes below = Bytes.fromHex("0102");
-        assertThat(install.offer(new StateNodes.Node(below, Bytes.wrap(new byte[1 << 20]))))
+        assertThat(install.offerNode(new StateNodes.Node(below, Bytes.wrap(new byte[1 << 20]))))
                 .isTrue();
-        assertThat(install.offer(source.node(1, below).orElseThrow())).isTrue();
+        assertThat(install.offerNode(source.node(1, below).orElseThrow())).isTrue();
         assertThat(local.staging).isEmpty();
         assertThat(install.progress().bytesReceived()).isZero();
     }

@@ -11,8 +11,8 @@ import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.kv.KvOperation;
 import io.pbft.protocol.message.client.Reply;
@@ -20,7 +20,7 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.testing.TestCluster;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -91,15 +91,15 @@ class HoardingClientTest {
             TransportConfig known = TransportConfig.client(cluster, self, cluster.key(self), key);
             this.transport = new Transport(known, new FrameHandler() {
                 @Override
-                public void onFrame(Inbound from, Bytes frame) {
-                    if (verifier.verify(from.peer(), Codec.decode(frame)) instanceof Verdict.Accepted accepted
+                public void onFrame(InboundConnection from, Bytes frame) {
+                    if (verifier.verify(from.peer(), Codec.decode(frame)) instanceof VerifierResult.Accepted accepted
                             && accepted.message().message() instanceof Reply reply) {
                         replies.add(reply);
                     }
                 }
 
                 @Override
-                public void onPeer(NodeId peer, boolean up) {
+                public void onPeerConnection(NodeId peer, boolean up) {
                     // Connection changes need no handling, because unanswered requests are retransmitted.
                 }
             });

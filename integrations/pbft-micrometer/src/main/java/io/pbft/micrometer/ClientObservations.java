@@ -27,15 +27,15 @@ public final class ClientObservations implements CallListener {
     public static final String NAME = "pbft.request";
 
     private final ObservationRegistry registry;
-    private final boolean withReplicas;
+    private final boolean propagatesTrace;
 
     public ClientObservations(ObservationRegistry registry) {
         this(registry, false);
     }
 
-    private ClientObservations(ObservationRegistry registry, boolean withReplicas) {
+    private ClientObservations(ObservationRegistry registry, boolean propagatesTrace) {
         this.registry = registry;
-        this.withReplicas = withReplicas;
+        this.propagatesTrace = propagatesTrace;
     }
 
     /**
@@ -63,7 +63,7 @@ public final class ClientObservations implements CallListener {
         return new Ongoing() {
             @Override
             public Bytes sent(Bytes operation) {
-                return withReplicas && !headers.isEmpty() ? new Traced(headers, operation).encode() : operation;
+                return propagatesTrace && !headers.isEmpty() ? new Traced(headers, operation).encode() : operation;
             }
 
             @Override

@@ -40,42 +40,46 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
     public void bindTo(MeterRegistry registry) {
         ReplicaStatus now = server.status();
         Tags tags = Tags.of("replica", Integer.toString(now.id()));
-        gauge(registry, tags, "pbft.view", "the current or pending view", ReplicaStatus::view);
-        gauge(registry, tags, "pbft.primary", "1 if this replica is the primary", ReplicaMetrics::primaryGaugeValue);
-        gauge(registry, tags, "pbft.last.executed", "the last sequence number executed", ReplicaStatus::lastExecuted);
-        gauge(registry, tags, "pbft.stable.checkpoint", "last stable checkpoint", ReplicaStatus::stableCheckpoint);
-        gauge(registry, tags, "pbft.log.slots", "log window slots in use", ReplicaStatus::logSlots);
-        gauge(registry, tags, "pbft.queued.requests", "queued client requests", ReplicaStatus::queued);
-        gauge(
+        registerGauge(registry, tags, "pbft.view", "the current or pending view", ReplicaStatus::view);
+        registerGauge(
+                registry, tags, "pbft.primary", "1 if this replica is the primary", ReplicaMetrics::primaryGaugeValue);
+        registerGauge(
+                registry, tags, "pbft.last.executed", "the last sequence number executed", ReplicaStatus::lastExecuted);
+        registerGauge(
+                registry, tags, "pbft.stable.checkpoint", "last stable checkpoint", ReplicaStatus::stableCheckpoint);
+        registerGauge(registry, tags, "pbft.log.slots", "log window slots in use", ReplicaStatus::logSlots);
+        registerGauge(registry, tags, "pbft.queued.requests", "queued client requests", ReplicaStatus::queued);
+        registerGauge(
                 registry,
                 tags,
                 "pbft.peers.connected",
                 "connected peer replicas",
                 status -> status.connectedReplicas().size());
         for (String state : STATES) {
-            gauge(
+            registerGauge(
                     registry,
                     tags.and("state", state),
                     "pbft.state",
                     "1 if the replica is in this state",
                     status -> status.state().equals(state) ? 1 : 0);
         }
-        counter(registry, tags, "pbft.executed.operations", "operations executed", ReplicaStatus::executedOperations);
-        counter(registry, tags, "pbft.view.changes", "view changes", ReplicaStatus::viewChanges);
-        counter(
+        registerCounter(
+                registry, tags, "pbft.executed.operations", "operations executed", ReplicaStatus::executedOperations);
+        registerCounter(registry, tags, "pbft.view.changes", "view changes", ReplicaStatus::viewChanges);
+        registerCounter(
                 registry,
                 tags,
                 "pbft.disk.damaged",
                 "corrupt state records detected",
                 status -> status.disk().damaged());
-        counter(
+        registerCounter(
                 registry,
                 tags,
                 "pbft.disk.repaired",
                 "corrupt state records repaired",
                 status -> status.disk().repaired());
         for (String event : now.events().keySet()) {
-            counter(
+            registerCounter(
                     registry,
                     tags.and("event", event),
                     "pbft.events",
@@ -88,7 +92,7 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
         return status.role().equals("primary") ? 1 : 0;
     }
 
-    private void gauge(
+    private void registerGauge(
             MeterRegistry registry, Tags tags, String name, String what, ToDoubleFunction<ReplicaStatus> value) {
         registeredMeters.add(new RegisteredMeter(
                 registry,
@@ -98,7 +102,7 @@ public final class ReplicaMetrics implements MeterBinder, AutoCloseable {
                         .register(registry)));
     }
 
-    private void counter(
+    private void registerCounter(
             MeterRegistry registry, Tags tags, String name, String what, ToDoubleFunction<ReplicaStatus> value) {
         registeredMeters.add(new RegisteredMeter(
                 registry,

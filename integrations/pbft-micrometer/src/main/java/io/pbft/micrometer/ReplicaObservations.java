@@ -75,7 +75,7 @@ public final class ReplicaObservations implements StateMachine {
             return run.apply(operation);
         }
         Traced traced = Traced.decode(operation.payloadView());
-        Observation observation = start(traced.headers(), mode, operation.seq());
+        Observation observation = startObservation(traced.headers(), mode, operation.seq());
         try {
             return run.apply(operation.withPayload(traced.operation()));
         } catch (RuntimeException e) {
@@ -86,7 +86,7 @@ public final class ReplicaObservations implements StateMachine {
         }
     }
 
-    private Observation start(Map<String, String> headers, String mode, long seq) {
+    private Observation startObservation(Map<String, String> headers, String mode, long seq) {
         try {
             ReceiverContext<Map<String, String>> context =
                     new ReceiverContext<>((carrier, key) -> headers.get(key), Kind.SERVER);

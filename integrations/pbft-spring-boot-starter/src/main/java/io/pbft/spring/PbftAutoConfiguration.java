@@ -84,7 +84,7 @@ public class PbftAutoConfiguration {
             if (id == null) {
                 throw new IllegalStateException("pbft.replica is empty; set it to a replica ID");
             }
-            ServerOptions chosen = halts.attachTo(options.getIfAvailable(() -> ServerOptions.DEFAULT));
+            ServerOptions chosen = halts.addHaltHandler(options.getIfAvailable(() -> ServerOptions.DEFAULT));
             return ReplicaServer.fromDirectory(properties.directory(), id, stateMachine, chosen);
         }
 
@@ -96,7 +96,7 @@ public class PbftAutoConfiguration {
             @ConditionalOnMissingBean(name = "pbftReplicaHealthIndicator")
             HealthIndicator pbftReplicaHealthIndicator(ReplicaServer replica, ReplicaHaltReporter halts) {
                 return () -> {
-                    ReplicaHaltReporter.Report report = halts.report(replica);
+                    ReplicaHaltReporter.HealthReport report = halts.healthReport(replica);
                     return Health.status(report.status())
                             .withDetails(report.details())
                             .build();
@@ -114,7 +114,7 @@ public class PbftAutoConfiguration {
             org.springframework.boot.actuate.health.HealthIndicator pbftReplicaHealthIndicator(
                     ReplicaServer replica, ReplicaHaltReporter halts) {
                 return () -> {
-                    ReplicaHaltReporter.Report report = halts.report(replica);
+                    ReplicaHaltReporter.HealthReport report = halts.healthReport(replica);
                     return org.springframework.boot.actuate.health.Health.status(report.status())
                             .withDetails(report.details())
                             .build();

@@ -14,18 +14,18 @@ import org.springframework.context.ApplicationListener;
 
 /** Reports a halted replica through the application's liveness state and health details. Thread-safe. */
 final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyEvent> {
-    private final ApplicationEventPublisher events;
+    private final ApplicationEventPublisher eventPublisher;
     private volatile @Nullable Throwable haltCause;
 
     /** The health of a replica, in a form that is independent of the version of Spring Boot. */
-    record Report(String status, Map<String, Object> details) {}
+    record HealthReport(String status, Map<String, Object> details) {}
 
-    ReplicaHaltReporter(ApplicationEventPublisher events) {
-        this.events = events;
+    ReplicaHaltReporter(ApplicationEventPublisher eventPublisher) {
+        this.eventPublisher = eventPublisher;
     }
 
     /** Returns options that report a halt here and then call the application's own handler. */
-    ServerOptions attachTo(ServerOptions options) {
+    ServerOptions addHaltHandler(ServerOptions options) {
         return options.withOnHalt(halt -> {
             haltCause = halt;
             try {
@@ -45,12 +45,12 @@ final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyE
     private void publishIfHalted() {
         Throwable halt = haltCause;
         if (halt != null) {
-            AvailabilityChangeEvent.publish(events, halt, LivenessState.BROKEN);
+            AvailabilityChangeEvent.publish(eventPublisher, halt, LivenessState.BROKEN);
         }
     }
 
     /** Only a halt counts as DOWN. Restarting the application would not help a replica that waits for its peers. */
-    Report report(ReplicaServer replica) {
+    HealthReport healthReport(ReplicaServer replica) {
         ReplicaStatus status = replica.status();
         Map<String, Object> details = new LinkedHashMap<>();
         details.put("replica", status.id());
@@ -60,6 +60,6 @@ final class ReplicaHaltReporter implements ApplicationListener<ApplicationReadyE
         if (reason != null) {
             details.put("halted", reason);
         }
-        return new Report(reason == null ? "UP" : "DOWN", details);
+        return new HealthReport(reason == null ? "UP" : "DOWN", details);
     }
 }

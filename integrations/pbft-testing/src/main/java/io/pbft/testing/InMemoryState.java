@@ -38,12 +38,12 @@ public final class InMemoryState implements State {
 
     /** Executes an operation and returns its result. */
     public Bytes apply(StateMachine machine, Operation operation) {
-        return run(true, state -> OperationView.requireResultWithinLimit(machine.apply(operation, state)));
+        return runAtomically(true, state -> OperationView.requireResultWithinLimit(machine.apply(operation, state)));
     }
 
     /** Executes a read-only query and returns its result. */
     public Bytes query(StateMachine machine, Operation operation) {
-        return run(false, state -> OperationView.requireResultWithinLimit(machine.query(operation, state)));
+        return runAtomically(false, state -> OperationView.requireResultWithinLimit(machine.query(operation, state)));
     }
 
     /**
@@ -59,7 +59,7 @@ public final class InMemoryState implements State {
             throw new IllegalArgumentException("Cannot activate version " + version + " of \"" + service
                     + "\", because the state machine contains only versions " + found.versions());
         }
-        run(true, state -> found.activation().activate(found.activeVersion(state), version, state));
+        runAtomically(true, state -> found.activation().activate(found.activeVersion(state), version, state));
     }
 
     /** Returns all events so far, oldest first. */
@@ -69,17 +69,17 @@ public final class InMemoryState implements State {
 
     @Override
     public Optional<Bytes> get(Bytes key) {
-        return run(false, state -> state.get(key));
+        return runAtomically(false, state -> state.get(key));
     }
 
     @Override
     public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
-        return run(false, state -> state.scan(prefix, from, limit));
+        return runAtomically(false, state -> state.scan(prefix, from, limit));
     }
 
     @Override
     public void put(Bytes key, Bytes value) {
-        run(true, state -> {
+        runAtomically(true, state -> {
             state.put(key, value);
             return true;
         });
@@ -87,18 +87,18 @@ public final class InMemoryState implements State {
 
     @Override
     public boolean delete(Bytes key) {
-        return run(true, state -> state.delete(key));
+        return runAtomically(true, state -> state.delete(key));
     }
 
     @Override
     public void emit(Bytes key, Bytes body) {
-        run(true, state -> {
+        runAtomically(true, state -> {
             state.emit(key, body);
             return true;
         });
     }
 
-    private <T> T run(boolean writable, Function<State, T> call) {
+    private <T> T runAtomically(boolean writable, Function<State, T> call) {
         OperationView view = new OperationView(store, writable, new OperationView.EventBudget());
         boolean succeeded = false;
         try {

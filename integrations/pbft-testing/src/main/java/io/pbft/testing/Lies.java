@@ -25,6 +25,6 @@ public final class Lies {
      * @throws IllegalArgumentException if a behavior is unknown
      */
     public static Corruption of(String behaviours, long seed, Runnable crash) {
-        return new LiveByzantineReplica(BehaviourSpec.ofReplica("behaviours", behaviours), seed, crash);
+        return new LiveByzantineReplica(BehaviourSpec.parseReplicaBehaviours("behaviours", behaviours), seed, crash);
     }
 }

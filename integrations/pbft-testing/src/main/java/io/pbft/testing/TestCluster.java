@@ -52,23 +52,23 @@ import org.jspecify.annotations.Nullable;
  * <p>This class is not thread-safe, but its clients are.
  */
 public final class TestCluster implements AutoCloseable {
-    private static final int REPLICAS = 4;
+    private static final int DEFAULT_REPLICA_COUNT = 4;
 
     /** The settings of a test cluster. Instances are immutable; the {@code with} methods return modified copies. */
     public static final class Plan {
-        private final Supplier<? extends StateMachine> machines;
+        private final Supplier<? extends StateMachine> stateMachineFactory;
         private final int replicas;
         private final int clients;
         private final ProtocolParameters parameters;
         private final Map<Integer, String> byzantineBehaviours;
 
         private Plan(
-                Supplier<? extends StateMachine> machines,
+                Supplier<? extends StateMachine> stateMachineFactory,
                 int replicas,
                 int clients,
                 ProtocolParameters parameters,
                 Map<Integer, String> byzantineBehaviours) {
-            this.machines = machines;
+            this.stateMachineFactory = stateMachineFactory;
             this.replicas = replicas;
             this.clients = clients;
             this.parameters = parameters;
@@ -77,16 +77,16 @@ public final class TestCluster implements AutoCloseable {
 
         /** Sets the number of replicas. The default is 4. */
         public Plan withReplicas(int count) {
-            return new Plan(machines, count, clients, parameters, byzantineBehaviours);
+            return new Plan(stateMachineFactory, count, clients, parameters, byzantineBehaviours);
         }
 
         /** Sets the number of client identities. The default is 1. */
         public Plan withClients(int count) {
-            return new Plan(machines, replicas, count, parameters, byzantineBehaviours);
+            return new Plan(stateMachineFactory, replicas, count, parameters, byzantineBehaviours);
         }
 
         public Plan withParameters(ProtocolParameters other) {
-            return new Plan(machines, replicas, clients, other, byzantineBehaviours);
+            return new Plan(stateMachineFactory, replicas, clients, other, byzantineBehaviours);
         }
 
         /**
@@ -97,10 +97,10 @@ public final class TestCluster implements AutoCloseable {
          * @throws IllegalArgumentException if a behavior is unknown
          */
         public Plan withLiar(int replica, String behaviours) {
-            BehaviourSpec.ofReplica("withLiar", behaviours);
+            BehaviourSpec.parseReplicaBehaviours("withLiar", behaviours);
             Map<Integer, String> more = new TreeMap<>(byzantineBehaviours);
             more.put(replica, behaviours);
-            return new Plan(machines, replicas, clients, parameters, more);
+            return new Plan(stateMachineFactory, replicas, clients, parameters, more);
         }
 
         /** Starts the cluster. All replicas are serving when this method returns. */
@@ -115,7 +115,7 @@ public final class TestCluster implements AutoCloseable {
     private final List<FaultInjector> faultInjectors = new ArrayList<>();
     private final List<@Nullable ReplicaServer> servers = new ArrayList<>();
     private final Map<Integer, PbftClient> clients = new TreeMap<>();
-    private final Map<Integer, StateMachine> machines = new TreeMap<>();
+    private final Map<Integer, StateMachine> stateMachines = new TreeMap<>();
 
     private TestCluster(Plan plan) {
         this.plan = plan;
@@ -144,7 +144,7 @@ public final class TestCluster implements AutoCloseable {
      * @param machines creates a state machine each time a replica starts
      */
     public static Plan of(Supplier<? extends StateMachine> machines) {
-        return new Plan(machines, REPLICAS, 1, ProtocolParameters.NEW_CLUSTER, Map.of());
+        return new Plan(machines, DEFAULT_REPLICA_COUNT, 1, ProtocolParameters.NEW_CLUSTER, Map.of());
     }
 
     /** Starts four replicas of a service. */
@@ -211,8 +211,8 @@ public final class TestCluster implements AutoCloseable {
             corruption = (core, sealer, honest) -> liar.corrupt(core, sealer, wire.corrupt(core, sealer, honest));
         }
         ServerOptions options = ServerOptions.DEFAULT.withScrub(Duration.ZERO).withCorruption(corruption);
-        StateMachine machine = plan.machines.get();
-        machines.put(id, machine);
+        StateMachine machine = plan.stateMachineFactory.get();
+        stateMachines.put(id, machine);
         servers.set(id, ReplicaServer.fromDirectory(directory, id, machine, options));
     }
 
@@ -224,7 +224,7 @@ public final class TestCluster implements AutoCloseable {
      * @throws io.pbft.client.OperationFailedException if a migration throws, or this or a later version is already active
      */
     public void activate(String service, int version) {
-        machines.forEach((id, machine) -> {
+        stateMachines.forEach((id, machine) -> {
             List<Integer> installed = VersionedService.find(machine, service).versions();
             if (!installed.contains(version)) {
                 throw new IllegalStateException("Cannot activate version " + version + " of \"" + service
@@ -234,7 +234,7 @@ public final class TestCluster implements AutoCloseable {
         Bytes key = KeyFiles.readPrivate(directory.resolve("admin-0").resolve("key.pem"));
         Signer signer = new Ed25519().signer(key);
         try (PbftClient admin = PbftClient.connect(ClientConfig.of(config, Administrators.FIRST_ID, key))) {
-            int active = submitServiceChange(admin, signer, ServiceChange.query(service, Long.MAX_VALUE));
+            int active = submitServiceChange(admin, signer, ServiceChange.activeVersionQuery(service, Long.MAX_VALUE));
             submitServiceChange(admin, signer, new ServiceChange(service, active, version, Long.MAX_VALUE));
         }
     }

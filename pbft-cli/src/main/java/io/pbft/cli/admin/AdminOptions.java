@@ -2,7 +2,7 @@ package io.pbft.cli.admin;
 
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.cluster.GeneratedKeys;
+import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.crypto.PublicKey;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -12,17 +12,19 @@ import picocli.CommandLine.Option;
 
 /** Options shared by the commands that reconfigure a running cluster. */
 public final class AdminOptions {
-    static final String KEYS = "An administrator's private key file. Repeat if several signatures are required"
-            + " (default: D/admin-0/key.pem).";
+    static final String ADMIN_KEY_HELP =
+            "An administrator's private key file. Repeat if several signatures are required"
+                    + " (default: D/admin-0/key.pem).";
 
-    static final String PUBLIC_KEY = "The public key that 'pbft key generate' printed on the node's own machine, or a"
-            + " PEM file with it. By default, a private key is generated in D.";
+    static final String PUBLIC_KEY_HELP =
+            "The public key that 'pbft key generate' printed on the node's own machine, or a"
+                    + " PEM file with it. By default, a private key is generated in D.";
 
     @Mixin
     private ClusterDirOption dir;
 
-    @Option(names = "--admin", paramLabel = "FILE", description = KEYS)
-    private List<Path> admins = new ArrayList<>();
+    @Option(names = "--admin", paramLabel = "FILE", description = ADMIN_KEY_HELP)
+    private List<Path> adminKeyFiles = new ArrayList<>();
 
     @Option(names = "--dry-run", description = "Check the change without applying it.")
     private boolean dryRun;
@@ -43,18 +45,18 @@ public final class AdminOptions {
     }
 
     List<Path> keyFiles() {
-        return keyFiles(clusterDirectory(), admins);
+        return keyFiles(clusterDirectory(), adminKeyFiles);
     }
 
     List<Path> keyFilesExcept(PublicKey key) {
         return keyFiles().stream()
-                .filter(file -> !GeneratedKeys.publicKeyOf(file).equals(key))
+                .filter(file -> !UnassignedKeyStore.publicKeyOf(file).equals(key))
                 .toList();
     }
 
     /** Returns the files given with {@code --admin}, or by default the key of administrator 0. */
-    static List<Path> keyFiles(ClusterDirectory folder, List<Path> admins) {
-        return admins.isEmpty() ? List.of(folder.admin(0).resolve("key.pem")) : admins;
+    static List<Path> keyFiles(ClusterDirectory directory, List<Path> admins) {
+        return admins.isEmpty() ? List.of(directory.adminDirectory(0).resolve("key.pem")) : admins;
     }
 
     /**
@@ -63,10 +65,10 @@ public final class AdminOptions {
      * @throws io.pbft.cli.support.CliException if the cluster has no administrators, or the keys are not theirs
      */
     AdminSession connect() {
-        AdminSession session = connect(clusterDirectory(), admins);
+        AdminSession session = connect(clusterDirectory(), adminKeyFiles);
         try {
             if (!dryRun) {
-                clusterDirectory().advanceEra(session.activeConfig(session.eraStatus()));
+                clusterDirectory().saveIfLaterEra(session.activeConfig(session.eraStatus()));
             }
             return session;
         } catch (RuntimeException e) {
@@ -75,9 +77,9 @@ public final class AdminOptions {
         }
     }
 
-    public static AdminSession connect(ClusterDirectory folder, List<Path> admins) {
-        List<Path> keys = keyFiles(folder, admins);
-        keys.forEach(key -> AdminSession.endRotation(folder, key));
-        return AdminSession.connect(folder, folder.read(), keys);
+    public static AdminSession connect(ClusterDirectory directory, List<Path> admins) {
+        List<Path> keys = keyFiles(directory, admins);
+        keys.forEach(key -> AdminSession.finishInterruptedRotation(directory, key));
+        return AdminSession.connect(directory, directory.readNewestConfig(), keys);
     }
 }

@@ -11,7 +11,7 @@ import io.pbft.client.ReadMode;
 import io.pbft.client.RejectedException;
 import io.pbft.client.admin.AdminException;
 import io.pbft.client.admin.internal.AdminConnection;
-import io.pbft.client.admin.internal.Advice;
+import io.pbft.client.admin.internal.ErrorAdvice;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.client.admin.internal.RegistrySnapshot;
 import io.pbft.crypto.Bytes;
@@ -63,14 +63,14 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         this.clusterDirectory = clusterDirectory;
     }
 
-    static AdminSession connect(ClusterDirectory folder, ClusterConfig cluster, List<Path> keyFiles) {
-        return connect(folder, cluster, keyFiles, TIMEOUT);
+    static AdminSession connect(ClusterDirectory directory, ClusterConfig cluster, List<Path> keyFiles) {
+        return connect(directory, cluster, keyFiles, TIMEOUT);
     }
 
     private static AdminSession connect(
-            ClusterDirectory folder, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
+            ClusterDirectory directory, ClusterConfig cluster, List<Path> keyFiles, Duration timeout) {
         if (!cluster.administrators().exist()) {
-            throw CliException.usage(folder.configFile()
+            throw CliException.usage(directory.configFile()
                     + " lists no administrators, so the cluster serves only the clients in that file."
                     + " See docs/how-to/reconfigure.md for how to change them");
         }
@@ -82,7 +82,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
                     .keys()
                     .contains(new Ed25519().signer(key).publicKey())) {
                 throw CliException.usage(
-                        "--admin: " + file + " is not the key of an administrator in " + folder.configFile());
+                        "--admin: " + file + " is not the key of an administrator in " + directory.configFile());
             }
             if (keys.contains(key)) {
                 throw CliException.usage(
@@ -90,16 +90,16 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
             }
             keys.add(key);
         }
-        return new AdminSession(folder, cluster, keys, timeout);
+        return new AdminSession(directory, cluster, keys, timeout);
     }
 
     /**
      * Completes an interrupted rotation of an administrator's key. If the replicas accept the pending key, it replaces
      * the key file.
      */
-    static void endRotation(ClusterDirectory folder, Path keyFile) {
-        Path next = keyFile.resolveSibling(KeyRotation.NEXT_KEY);
-        ClusterConfig cluster = folder.read();
+    static void finishInterruptedRotation(ClusterDirectory directory, Path keyFile) {
+        Path next = keyFile.resolveSibling(KeyRotation.NEXT_KEY_FILE_NAME);
+        ClusterConfig cluster = directory.readNewestConfig();
         if (!Files.exists(next)
                 || !Files.exists(keyFile)
                 || !cluster.administrators().exist()) {
@@ -119,8 +119,8 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
         if (!keys.contains(after)) {
             return;
         }
-        try (AdminSession session = connect(folder, changed, List.of(next), NEXT_KEY_TIMEOUT)) {
-            session.updateFile(session.configuration());
+        try (AdminSession session = connect(directory, changed, List.of(next), NEXT_KEY_TIMEOUT)) {
+            session.updateClusterJson(session.readRegistry());
             Files.move(next, keyFile, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } catch (CliException | AdminException e) {
             // The replicas did not accept the pending key, so keep the current key.
@@ -130,7 +130,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
     }
 
     @Override
-    protected String advice(Advice advice) {
+    protected String adviceText(ErrorAdvice advice) {
         String dir = " --dir " + clusterDirectory.path();
         return switch (advice) {
             case NO_REPLY -> ". To check whether the change was applied, run: pbft config" + dir;
@@ -179,10 +179,10 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
      * retransmission backoff.
      */
     private boolean areAdministratorsActive() {
-        try (PbftClient asking = PbftClient.connect(identity().withDeadline(POLL_TIMEOUT))) {
-            Bytes answer =
-                    asking.call(new AdminOperation.ReadEraStatus().encode()).result();
-            return AdminResult.decode(answer) instanceof AdminResult.EraStatus;
+        try (PbftClient pollClient = PbftClient.connect(clientConfig().withDeadline(POLL_TIMEOUT))) {
+            Bytes response =
+                    pollClient.call(new AdminOperation.ReadEraStatus().encode()).result();
+            return AdminResult.decode(response) instanceof AdminResult.EraStatus;
         } catch (RejectedException e) {
             throw e;
         } catch (PbftException e) {
@@ -193,7 +193,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
 
     /** Returns the active version of the service. */
     int activeServiceVersion(String service) {
-        return submitServiceChange(ServiceChange.query(service, validUntilMillis()));
+        return submitServiceChange(ServiceChange.activeVersionQuery(service, validUntilMillis()));
     }
 
     /** Upgrades the service from one version to another. */
@@ -204,7 +204,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
     /** Queries the status of each replica with the administrator's key, so no client key is needed. */
     List<ProbeResult> probe(ClusterConfig active) {
         return ClusterProbe.queryAll(
-                new ClientKey(identity().clientId(), identity().privateKey()), active, PROBE_TIMEOUT);
+                new ClientKey(clientConfig().clientId(), clientConfig().privateKey()), active, PROBE_TIMEOUT);
     }
 
     /** Asks the replicas that run from this directory first, and probes over the network only if some are missing. */
@@ -239,9 +239,9 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
 
     /** Uses a new client for each attempt. */
     @Override
-    protected Optional<AdminResult.EraStatus> recentEraStatus() {
-        try (PbftClient reader = PbftClient.connect(identity().withDeadline(POLL_TIMEOUT))) {
-            return Optional.of(readEraStatus(reader, ReadMode.STALE, POLL_TIMEOUT));
+    protected Optional<AdminResult.EraStatus> tryStaleEraStatus() {
+        try (PbftClient reader = PbftClient.connect(clientConfig().withDeadline(POLL_TIMEOUT))) {
+            return Optional.of(readEraStatusUnordered(reader, ReadMode.STALE, POLL_TIMEOUT));
         } catch (PbftException e) {
             return Optional.empty();
         }
@@ -249,7 +249,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
 
     @Override
     public AdminResult.ChangeResult submitRegistration(Registration next) {
-        if (next.id() == identity().clientId()) {
+        if (next.id() == clientConfig().clientId()) {
             eraBeforeRotation = Optional.of(eraStatus());
         }
         return super.submitRegistration(next);
@@ -257,7 +257,7 @@ public final class AdminSession extends AdminConnection implements KeyRotation.S
 
     /** Writes the client and administrator keys of {@code now} to {@code cluster.json}. */
     @Override
-    public void updateFile(RegistrySnapshot now) {
-        clusterDirectory.replaceConfig(config(now, eraBeforeRotation.orElseGet(this::eraStatus)));
+    public void updateClusterJson(RegistrySnapshot now) {
+        clusterDirectory.replaceConfig(buildConfig(now, eraBeforeRotation.orElseGet(this::eraStatus)));
     }
 }

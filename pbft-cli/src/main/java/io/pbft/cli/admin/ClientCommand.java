@@ -73,7 +73,7 @@ public final class ClientCommand extends CommandGroup {
                 names = "--public-key",
                 paramLabel = "KEY",
                 converter = PublicKeyConverter.class,
-                description = AdminOptions.PUBLIC_KEY)
+                description = AdminOptions.PUBLIC_KEY_HELP)
         private Optional<PublicKey> publicKey = Optional.empty();
 
         @Override
@@ -90,24 +90,24 @@ public final class ClientCommand extends CommandGroup {
             try (AdminSession session = options.connect()) {
                 ClientChanges changes = new ClientChanges(session);
                 if (options.dryRun()) {
-                    int id = changes.nextId(session.configuration());
+                    int id = changes.checkedNextId(session.readRegistry());
                     requireNewKey(session, id);
                     print(id, 0);
                     return Exit.OK;
                 }
                 ClientChanges.Result added = changes.add(id -> newKey(session, id), this::discardKey, name, rights);
-                session.updateFile(session.configuration());
-                print(added.id(), added.configuration());
+                session.updateClusterJson(session.readRegistry());
+                print(added.id(), added.configurationNumber());
                 return Exit.OK;
             }
         }
 
         private void requireNewKey(AdminSession session, int id) {
             if (publicKey.isPresent()) {
-                session.requireUnusedKey(publicKey.get(), session.configuration());
-            } else if (Files.exists(options.clusterDirectory().client(id))) {
+                session.requireUnusedKey(publicKey.get(), session.readRegistry());
+            } else if (Files.exists(options.clusterDirectory().clientDirectory(id))) {
                 throw CliException.usage(
-                        "cannot create " + options.clusterDirectory().client(id) + " for the new client's key,"
+                        "cannot create " + options.clusterDirectory().clientDirectory(id) + " for the new client's key,"
                                 + " because it already exists. If it is left from an interrupted attempt,"
                                 + " move it away");
             }
@@ -115,12 +115,14 @@ public final class ClientCommand extends CommandGroup {
 
         private PublicKey newKey(AdminSession session, int id) {
             requireNewKey(session, id);
-            Path own = options.clusterDirectory().client(id);
+            Path clientDirectory = options.clusterDirectory().clientDirectory(id);
             try {
-                return publicKey.isPresent() ? publicKey.get() : ClusterDirectory.newKey(own, new SecureRandom());
+                return publicKey.isPresent()
+                        ? publicKey.get()
+                        : ClusterDirectory.createKeyDirectory(clientDirectory, new SecureRandom());
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot create " + own + " for the new client's key: " + e
+                        "cannot create " + clientDirectory + " for the new client's key: " + e
                                 + ". If it is left from an interrupted attempt, move it away",
                         e);
             }
@@ -128,16 +130,16 @@ public final class ClientCommand extends CommandGroup {
 
         private void discardKey(int id) {
             if (publicKey.isEmpty()) {
-                remove(options.clusterDirectory().client(id));
+                deleteKeyDirectory(options.clusterDirectory().clientDirectory(id));
             }
         }
 
-        private static void remove(Path made) {
+        private static void deleteKeyDirectory(Path createdPath) {
             try {
-                Files.deleteIfExists(made.resolve("key.pem"));
-                Files.deleteIfExists(made);
+                Files.deleteIfExists(createdPath.resolve("key.pem"));
+                Files.deleteIfExists(createdPath);
             } catch (IOException e) {
-                throw CliException.usage("cannot remove " + made + ", whose key is not registered: " + e, e);
+                throw CliException.usage("cannot remove " + createdPath + ", whose key is not registered: " + e, e);
             }
         }
 
@@ -179,7 +181,7 @@ public final class ClientCommand extends CommandGroup {
                 if (options.json()) {
                     ObjectNode document = Json.object();
                     document.put("id", id);
-                    document.put("configuration", result.configuration());
+                    document.put("configuration", result.configurationNumber());
                     document.put("changed", result.changed());
                     Json.print(spec.commandLine().getOut(), document);
                 } else {

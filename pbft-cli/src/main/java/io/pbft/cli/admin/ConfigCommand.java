@@ -58,33 +58,34 @@ public final class ConfigCommand implements Callable<Integer> {
         }
         PrintWriter out = spec.commandLine().getOut();
         try (AdminSession session = options.connect()) {
-            RegistrySnapshot shown = configNumber == 0 ? session.configuration() : session.configuration(configNumber);
-            if (shown.registrations().isEmpty()) {
+            RegistrySnapshot snapshot = configNumber == 0 ? session.readRegistry() : session.readRegistry(configNumber);
+            if (snapshot.registrations().isEmpty()) {
                 throw CliException.failed("configuration " + configNumber + " does not exist. The latest is "
-                        + session.configuration().number());
+                        + session.readRegistry().configurationNumber());
             }
-            AdminResult.EraStatus standing = session.eraStatus();
-            Origin made = configNumber == 0 ? Origin.NOT_QUERIED : readOrigin(session);
+            AdminResult.EraStatus eraStatus = session.eraStatus();
+            Origin origin = configNumber == 0 ? Origin.NOT_QUERIED : readOrigin(session);
             // A past configuration lists replicas only if it was created by a plan or the cluster is still in era 0.
-            List<ReplicaInfo> replicas = made.plan().isPresent()
-                    ? made.plan().get().replicas()
-                    : configNumber == 0 || standing.number() == 0
-                            ? session.activeConfig(standing).replicas()
+            List<ReplicaInfo> replicas = origin.plan().isPresent()
+                    ? origin.plan().get().replicas()
+                    : configNumber == 0 || eraStatus.number() == 0
+                            ? session.activeConfig(eraStatus).replicas()
                             : List.of();
-            Optional<PendingPlan> pending = standing.waitingPlan()
+            Optional<PendingPlan> pending = eraStatus
+                    .waitingPlan()
                     .filter(approved -> configNumber == 0)
-                    .map(approved -> new PendingPlan(approved, session.activeConfig(standing)));
+                    .map(approved -> new PendingPlan(approved, session.activeConfig(eraStatus)));
             Optional<ClusterSettings> settings =
                     configNumber == 0 ? Optional.of(new SettingsChanges(session).read()) : Optional.empty();
             if (options.json()) {
-                ObjectNode document = document(shown, standing, replicas, made);
-                pending.ifPresent(plan -> document.set("pending", document(plan, shown)));
-                settings.ifPresent(current -> document.set("settings", SettingsReport.document(current)));
+                ObjectNode document = toJson(snapshot, eraStatus, replicas, origin);
+                pending.ifPresent(plan -> document.set("pending", toJson(plan, snapshot)));
+                settings.ifPresent(current -> document.set("settings", SettingsReport.toJson(current)));
                 Json.print(out, document);
             } else {
-                print(shown, standing, replicas, made, out);
+                print(snapshot, eraStatus, replicas, origin, out);
                 settings.ifPresent(current -> SettingsReport.print(current, out));
-                pending.ifPresent(plan -> print(plan, shown, out));
+                pending.ifPresent(plan -> print(plan, snapshot, out));
             }
         }
         out.flush();
@@ -98,7 +99,7 @@ public final class ConfigCommand implements Callable<Integer> {
 
     private Origin readOrigin(AdminSession session) {
         Digest cluster = session.cluster().clusterId();
-        AdminResult proof = session.proof(configNumber);
+        AdminResult proof = session.readChangeProof(configNumber);
         if (proof instanceof AdminResult.PlanProof found) {
             requireSigned(found.plan().isSigned(cluster, new Ed25519()));
             return new Origin(
@@ -118,14 +119,14 @@ public final class ConfigCommand implements Callable<Integer> {
         }
     }
 
-    private ObjectNode document(
-            RegistrySnapshot shown, AdminResult.EraStatus standing, List<ReplicaInfo> replicas, Origin made) {
+    private ObjectNode toJson(
+            RegistrySnapshot snapshot, AdminResult.EraStatus eraStatus, List<ReplicaInfo> replicas, Origin origin) {
         ObjectNode document = Json.object();
-        document.put("id", shown.number());
-        document.put("needed", shown.requiredSignatures());
+        document.put("id", snapshot.configurationNumber());
+        document.put("needed", snapshot.requiredSignatures());
         if (configNumber == 0) {
-            document.put("era", standing.number());
-            document.put("since", standing.baseSeq() + 1);
+            document.put("era", eraStatus.number());
+            document.put("since", eraStatus.baseSeq() + 1);
         }
         ArrayNode members = document.putArray("replicas");
         replicas.forEach(replica -> members.addObject()
@@ -134,101 +135,106 @@ public final class ConfigCommand implements Callable<Integer> {
                 .put("publicKey", replica.publicKey().toString()));
         if (configNumber == 0) {
             ArrayNode joining = document.putArray("joining");
-            learners(standing, replicas)
+            learners(eraStatus, replicas)
                     .forEach(replica -> joining.addObject()
                             .put("id", replica.id())
                             .put("address", replica.address())
-                            .put("hasState", standing.readyLearners().contains(replica.id())));
+                            .put("hasState", eraStatus.readyLearners().contains(replica.id())));
         }
         ArrayNode registered = document.putArray("registered");
-        shown.registrations().forEach(one -> registered.add(document(one)));
-        made.change().ifPresent(change -> document.set("change", document(change.registration())));
-        made.plan().ifPresent(plan -> document.put("makesEra", plan.era()));
-        if (!made.approvals().isEmpty()) {
+        snapshot.registrations().forEach(registration -> registered.add(toJson(registration)));
+        origin.change().ifPresent(change -> document.set("change", toJson(change.registration())));
+        origin.plan().ifPresent(plan -> document.put("makesEra", plan.era()));
+        if (!origin.approvals().isEmpty()) {
             ArrayNode signed = document.putArray("signedBy");
-            made.approvals().forEach(approval -> signed.add(approval.signerKey().toString()));
+            origin.approvals()
+                    .forEach(approval -> signed.add(approval.signerKey().toString()));
         }
         return document;
     }
 
     private void print(
-            RegistrySnapshot shown,
-            AdminResult.EraStatus standing,
+            RegistrySnapshot snapshot,
+            AdminResult.EraStatus eraStatus,
             List<ReplicaInfo> replicas,
-            Origin made,
+            Origin origin,
             PrintWriter out) {
-        out.println("configuration " + shown.number() + "; a change needs "
-                + Failures.count(shown.requiredSignatures(), "signature") + " of administrators");
-        made.change().ifPresent(change -> out.println("created by a change to " + name(change.registration())));
-        made.plan().ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
-        made.approvals().forEach(approval -> out.println("  signed with the key " + approval.signerKey()));
-        if (configNumber == 0 && standing.number() > 0) {
-            out.println("era " + standing.number() + ", from sequence number " + (standing.baseSeq() + 1) + " on");
+        out.println("configuration " + snapshot.configurationNumber() + "; a change needs "
+                + Failures.pluralize(snapshot.requiredSignatures(), "signature") + " of administrators");
+        origin.change().ifPresent(change -> out.println("created by a change to " + nodeName(change.registration())));
+        origin.plan().ifPresent(plan -> out.println("created by the reconfiguration that started era " + plan.era()));
+        origin.approvals().forEach(approval -> out.println("  signed with the key " + approval.signerKey()));
+        if (configNumber == 0 && eraStatus.number() > 0) {
+            out.println("era " + eraStatus.number() + ", from sequence number " + (eraStatus.baseSeq() + 1) + " on");
         }
-        if (configNumber == 0 && standing.boundary() > 0) {
-            out.println("a reconfiguration takes effect after sequence number " + standing.boundary());
+        if (configNumber == 0 && eraStatus.boundary() > 0) {
+            out.println("a reconfiguration takes effect after sequence number " + eraStatus.boundary());
         }
         replicas.forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()));
         if (configNumber == 0) {
-            learners(standing, replicas)
+            learners(eraStatus, replicas)
                     .forEach(replica -> out.println("replica-" + replica.id() + "  " + replica.address()
                             + ", joining"
-                            + (standing.readyLearners().contains(replica.id()) ? ", state transfer complete" : "")));
+                            + (eraStatus.readyLearners().contains(replica.id()) ? ", state transfer complete" : "")));
         }
-        shown.registrations().forEach(one -> out.println(line(one)));
+        snapshot.registrations().forEach(registration -> out.println(formatRegistration(registration)));
     }
 
-    private static ObjectNode document(PendingPlan pending, RegistrySnapshot now) {
-        ObjectNode node = Json.object().put("id", pending.id());
+    private static ObjectNode toJson(PendingPlan pending, RegistrySnapshot now) {
+        ObjectNode node = Json.object().put("id", pending.digestHex());
         node.put("signedWithRetiredKey", !pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures()));
         ArrayNode leaving = node.putArray("leaving");
-        pending.leaving().forEach(replica -> leaving.add(replica.id()));
+        pending.leavingReplicas().forEach(replica -> leaving.add(replica.id()));
         return node;
     }
 
     private static void print(PendingPlan pending, RegistrySnapshot now, PrintWriter out) {
-        out.println("pending change " + pending.id() + ": " + pending.describe());
+        out.println("pending change " + pending.digestHex() + ": " + pending.describe());
         if (!pending.isApprovedBy(now.administratorKeys(), now.requiredSignatures())) {
             out.println("  It was signed with a retired administrator key. Cancel it with: pbft member cancel");
         }
     }
 
     /** Returns the replicas that become members once they have copied the state. */
-    private static List<ReplicaInfo> learners(AdminResult.EraStatus standing, List<ReplicaInfo> members) {
-        return standing.waitingPlan().stream()
+    private static List<ReplicaInfo> learners(AdminResult.EraStatus eraStatus, List<ReplicaInfo> members) {
+        return eraStatus.waitingPlan().stream()
                 .flatMap(approved -> approved.plan().replicas().stream())
                 .filter(replica -> members.stream().noneMatch(member -> member.id() == replica.id()))
                 .toList();
     }
 
-    private static String name(Registration one) {
-        return one.isAdministrator() ? "admin-" + (one.id() - Administrators.FIRST_ID) : "client-" + one.id();
+    private static String nodeName(Registration registration) {
+        return registration.isAdministrator()
+                ? "admin-" + (registration.id() - Administrators.FIRST_ID)
+                : "client-" + registration.id();
     }
 
-    private static ObjectNode document(Registration one) {
+    private static ObjectNode toJson(Registration registration) {
         ObjectNode node = Json.object();
-        node.put("node", name(one));
-        node.put("name", one.name());
-        node.put("publicKey", one.key().toString());
-        node.put("served", one.active());
-        node.put("readOnly", one.rights().readOnly());
+        node.put("node", nodeName(registration));
+        node.put("name", registration.name());
+        node.put("publicKey", registration.key().toString());
+        node.put("served", registration.active());
+        node.put("readOnly", registration.rights().readOnly());
         ArrayNode prefixes = node.putArray("prefixes");
-        for (Bytes prefix : one.rights().prefixes()) {
-            Json.text(prefix)
+        for (Bytes prefix : registration.rights().prefixes()) {
+            Json.tryDecodeUtf8(prefix)
                     .ifPresentOrElse(
                             prefixes::add, () -> node.withArray("prefixesHex").add(prefix.toHex()));
         }
-        node.put("since", one.configuration());
+        node.put("since", registration.configuration());
         return node;
     }
 
-    private static String line(Registration one) {
-        String rights = one.rights().readOnly() ? ", read only" : "";
-        if (!one.rights().prefixes().isEmpty()) {
+    private static String formatRegistration(Registration registration) {
+        String rights = registration.rights().readOnly() ? ", read only" : "";
+        if (!registration.rights().prefixes().isEmpty()) {
             rights += ", keys beginning with "
-                    + one.rights().prefixes().stream().map(Json::show).collect(Collectors.joining(" or "));
+                    + registration.rights().prefixes().stream()
+                            .map(Json::quoteForTerminal)
+                            .collect(Collectors.joining(" or "));
         }
-        return name(one) + "  " + one.key() + (one.active() ? "" : ", revoked") + rights
-                + (one.name().isEmpty() ? "" : ", " + Json.show(Bytes.utf8(one.name())));
+        return nodeName(registration) + "  " + registration.key() + (registration.active() ? "" : ", revoked") + rights
+                + (registration.name().isEmpty() ? "" : ", " + Json.quoteForTerminal(Bytes.utf8(registration.name())));
     }
 }

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.cluster.GeneratedKeys;
+import io.pbft.cli.cluster.UnassignedKeyStore;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
@@ -61,21 +61,22 @@ public final class KeyCommand extends CommandGroup {
                 arity = "0..1",
                 paramLabel = "replica-I",
                 description = "Generate the next key of this replica. Repeating the command prints the same key.")
-        private @Nullable String node;
+        private @Nullable String replicaName;
 
         @Option(names = "--out", paramLabel = "FILE", description = "Also write the public key to a new PEM file.")
-        private Optional<Path> pem = Optional.empty();
+        private Optional<Path> publicKeyFile = Optional.empty();
 
         @Option(names = "--json", description = "Print one JSON document.")
         private boolean json;
 
         @Override
         public Integer call() {
-            if (pem.filter(Files::exists).isPresent()) {
-                throw CliException.usage("--out: " + pem.get() + " already exists; choose a different file name");
+            if (publicKeyFile.filter(Files::exists).isPresent()) {
+                throw CliException.usage(
+                        "--out: " + publicKeyFile.get() + " already exists; choose a different file name");
             }
-            PublicKey key = node == null ? unassignedKey() : nextReplicaKey(node);
-            pem.ifPresent(file -> KeyFiles.writePublic(file, key));
+            PublicKey key = replicaName == null ? generateUnassignedKey() : nextReplicaKey(replicaName);
+            publicKeyFile.ifPresent(file -> KeyFiles.writePublic(file, key));
             if (json) {
                 Json.print(spec.commandLine().getOut(), Json.object().put("publicKey", key.toString()));
             } else {
@@ -98,13 +99,14 @@ public final class KeyCommand extends CommandGroup {
             return ReplicaKeyRotation.generateNextKey(replica);
         }
 
-        private PublicKey unassignedKey() {
-            GeneratedKeys keys = new GeneratedKeys(dir.clusterDirectory().path());
+        private PublicKey generateUnassignedKey() {
+            UnassignedKeyStore keys =
+                    new UnassignedKeyStore(dir.clusterDirectory().path());
             try {
                 return keys.generate();
             } catch (IOException e) {
                 throw CliException.usage(
-                        "cannot create " + keys.directory() + ": " + Failures.reason(e)
+                        "cannot create " + keys.directory() + ": " + Failures.describeFileError(e)
                                 + "; --dir must name a writable directory",
                         e);
             }
@@ -133,13 +135,13 @@ public final class KeyCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            ClusterDirectory folder = dir.clusterDirectory();
-            GeneratedKeys keys = new GeneratedKeys(folder.path());
-            Map<Path, PublicKey> nodes = nodes(folder);
+            ClusterDirectory directory = dir.clusterDirectory();
+            UnassignedKeyStore keys = new UnassignedKeyStore(directory.path());
+            Map<Path, PublicKey> nodes = keysByNodeDirectory(directory);
             nodes.values().removeIf(key -> !keys.contains(key));
             if (nodes.isEmpty()) {
                 throw CliException.failed("nothing to install: no key in " + keys.directory()
-                        + " belongs to a client or an administrator in " + folder.configFile()
+                        + " belongs to a client or an administrator in " + directory.configFile()
                         + ". Register the public key, then copy the operator's cluster.json here."
                         + " For a new replica, start it with --pack instead");
             }
@@ -147,7 +149,8 @@ public final class KeyCommand extends CommandGroup {
                 try {
                     keys.install(key, node);
                 } catch (IOException e) {
-                    throw CliException.usage("cannot install the key in " + node + ": " + Failures.reason(e), e);
+                    throw CliException.usage(
+                            "cannot install the key in " + node + ": " + Failures.describeFileError(e), e);
                 }
             });
             print(nodes.keySet().stream()
@@ -157,17 +160,17 @@ public final class KeyCommand extends CommandGroup {
         }
 
         /** Replicas count only if their directory exists, because a new replica needs more than a key. */
-        private static Map<Path, PublicKey> nodes(ClusterDirectory folder) {
-            ClusterConfig cluster = folder.read();
+        private static Map<Path, PublicKey> keysByNodeDirectory(ClusterDirectory directory) {
+            ClusterConfig cluster = directory.readNewestConfig();
             Map<Path, PublicKey> nodes = new LinkedHashMap<>();
-            cluster.clients().forEach(client -> nodes.put(folder.client(client.id()), client.publicKey()));
+            cluster.clients().forEach(client -> nodes.put(directory.clientDirectory(client.id()), client.publicKey()));
             List<PublicKey> administrators = cluster.administrators().keys();
             for (int i = 0; i < administrators.size(); i++) {
-                nodes.put(folder.admin(i), administrators.get(i));
+                nodes.put(directory.adminDirectory(i), administrators.get(i));
             }
             cluster.replicas().stream()
-                    .filter(replica -> Files.isDirectory(folder.replica(replica.id())))
-                    .forEach(replica -> nodes.put(folder.replica(replica.id()), replica.publicKey()));
+                    .filter(replica -> Files.isDirectory(directory.replicaDirectory(replica.id())))
+                    .forEach(replica -> nodes.put(directory.replicaDirectory(replica.id()), replica.publicKey()));
             return nodes;
         }
 

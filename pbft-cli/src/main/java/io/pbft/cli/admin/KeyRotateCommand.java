@@ -43,7 +43,7 @@ import picocli.CommandLine.Spec;
             "  pbft key rotate --dir D replica-2      if the replica runs from D"
         })
 final class KeyRotateCommand implements Callable<Integer> {
-    private static final Pattern NODE = Pattern.compile("(client|admin|replica)-([0-9]{1,5})");
+    private static final Pattern NODE_NAME_PATTERN = Pattern.compile("(client|admin|replica)-([0-9]{1,5})");
 
     @Spec
     private CommandSpec spec;
@@ -58,7 +58,7 @@ final class KeyRotateCommand implements Callable<Integer> {
             names = "--public-key",
             paramLabel = "KEY",
             converter = PublicKeyConverter.class,
-            description = AdminOptions.PUBLIC_KEY)
+            description = AdminOptions.PUBLIC_KEY_HELP)
     private Optional<PublicKey> publicKey = Optional.empty();
 
     @Option(
@@ -66,7 +66,7 @@ final class KeyRotateCommand implements Callable<Integer> {
             paramLabel = "ID",
             description = "Sign the pending membership change with the administrator's new key instead of cancelling"
                     + " it. Review it first with 'pbft config', which prints its ID.")
-    private Optional<String> keepPending = Optional.empty();
+    private Optional<String> keepPendingId = Optional.empty();
 
     @Option(
             names = "--force",
@@ -76,13 +76,13 @@ final class KeyRotateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Matcher name = NODE.matcher(node);
+        Matcher name = NODE_NAME_PATTERN.matcher(node);
         if (!name.matches()) {
             throw CliException.usage("expected client-J, admin-J or replica-I, found \"" + node + "\"");
         }
         String kind = name.group(1);
         int index = Integer.parseInt(name.group(2));
-        if (keepPending.isPresent() && (!kind.equals("admin") || publicKey.isPresent())) {
+        if (keepPendingId.isPresent() && (!kind.equals("admin") || publicKey.isPresent())) {
             throw CliException.usage("--keep-pending applies only to an administrator whose new key is generated here");
         }
         if (force && !kind.equals("replica")) {
@@ -95,7 +95,7 @@ final class KeyRotateCommand implements Callable<Integer> {
                 document.put("configuration", rotation.rotate(publicKey, force, options.dryRun()));
             }
         } else {
-            rotateRegistered(kind.equals("admin"), index, document);
+            rotateClientOrAdmin(kind.equals("admin"), index, document);
         }
         if (options.json()) {
             Json.print(spec.commandLine().getOut(), document.put("changed", !options.dryRun()));
@@ -105,16 +105,16 @@ final class KeyRotateCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private void rotateRegistered(boolean admin, int index, ObjectNode document) {
+    private void rotateClientOrAdmin(boolean admin, int index, ObjectNode document) {
         Path directory = options.clusterDirectory().path().resolve(node);
         if (publicKey.isEmpty() && !Files.isDirectory(directory)) {
             throw CliException.usage("there is no directory " + directory + " for the new key. If " + node
                     + " is on another machine, run 'pbft key generate' there and pass the result with --public-key");
         }
         try (AdminSession session = options.connect()) {
-            RegistrySnapshot now = session.configuration();
+            RegistrySnapshot now = session.readRegistry();
             Registration before = now.find(admin ? Administrators.FIRST_ID + index : index)
-                    .filter(one -> one.active() && one.isAdministrator() == admin)
+                    .filter(registration -> registration.active() && registration.isAdministrator() == admin)
                     .orElseThrow(() -> CliException.usage("cannot rotate the key, because " + node
                             + " does not exist or is revoked. See: pbft config --dir "
                             + options.clusterDirectory().path()));
@@ -122,7 +122,7 @@ final class KeyRotateCommand implements Callable<Integer> {
             if (publicKey.equals(Optional.of(before.key()))) {
                 // A repeated command: the earlier attempt took effect.
                 if (!options.dryRun()) {
-                    session.updateFile(now);
+                    session.updateClusterJson(now);
                 }
                 document.put("configuration", before.configuration());
                 return;
@@ -138,11 +138,11 @@ final class KeyRotateCommand implements Callable<Integer> {
 
     private void rotateAdministrator(
             AdminSession session, RegistrySnapshot now, Registration before, ObjectNode document) {
-        PendingPlanReview review = new PendingPlanReview(options.clusterDirectory(), keepPending, err());
+        PendingPlanReview review = new PendingPlanReview(options.clusterDirectory(), keepPendingId, err());
         List<Path> otherKeys = options.keyFilesExcept(before.key());
         boolean signs = otherKeys.size() < options.keyFiles().size();
         review.beforeRotation(session.reconfiguration(err()), now, before.key(), options.dryRun());
-        document.put("configuration", replaceKey(session, review.cancelled() ? session.configuration() : now, before));
+        document.put("configuration", replaceKey(session, review.cancelled() ? session.readRegistry() : now, before));
         if (!options.dryRun()) {
             if (!signs) {
                 review.afterRotation(otherKeys);
@@ -150,7 +150,7 @@ final class KeyRotateCommand implements Callable<Integer> {
                 review.afterRotation(
                         Stream.concat(Stream.of(keyFile()), otherKeys.stream()).toList());
             } else {
-                review.afterHandover();
+                review.afterRemoteRotation();
             }
             err().println("If the old key may have been stolen, check the replicas, clients and pending change that"
                     + " 'pbft config' lists. Completed changes are not undone.");
@@ -168,14 +168,14 @@ final class KeyRotateCommand implements Callable<Integer> {
         }
         Registration next = new Registration(
                 before.id(), publicKey.get(), before.name(), before.rights(), true, before.configuration());
-        AdminResult.ChangeResult made = session.submitRegistration(next);
-        if (made.verdict() != AdminResult.Verdict.DONE) {
-            throw session.rejectionException(made.verdict(), now);
+        AdminResult.ChangeResult result = session.submitRegistration(next);
+        if (result.verdict() != AdminResult.Verdict.DONE) {
+            throw session.rejectionException(result.verdict(), now);
         }
-        session.updateFile(now.with(made.number(), next));
+        session.updateClusterJson(now.withRegistration(result.number(), next));
         err().println("Copy " + options.clusterDirectory().configFile() + " to the machine of " + node
                 + " and run 'pbft key install' there.");
-        return made.number();
+        return result.number();
     }
 
     private Path keyFile() {

@@ -22,34 +22,34 @@ import java.util.function.Supplier;
  */
 public final class KeyRotation {
     /** File name of a pending new key, which is stored next to the administrator's or client's current key. */
-    static final String NEXT_KEY = "next.pem";
+    static final String NEXT_KEY_FILE_NAME = "next.pem";
 
     /** The cluster operations that a rotation uses. */
     public interface Session extends AutoCloseable {
-        RegistrySnapshot configuration();
+        RegistrySnapshot readRegistry();
 
         AdminResult.ChangeResult submitRegistration(Registration next);
 
         RuntimeException rejectionException(Verdict verdict, RegistrySnapshot now);
 
-        void updateFile(RegistrySnapshot now);
+        void updateClusterJson(RegistrySnapshot now);
 
         @Override
         void close();
     }
 
-    private final Path file;
-    private final Path next;
-    private final Supplier<? extends Session> connect;
+    private final Path keyFile;
+    private final Path nextKeyFile;
+    private final Supplier<? extends Session> sessionFactory;
 
     /**
-     * @param file the node's private key
-     * @param connect opens a new connection with the administrator keys that are current at that time
+     * @param keyFile the node's private key
+     * @param sessionFactory opens a new connection with the administrator keys that are current at that time
      */
-    public KeyRotation(Path file, Supplier<? extends Session> connect) {
-        this.file = file;
-        this.next = file.resolveSibling(NEXT_KEY);
-        this.connect = connect;
+    public KeyRotation(Path keyFile, Supplier<? extends Session> sessionFactory) {
+        this.keyFile = keyFile;
+        this.nextKeyFile = keyFile.resolveSibling(NEXT_KEY_FILE_NAME);
+        this.sessionFactory = sessionFactory;
     }
 
     /**
@@ -57,30 +57,30 @@ public final class KeyRotation {
      * @return the number of the configuration that contains the new key
      */
     public long rotate(Session replicas, RegistrySnapshot now, Registration before) {
-        if (!Files.exists(next)) {
-            KeyFiles.writePrivate(next, Ed25519.newPrivateKey(new SecureRandom()));
+        if (!Files.exists(nextKeyFile)) {
+            KeyFiles.writePrivate(nextKeyFile, Ed25519.newPrivateKey(new SecureRandom()));
         }
-        PublicKey key = new Ed25519().signer(KeyFiles.readPrivate(next)).publicKey();
+        PublicKey key = new Ed25519().signer(KeyFiles.readPrivate(nextKeyFile)).publicKey();
         long number = before.configuration();
         if (key.equals(before.key())) {
-            replicas.updateFile(now);
+            replicas.updateClusterJson(now);
         } else {
             Registration wanted =
                     new Registration(before.id(), key, before.name(), before.rights(), true, before.configuration());
-            AdminResult.ChangeResult made = replicas.submitRegistration(wanted);
-            if (made.verdict() == Verdict.DONE) {
-                number = made.number();
-                replicas.updateFile(now.with(number, wanted));
-            } else if (made.verdict() == Verdict.OUTDATED) {
+            AdminResult.ChangeResult result = replicas.submitRegistration(wanted);
+            if (result.verdict() == Verdict.DONE) {
+                number = result.number();
+                replicas.updateClusterJson(now.withRegistration(number, wanted));
+            } else if (result.verdict() == Verdict.OUTDATED) {
                 number = findEarlierRotation(wanted);
-            } else if (made.verdict() == Verdict.KEY_IN_USE) {
-                throw CliException.failed("the key in " + next
+            } else if (result.verdict() == Verdict.KEY_IN_USE) {
+                throw CliException.failed("the key in " + nextKeyFile
                         + " is already in use by another client or a replica. Move that file away and retry");
             } else {
-                throw replicas.rejectionException(made.verdict(), now);
+                throw replicas.rejectionException(result.verdict(), now);
             }
         }
-        replaceFile();
+        replaceKeyFile();
         return number;
     }
 
@@ -89,24 +89,25 @@ public final class KeyRotation {
      * key.
      */
     private long findEarlierRotation(Registration wanted) {
-        try (Session replicas = connect.get()) {
-            RegistrySnapshot now = replicas.configuration();
+        try (Session replicas = sessionFactory.get()) {
+            RegistrySnapshot now = replicas.readRegistry();
             Registration registered = now.find(wanted.id())
-                    .filter(one -> one.active() && one.key().equals(wanted.key()))
+                    .filter(registration ->
+                            registration.active() && registration.key().equals(wanted.key()))
                     .orElseThrow(() -> replicas.rejectionException(Verdict.OUTDATED, now));
-            replicas.updateFile(now);
+            replicas.updateClusterJson(now);
             return registered.configuration();
         }
     }
 
-    private void replaceFile() {
+    private void replaceKeyFile() {
         try {
             // Reconnecting has already moved the file if the session used the rotated key.
-            if (Files.exists(next)) {
-                Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            if (Files.exists(nextKeyFile)) {
+                Files.move(nextKeyFile, keyFile, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
             }
         } catch (IOException e) {
-            throw CliException.usage("cannot write " + file + ": " + e + ". Make it writable and retry", e);
+            throw CliException.usage("cannot write " + keyFile + ": " + e + ". Make it writable and retry", e);
         }
     }
 }

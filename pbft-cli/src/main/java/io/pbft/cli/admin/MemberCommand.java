@@ -57,34 +57,34 @@ public final class MemberCommand extends CommandGroup {
         private final AdminOptions options;
         private final CommandSpec spec;
         private final AdminSession session;
-        private final Reconfiguration change;
+        private final Reconfiguration reconfiguration;
 
         MemberChange(AdminOptions options, CommandSpec spec, AdminSession session) {
             this.options = options;
             this.spec = spec;
             this.session = session;
-            this.change = session.reconfiguration(spec.commandLine().getErr());
+            this.reconfiguration = session.reconfiguration(spec.commandLine().getErr());
         }
 
         /** Returns the member or joining replica with this ID. */
-        ReplicaInfo find(int id) {
-            if (!change.hasReplica(id)) {
+        ReplicaInfo requireReplica(int id) {
+            if (!reconfiguration.hasReplica(id)) {
                 throw CliException.usage("there is no replica " + id + "; expected "
-                        + ClusterDirectory.formatReplicaIds(change.currentConfig()));
+                        + ClusterDirectory.formatReplicaIds(reconfiguration.currentConfig()));
             }
-            return change.find(id);
+            return reconfiguration.requireReplica(id);
         }
 
         /** Returns the first ID above those in use that has no directory or pack here. */
         private int nextId() {
-            int id = change.currentConfig().era().members().idLimit();
-            while (isTaken(id)) {
+            int id = reconfiguration.currentConfig().era().members().idLimit();
+            while (isIdTaken(id)) {
                 id++;
             }
             if (id >= Limits.REPLICAS_MAX) {
                 // Reuse the IDs of replicas that have left.
                 id = 0;
-                while (isTaken(id)) {
+                while (isIdTaken(id)) {
                     id++;
                 }
             }
@@ -96,37 +96,39 @@ public final class MemberCommand extends CommandGroup {
             return id;
         }
 
-        private boolean isTaken(int id) {
-            return change.hasReplica(id)
-                    || Files.exists(options.clusterDirectory().replica(id))
-                    || Files.exists(options.clusterDirectory().publicPack(id));
+        private boolean isIdTaken(int id) {
+            return reconfiguration.hasReplica(id)
+                    || Files.exists(options.clusterDirectory().replicaDirectory(id))
+                    || Files.exists(options.clusterDirectory().publicPackFile(id));
         }
 
         /** Adds a replica, in place of {@code leaving} if that is present, and returns its ID. */
         int addReplica(Optional<ReplicaInfo> leaving, String host, int port, Optional<PublicKey> publicKey) {
             int id = nextId();
             boolean local = publicKey.isEmpty() && !options.dryRun();
-            PublicKey key = local ? createDirectory(id) : publicKey.orElseGet(ClusterDirectory::placeholderKey);
+            PublicKey key = local ? createReplicaDirectory(id) : publicKey.orElseGet(ClusterDirectory::placeholderKey);
             ReplicaInfo joining = new ReplicaInfo(id, host, port, key);
-            Path pack = options.clusterDirectory().publicPack(id);
+            Path pack = options.clusterDirectory().publicPackFile(id);
             boolean sent = false;
             try {
-                List<ReplicaInfo> replicas = change.replicasWith(
+                List<ReplicaInfo> replicas = reconfiguration.replicasWith(
                         joining, leaving.stream().mapToInt(ReplicaInfo::id).findFirst());
                 // The files are written first, because the change may take effect even if this command is interrupted.
                 if (local) {
                     ReplicaFolder.of(options.clusterDirectory().path(), id).markJoining(joining.address());
                 } else if (!options.dryRun()) {
                     PublicPack.write(
-                            options.clusterDirectory().publicPack(joining.id()), session.updatedConfig(), joining);
+                            options.clusterDirectory().publicPackFile(joining.id()),
+                            session.readCurrentConfig(),
+                            joining);
                 }
                 sent = true;
-                applyChange(id, replicas, () -> change.stage(replicas));
+                applyChange(id, replicas, () -> reconfiguration.stageMembers(replicas));
             } catch (CliException | AdminException e) {
                 // After a timeout or a local failure, the change may be pending, and it needs the files.
                 boolean rejected = e instanceof AdminException && Failures.exitCode(e) != Exit.UNREACHABLE;
                 if (!options.dryRun() && (!sent || rejected)) {
-                    remove(local ? options.clusterDirectory().replica(id) : pack);
+                    deleteReplicaFiles(local ? options.clusterDirectory().replicaDirectory(id) : pack);
                 }
                 throw e;
             }
@@ -139,45 +141,47 @@ public final class MemberCommand extends CommandGroup {
             return id;
         }
 
-        private PublicKey createDirectory(int id) {
-            Path folder = options.clusterDirectory().replica(id);
+        private PublicKey createReplicaDirectory(int id) {
+            Path directory = options.clusterDirectory().replicaDirectory(id);
             try {
-                PublicKey key = ClusterDirectory.newKey(folder, new SecureRandom());
+                PublicKey key = ClusterDirectory.createKeyDirectory(directory, new SecureRandom());
                 ReplicaFolder.of(options.clusterDirectory().path(), id).markNew();
                 return key;
             } catch (IOException e) {
-                throw CliException.usage("cannot create " + folder + " for the new replica's key: " + e, e);
+                throw CliException.usage("cannot create " + directory + " for the new replica's key: " + e, e);
             }
         }
 
-        void without(ReplicaInfo leaving) {
+        void removeReplica(ReplicaInfo leaving) {
             int id = leaving.id();
-            List<ReplicaInfo> remaining = change.replicasWithout(id);
-            applyChange(id, remaining, () -> change.remove(id));
-            if (change.currentConfig().replica(id).isPresent()) {
+            List<ReplicaInfo> remaining = reconfiguration.replicasWithout(id);
+            applyChange(id, remaining, () -> reconfiguration.removeReplica(id));
+            if (reconfiguration.currentConfig().replica(id).isPresent()) {
                 printMessage("replica " + id + " is no longer a member; stop it");
                 return;
             }
             printMessage("replica " + id + " will not join; stop it"
-                    + change.pending().orElseThrow().leaving().stream()
-                            .filter(member -> remaining.stream().anyMatch(one -> one.id() == member.id()))
+                    + reconfiguration.pendingPlan().orElseThrow().leavingReplicas().stream()
+                            .filter(member -> remaining.stream().anyMatch(candidate -> candidate.id() == member.id()))
                             .map(member -> ". Replica " + member.id() + " stays a member")
                             .collect(Collectors.joining()));
         }
 
         void move(int id, String host, int port) {
-            List<ReplicaInfo> replicas = change.replicasWithAddress(id, host, port);
+            List<ReplicaInfo> replicas = reconfiguration.replicasWithAddress(id, host, port);
             applyChange(
                     id,
                     replicas,
-                    () -> change.apply(replicas, change.currentConfig().parameters()));
+                    () -> reconfiguration.applyAndAwaitEra(
+                            replicas, reconfiguration.currentConfig().parameters()));
             printMessage("replica " + id + " now has the address " + Addresses.format(host, port));
         }
 
         private void applyChange(int id, List<ReplicaInfo> replicas, LongSupplier command) {
             long number = 0;
             if (options.dryRun()) {
-                Quorum quorum = change.check(replicas, change.currentConfig().parameters());
+                Quorum quorum = reconfiguration.dryRun(
+                        replicas, reconfiguration.currentConfig().parameters());
                 if (!options.json()) {
                     spec.commandLine()
                             .getOut()
@@ -197,7 +201,7 @@ public final class MemberCommand extends CommandGroup {
         }
 
         /** Deletes the pack or the new directory of a replica that was rejected. */
-        private static void remove(Path path) {
+        private static void deleteReplicaFiles(Path path) {
             try {
                 if (Files.isDirectory(path)) {
                     try (DirectoryStream<Path> files = Files.newDirectoryStream(path)) {
@@ -251,7 +255,7 @@ public final class MemberCommand extends CommandGroup {
                 names = "--public-key",
                 paramLabel = "KEY",
                 converter = PublicKeyConverter.class,
-                description = AdminOptions.PUBLIC_KEY)
+                description = AdminOptions.PUBLIC_KEY_HELP)
         private Optional<PublicKey> publicKey = Optional.empty();
 
         @Override
@@ -298,17 +302,17 @@ public final class MemberCommand extends CommandGroup {
                 names = "--public-key",
                 paramLabel = "KEY",
                 converter = PublicKeyConverter.class,
-                description = AdminOptions.PUBLIC_KEY)
+                description = AdminOptions.PUBLIC_KEY_HELP)
         private Optional<PublicKey> publicKey = Optional.empty();
 
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
-                ReplicaInfo leaving = members.find(id);
-                int made = members.addReplica(
+                ReplicaInfo leaving = members.requireReplica(id);
+                int newId = members.addReplica(
                         Optional.of(leaving), host.orElse(leaving.host()), port.orElse(leaving.port()), publicKey);
-                members.printMessage(String.valueOf(made));
+                members.printMessage(String.valueOf(newId));
             }
             return Exit.OK;
         }
@@ -346,7 +350,7 @@ public final class MemberCommand extends CommandGroup {
             }
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
-                ReplicaInfo member = members.find(id);
+                ReplicaInfo member = members.requireReplica(id);
                 members.move(id, host.orElse(member.host()), port.orElse(member.port()));
             }
             return Exit.OK;
@@ -375,7 +379,7 @@ public final class MemberCommand extends CommandGroup {
         public Integer call() {
             try (AdminSession session = options.connect()) {
                 MemberChange members = new MemberChange(options, spec, session);
-                members.without(members.find(id));
+                members.removeReplica(members.requireReplica(id));
             }
             return Exit.OK;
         }
@@ -402,9 +406,9 @@ public final class MemberCommand extends CommandGroup {
                     throw CliException.failed("cannot cancel the reconfiguration, because it is already committed. Wait"
                             + " for it with 'pbft member wait', then undo it with the other 'pbft member' commands");
                 }
-                Optional<PendingPlan> pending = change.pending();
+                Optional<PendingPlan> pending = change.pendingPlan();
                 if (pending.isPresent()) {
-                    session.requireSignatures(session.configuration());
+                    session.requireSignatures(session.readRegistry());
                 }
                 long number = pending.isEmpty() || options.dryRun() ? 0 : change.cancelPending();
                 PrintWriter out = spec.commandLine().getOut();

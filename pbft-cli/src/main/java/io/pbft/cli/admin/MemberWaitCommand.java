@@ -44,7 +44,7 @@ final class MemberWaitCommand implements Callable<Integer> {
             Reconfiguration change = options.dryRun()
                     ? new Reconfiguration(session, new Reconfiguration.Listener() {})
                     : session.reconfiguration(spec.commandLine().getErr());
-            print(change.awaitPending(Duration.ofSeconds(seconds)));
+            print(change.awaitNoPendingPlan(Duration.ofSeconds(seconds)));
         }
         return Exit.OK;
     }

@@ -43,14 +43,14 @@ final class OfflineChangeOptions {
     }
 
     /** Returns the directories of the replicas on this machine. */
-    static List<ReplicaFolder> localReplicas(ClusterDirectory folder, ClusterConfig cluster) {
-        List<ReplicaFolder> here = new ArrayList<>();
+    static List<ReplicaFolder> localReplicas(ClusterDirectory directory, ClusterConfig cluster) {
+        List<ReplicaFolder> localFolders = new ArrayList<>();
         for (ReplicaInfo replica : cluster.replicas()) {
-            if (Files.isDirectory(folder.replica(replica.id()))) {
-                here.add(ReplicaFolder.of(folder.path(), replica.id()));
+            if (Files.isDirectory(directory.replicaDirectory(replica.id()))) {
+                localFolders.add(ReplicaFolder.of(directory.path(), replica.id()));
             }
         }
-        return here;
+        return localFolders;
     }
 
     /**
@@ -62,19 +62,19 @@ final class OfflineChangeOptions {
      * @throws CliException if a replica is running, if {@code --after} is too low, or if it is missing although some
      *     replicas are on other machines
      */
-    long change(ClusterDirectory folder, ClusterConfig before, ClusterConfig next) {
+    long applyToLocalReplicas(ClusterDirectory directory, ClusterConfig before, ClusterConfig next) {
         if (afterSeq < 0) {
             throw CliException.usage("--after: expected a sequence number, found " + afterSeq);
         }
-        List<ReplicaFolder> here = localReplicas(folder, before);
-        ExecutionParametersChange change = inspectReplicas(before, here);
+        List<ReplicaFolder> localFolders = localReplicas(directory, before);
+        ExecutionParametersChange change = inspectReplicas(before, localFolders);
         if (dryRun && afterSeq == 0) {
             return change.lowestSafeSeq();
         }
-        if (here.size() < before.replicas().size() && afterSeq == 0) {
-            throw CliException.usage("only " + here.size() + " of "
+        if (localFolders.size() < before.replicas().size() && afterSeq == 0) {
+            throw CliException.usage("only " + localFolders.size() + " of "
                     + before.replicas().size() + " replicas are in "
-                    + folder.path() + ". Run with --dry-run on each machine, then pass the highest number to --after"
+                    + directory.path() + ". Run with --dry-run on each machine, then pass the highest number to --after"
                     + " on all of them. The minimum for this machine is " + change.lowestSafeSeq());
         }
         try {
@@ -88,9 +88,9 @@ final class OfflineChangeOptions {
         }
     }
 
-    private static ExecutionParametersChange inspectReplicas(ClusterConfig cluster, List<ReplicaFolder> here) {
+    private static ExecutionParametersChange inspectReplicas(ClusterConfig cluster, List<ReplicaFolder> localFolders) {
         try {
-            return new ExecutionParametersChange(cluster, here);
+            return new ExecutionParametersChange(cluster, localFolders);
         } catch (StorageFailure e) {
             throw CliException.usage(e.getMessage() + ". Stop all replicas before making this change", e);
         }

@@ -22,8 +22,8 @@ import java.util.List;
  * interrupted upgrade.
  */
 final class OnlineUpgrade {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final long PAUSE_MILLIS = 100;
+    private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(60);
+    private static final long POLL_MILLIS = 100;
 
     /**
      * The outcome of an attempt.
@@ -37,11 +37,11 @@ final class OnlineUpgrade {
     private final ClusterDirectory clusterDirectory;
 
     /** The target configuration, which includes administrators. */
-    private final ClusterConfig next;
+    private final ClusterConfig targetConfig;
 
-    OnlineUpgrade(ClusterDirectory clusterDirectory, ClusterConfig next) {
+    OnlineUpgrade(ClusterDirectory clusterDirectory, ClusterConfig targetConfig) {
         this.clusterDirectory = clusterDirectory;
-        this.next = next;
+        this.targetConfig = targetConfig;
     }
 
     /**
@@ -49,34 +49,36 @@ final class OnlineUpgrade {
      * @throws CliException if a prepared replica does not become ready
      */
     Outcome run(List<Path> admins) {
-        for (ReplicaInfo replica : next.replicas()) {
-            ReplicaFolder own = ReplicaFolder.of(clusterDirectory.path(), replica.id());
-            if (Files.isDirectory(own.path())) {
-                prepare(replica.id(), own);
+        for (ReplicaInfo replica : targetConfig.replicas()) {
+            ReplicaFolder folder = ReplicaFolder.of(clusterDirectory.path(), replica.id());
+            if (Files.isDirectory(folder.path())) {
+                prepareReplica(replica.id(), folder);
             }
         }
-        clusterDirectory.replaceConfig(next);
-        List<Integer> unprepared = UpgradeReadiness.of(clusterDirectory, next).unprepared();
+        clusterDirectory.replaceConfig(targetConfig);
+        List<Integer> unprepared =
+                UpgradeReadiness.of(clusterDirectory, targetConfig).unpreparedReplicas();
         List<Path> keys = AdminOptions.keyFiles(clusterDirectory, admins);
         if (!unprepared.isEmpty() || (admins.isEmpty() && !Files.exists(keys.get(0)))) {
             return new Outcome(0, unprepared);
         }
-        try (AdminSession session = AdminSession.connect(clusterDirectory, next, keys)) {
+        try (AdminSession session = AdminSession.connect(clusterDirectory, targetConfig, keys)) {
             return new Outcome(session.activateAdministrators(), List.of());
         }
     }
 
     /** Prepares a replica and waits until it is ready again, so that the cluster never loses its quorum. */
-    private void prepare(int id, ReplicaFolder own) {
+    private void prepareReplica(int id, ReplicaFolder folder) {
         try {
-            ProtocolUpgradeWatcher.prepare(own, next);
+            ProtocolUpgradeWatcher.prepareUpgrade(folder, targetConfig);
         } catch (StorageFailure e) {
             throw CliException.usage("replica " + id + ": " + e.getMessage(), e);
         }
-        long end = System.nanoTime() + TIMEOUT.toNanos();
+        long end = System.nanoTime() + RESTART_TIMEOUT.toNanos();
         while (!hasRestarted(id)) {
             if (System.nanoTime() > end) {
-                throw CliException.unreachable("replica " + id + " did not become ready within " + TIMEOUT.toSeconds()
+                throw CliException.unreachable("replica " + id + " did not become ready within "
+                        + RESTART_TIMEOUT.toSeconds()
                         + " s after it was prepared. Version 1 remains active. Check the replica's log and" + " retry");
             }
             pause();
@@ -84,10 +86,11 @@ final class OnlineUpgrade {
     }
 
     private boolean hasRestarted(int id) {
-        for (ProbeResult seen : StatusCollector.collect(clusterDirectory, next).replicas()) {
-            HealthReport news = seen.news();
-            if (seen.id() == id && news != null) {
-                return news.ready() && news.versions().prepared() == Versions.PROTOCOL;
+        for (ProbeResult seen :
+                StatusCollector.collect(clusterDirectory, targetConfig).replicas()) {
+            HealthReport health = seen.news();
+            if (seen.id() == id && health != null) {
+                return health.ready() && health.versions().prepared() == Versions.NEWEST_PROTOCOL;
             }
         }
         return false;
@@ -95,7 +98,7 @@ final class OnlineUpgrade {
 
     private static void pause() {
         try {
-            Thread.sleep(PAUSE_MILLIS);
+            Thread.sleep(POLL_MILLIS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw CliException.failed("interrupted. Version 1 remains active. Run the command again to resume");

@@ -59,54 +59,54 @@ public final class ParamsCommand extends CommandGroup {
                 description = "A parameter name from cluster.json and its new value.")
         private List<String> assignments;
 
-        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.KEYS)
-        private List<Path> admins = new ArrayList<>();
+        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.ADMIN_KEY_HELP)
+        private List<Path> adminKeyFiles = new ArrayList<>();
 
         @Mixin
         private OfflineChangeOptions offlineOptions;
 
         @Override
         public Integer call() {
-            ClusterDirectory folder = dir.clusterDirectory();
-            ClusterConfig before = folder.read();
+            ClusterDirectory directory = dir.clusterDirectory();
+            ClusterConfig before = directory.readNewestConfig();
             if (before.administrators().exist()) {
-                changeOnline(folder);
+                changeOnline(directory);
                 return Exit.OK;
             }
-            ClusterConfig next = changed(folder.configFile(), before);
+            ClusterConfig next = withAssignments(directory.configFile(), before);
             if (next.parameters().checkpointInterval() != before.parameters().checkpointInterval()
                     || next.parameters().window() < before.parameters().window()) {
                 throw CliException.usage("cannot change checkpointInterval or reduce window in a cluster without"
                         + " administrators, because the replicas' journaled votes depend on them."
                         + " Nothing was changed");
             }
-            long from = offlineOptions.change(folder, before, next);
+            long from = offlineOptions.applyToLocalReplicas(directory, before, next);
             if (!offlineOptions.dryRun()) {
-                folder.replaceConfig(next);
+                directory.replaceConfig(next);
             }
-            print(folder, from);
+            print(directory, from);
             return Exit.OK;
         }
 
-        private void changeOnline(ClusterDirectory folder) {
+        private void changeOnline(ClusterDirectory directory) {
             if (offlineOptions.afterSeq() != 0) {
                 throw CliException.usage("--after does not apply to a cluster with administrators, because its"
                         + " replicas choose the sequence number");
             }
             PrintWriter out = spec.commandLine().getOut();
             long number = 0;
-            String said;
-            try (AdminSession session = AdminOptions.connect(folder, admins)) {
+            String summary;
+            try (AdminSession session = AdminOptions.connect(directory, adminKeyFiles)) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
                 ClusterConfig before = change.currentConfig();
-                ClusterConfig next = changed(folder.configFile(), before);
+                ClusterConfig next = withAssignments(directory.configFile(), before);
                 if (offlineOptions.dryRun()) {
-                    change.check(before.replicas(), next.parameters());
-                    said = "The new values can be applied. Nothing was changed.";
+                    change.dryRun(before.replicas(), next.parameters());
+                    summary = "The new values can be applied. Nothing was changed.";
                 } else {
-                    number = change.apply(before.replicas(), next.parameters());
-                    said = "The new values are active and saved in " + folder.configFile() + ".";
+                    number = change.applyAndAwaitEra(before.replicas(), next.parameters());
+                    summary = "The new values are active and saved in " + directory.configFile() + ".";
                 }
             }
             if (offlineOptions.json()) {
@@ -116,11 +116,11 @@ public final class ParamsCommand extends CommandGroup {
                 document.put("changed", !offlineOptions.dryRun());
                 Json.print(out, document);
             } else {
-                out.println(said);
+                out.println(summary);
             }
         }
 
-        private ClusterConfig changed(Path file, ClusterConfig before) {
+        private ClusterConfig withAssignments(Path file, ClusterConfig before) {
             ObjectNode document = Json.parse(before.toJson());
             ObjectNode parameters = (ObjectNode) document.get("parameters");
             for (String assignment : assignments) {
@@ -139,7 +139,7 @@ public final class ParamsCommand extends CommandGroup {
                     file.toString(), document.toString().getBytes(StandardCharsets.UTF_8), new Ed25519());
         }
 
-        private void print(ClusterDirectory folder, long from) {
+        private void print(ClusterDirectory directory, long from) {
             PrintWriter out = spec.commandLine().getOut();
             if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
@@ -150,7 +150,7 @@ public final class ParamsCommand extends CommandGroup {
             } else if (offlineOptions.dryRun()) {
                 out.println("The new values can take effect after sequence number " + from + ". Nothing was changed.");
             } else {
-                out.println("Updated " + folder.configFile()
+                out.println("Updated " + directory.configFile()
                         + ". The new values take effect after sequence number " + from
                         + ". Start the replicas again.");
             }

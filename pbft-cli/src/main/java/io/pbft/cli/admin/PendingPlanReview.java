@@ -25,15 +25,15 @@ import java.util.Optional;
  */
 public final class PendingPlanReview {
     private final ClusterDirectory clusterDirectory;
-    private final Optional<String> keep;
+    private final Optional<String> keepPendingId;
     private final PrintWriter err;
     private boolean cancelled;
     private Optional<RuntimeException> cancellationFailure = Optional.empty();
 
-    /** @param keep the ID of the plan to sign with the new key */
-    public PendingPlanReview(ClusterDirectory clusterDirectory, Optional<String> keep, PrintWriter err) {
+    /** @param keepPendingId the ID of the plan to sign with the new key */
+    public PendingPlanReview(ClusterDirectory clusterDirectory, Optional<String> keepPendingId, PrintWriter err) {
         this.clusterDirectory = clusterDirectory;
-        this.keep = keep;
+        this.keepPendingId = keepPendingId;
         this.err = err;
     }
 
@@ -42,21 +42,23 @@ public final class PendingPlanReview {
     }
 
     void beforeRotation(Reconfiguration change, RegistrySnapshot now, PublicKey retiring, boolean dryRun) {
-        Optional<PendingPlan> pending = change.pending();
-        if (keep.isPresent() && !keep.equals(pending.map(PendingPlan::id))) {
-            throw CliException.failed("--keep-pending: no pending membership change has the ID " + keep.get()
+        Optional<PendingPlan> pending = change.pendingPlan();
+        if (keepPendingId.isPresent() && !keepPendingId.equals(pending.map(PendingPlan::digestHex))) {
+            throw CliException.failed("--keep-pending: no pending membership change has the ID " + keepPendingId.get()
                     + ". Nothing was changed. Review the current one with: pbft config --dir "
                     + clusterDirectory.path());
         }
         List<PublicKey> remaining = new ArrayList<>(now.administratorKeys());
         remaining.remove(retiring);
-        if (keep.isPresent() || pending.isEmpty() || pending.get().isApprovedBy(remaining, now.requiredSignatures())) {
+        if (keepPendingId.isPresent()
+                || pending.isEmpty()
+                || pending.get().isApprovedBy(remaining, now.requiredSignatures())) {
             return;
         }
         if (dryRun) {
             err.println("The pending membership change would be cancelled: "
                     + pending.get().describe() + ". To keep it, add --keep-pending "
-                    + pending.get().id());
+                    + pending.get().digestHex());
             return;
         }
         try {
@@ -72,17 +74,17 @@ public final class PendingPlanReview {
     public void afterRotation(List<Path> keyFiles) {
         try (AdminSession session = AdminOptions.connect(clusterDirectory, keyFiles)) {
             Reconfiguration change = session.reconfiguration(err);
-            RegistrySnapshot now = session.configuration();
-            Optional<PendingPlan> pending = change.pending();
+            RegistrySnapshot now = session.readRegistry();
+            Optional<PendingPlan> pending = change.pendingPlan();
             if (change.isPlanCommitted()) {
                 err.println("Warning: a reconfiguration was already committed and cannot be cancelled. The replicas are"
-                        + " now " + change.awaitCommitted().era().members().ids() + ".");
+                        + " now " + change.awaitCommittedEra().era().members().ids() + ".");
             } else if (pending.isEmpty()) {
                 return;
             } else if (pending.get().isApprovedBy(now.administratorKeys(), now.requiredSignatures())) {
                 err.println("A membership change signed by another administrator is still pending: "
                         + pending.get().describe() + ".");
-            } else if (keep.equals(pending.map(PendingPlan::id))) {
+            } else if (keepPendingId.equals(pending.map(PendingPlan::digestHex))) {
                 change.signPendingAgain();
                 err.println("Signed the pending membership change with the new key: "
                         + pending.get().describe() + ".");
@@ -90,7 +92,7 @@ public final class PendingPlanReview {
                 cancel(change, pending.get());
             }
         } catch (CliException | AdminException e) {
-            throw mayStillTakeEffect(e, "Check with 'pbft config', and run 'pbft member cancel' if one is pending");
+            throw uncancelledPlanError(e, "Check with 'pbft config', and run 'pbft member cancel' if one is pending");
         }
     }
 
@@ -100,16 +102,16 @@ public final class PendingPlanReview {
      *
      * @throws CliException if the cancellation before the rotation failed
      */
-    void afterHandover() {
+    void afterRemoteRotation() {
         String advice = "The holder of the new key must check 'pbft config', and run 'pbft member cancel' if a"
                 + " membership change signed with the old key is pending";
         if (cancellationFailure.isPresent()) {
-            throw mayStillTakeEffect(cancellationFailure.get(), advice);
+            throw uncancelledPlanError(cancellationFailure.get(), advice);
         }
         err.println("This command cannot check the cluster without the new key. " + advice + ".");
     }
 
-    private static CliException mayStillTakeEffect(RuntimeException cause, String advice) {
+    private static CliException uncancelledPlanError(RuntimeException cause, String advice) {
         String message = "the key was rotated, but a membership change signed with the old key may still take effect: "
                 + cause.getMessage() + ". " + advice;
         return Failures.exitCode(cause) == Exit.UNREACHABLE

@@ -23,13 +23,13 @@ record ReconfigurationProgress(ClusterDirectory clusterDirectory, PrintWriter er
 
     /** Shows the whole pending change, because the operator has just signed all of it, including earlier parts. */
     @Override
-    public void pendingSigned(PendingPlan pending) {
+    public void pendingPlanSigned(PendingPlan pending) {
         err.println("Pending membership change: " + pending.describe() + ".");
     }
 
     /** Keeps {@code pbft up} from starting a local replica that will no longer join. */
     @Override
-    public void withdrawn(int replicaId) {
+    public void joinerWithdrawn(int replicaId) {
         ReplicaFolder replica = ReplicaFolder.of(clusterDirectory.path(), replicaId);
         if (Files.exists(replica.path())) {
             replica.setJoined();

@@ -7,9 +7,9 @@ import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
 import io.pbft.client.admin.internal.Reconfiguration;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.replica.server.status.HealthReport;
 import io.pbft.replica.server.status.ProbeResult;
 import java.io.PrintWriter;
@@ -33,20 +33,20 @@ public final class RecoveryPolicyCommand {
     private RecoveryPolicyCommand() {}
 
     /** Parses a duration such as {@code 24h} into seconds. */
-    static final class Seconds implements ITypeConverter<Integer> {
-        private static final Pattern FORM = Pattern.compile("([0-9]{1,4})([smhd])");
-        private static final Map<String, Integer> UNITS = Map.of("s", 1, "m", 60, "h", 3_600, "d", 86_400);
+    static final class SecondsConverter implements ITypeConverter<Integer> {
+        private static final Pattern DURATION_PATTERN = Pattern.compile("([0-9]{1,4})([smhd])");
+        private static final Map<String, Integer> SECONDS_PER_UNIT = Map.of("s", 1, "m", 60, "h", 3_600, "d", 86_400);
 
         @Override
         public Integer convert(String text) {
             if (text.equals("0")) {
                 return 0;
             }
-            Matcher form = FORM.matcher(text);
+            Matcher form = DURATION_PATTERN.matcher(text);
             if (!form.matches()) {
                 throw new TypeConversionException("expected up to four digits and s, m, h or d, such as 24h");
             }
-            return Integer.parseInt(form.group(1)) * UNITS.getOrDefault(form.group(2), 1);
+            return Integer.parseInt(form.group(1)) * SECONDS_PER_UNIT.getOrDefault(form.group(2), 1);
         }
     }
 
@@ -65,7 +65,7 @@ public final class RecoveryPolicyCommand {
                 "      --agent 0=KEY --agent 1=KEY --agent 2=KEY --agent 3=KEY"
             })
     public static final class Enable implements Callable<Integer> {
-        private static final int PERIOD_SECONDS = 86_400;
+        private static final int DEFAULT_PERIOD_SECONDS = 86_400;
 
         @Spec
         private CommandSpec spec;
@@ -78,67 +78,68 @@ public final class RecoveryPolicyCommand {
                 paramLabel = "I=KEY",
                 description =
                         "Register the key that 'pbft recover init' printed for replica I. Every member needs one.")
-        private Map<Integer, String> keys = new TreeMap<>();
+        private Map<Integer, String> agentKeys = new TreeMap<>();
 
         @Option(
                 names = "--period",
                 paramLabel = "TIME",
-                converter = Seconds.class,
+                converter = SecondsConverter.class,
                 description = "Recover every replica once in this time (initially 24h).")
-        private @Nullable Integer period;
+        private @Nullable Integer periodSeconds;
 
         @Option(
                 names = "--key-lifetime",
                 paramLabel = "TIME",
-                converter = Seconds.class,
+                converter = SecondsConverter.class,
                 description = "Make clients ignore replica keys that are older than this, which must be at "
                         + "least two periods. This protects clients that were offline, but stops all "
                         + "clients if recoveries stall for that long. With 0, keys never expire (initially "
                         + "0).")
-        private @Nullable Integer lifetime;
+        private @Nullable Integer keyLifetimeSeconds;
 
         @Option(
                 names = "--prune-history",
                 description = "Remove old key renewals from the replicated state from now on, as clusters created by "
                         + "release 0.4.0 or later always do. Replicas cannot be downgraded afterwards.")
-        private boolean prunes;
+        private boolean pruneHistory;
 
         @Override
         public Integer call() {
             try (AdminSession session = options.connect()) {
                 Reconfiguration change =
                         session.reconfiguration(spec.commandLine().getErr());
-                RecoveryPolicy policy = policy(change.currentConfig(), change.recovery());
+                RecoveryPolicy policy = buildPolicy(change.currentConfig(), change.recoveryPolicy());
                 // An earlier release cannot decode the change. Registered agents prove support.
                 if (!change.currentConfig().era().recovery().isEnabled()) {
-                    requireSupport(
-                            session, change.currentConfig(), RecoveryAgents.FEATURE, "enable proactive recovery");
+                    requireFeatureOnAll(
+                            session, change.currentConfig(), RecoveryAgentIds.FEATURE, "enable proactive recovery");
                 }
-                if (prunes) {
-                    requireSupport(session, change.currentConfig(), Renewal.PRUNING_FEATURE, "prune the history");
+                if (pruneHistory) {
+                    requireFeatureOnAll(
+                            session, change.currentConfig(), KeyRenewal.PRUNING_FEATURE, "prune the history");
                     if (!options.dryRun()) {
-                        session.upgradeService(Renewal.PRUNING_SERVICE, 1, 2);
+                        session.upgradeService(KeyRenewal.PRUNING_SERVICE, 1, 2);
                     }
                 }
                 return apply(change, policy, options, spec.commandLine().getOut());
             }
         }
 
-        private RecoveryPolicy policy(ClusterConfig cluster, RecoveryPolicy before) {
-            for (int id : keys.keySet()) {
+        private RecoveryPolicy buildPolicy(ClusterConfig cluster, RecoveryPolicy before) {
+            for (int id : agentKeys.keySet()) {
                 if (cluster.replica(id).isEmpty()) {
                     throw CliException.usage("--agent: there is no replica " + id + "; expected "
                             + ClusterDirectory.formatReplicaIds(cluster));
                 }
             }
             List<RecoveryPolicy.Agent> agents = cluster.replicas().stream()
-                    .map(replica -> agent(replica.id(), before))
+                    .map(replica -> buildAgent(replica.id(), before))
                     .toList();
-            int periodBefore = before.isEnabled() ? before.periodSeconds() : PERIOD_SECONDS;
+            int periodBefore = before.isEnabled() ? before.periodSeconds() : DEFAULT_PERIOD_SECONDS;
             try {
                 RecoveryPolicy policy = new RecoveryPolicy(
-                        period == null ? periodBefore : period,
-                        lifetime == null ? before.keyLifetimeSeconds() : lifetime,
+                        periodSeconds == null ? periodBefore : periodSeconds,
+                        keyLifetimeSeconds == null ? before.keyLifetimeSeconds() : keyLifetimeSeconds,
                         agents);
                 policy.checkAgents(cluster.replicas());
                 return policy;
@@ -148,8 +149,8 @@ public final class RecoveryPolicyCommand {
         }
 
         /** A replaced recovery key inherits the age, because the replica's own key has not become any younger. */
-        private RecoveryPolicy.Agent agent(int id, RecoveryPolicy before) {
-            String key = keys.get(id);
+        private RecoveryPolicy.Agent buildAgent(int id, RecoveryPolicy before) {
+            String key = agentKeys.get(id);
             if (key == null) {
                 return before.agent(id)
                         .orElseThrow(() -> CliException.usage("replica " + id
@@ -165,12 +166,13 @@ public final class RecoveryPolicyCommand {
             }
         }
 
-        private static void requireSupport(AdminSession session, ClusterConfig cluster, String feature, String action) {
+        private static void requireFeatureOnAll(
+                AdminSession session, ClusterConfig cluster, String feature, String action) {
             for (ProbeResult seen : session.probe(cluster)) {
-                HealthReport news = seen.news();
-                if (news == null || !news.versions().features().contains(feature)) {
+                HealthReport health = seen.news();
+                if (health == null || !health.versions().features().contains(feature)) {
                     throw CliException.failed("cannot " + action + ", because replica " + seen.id()
-                            + (news == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
+                            + (health == null ? " does not respond. Start it" : " runs an earlier release. Upgrade it")
                             + " and retry. Nothing was changed");
                 }
             }
@@ -201,13 +203,13 @@ public final class RecoveryPolicyCommand {
     }
 
     private static int apply(Reconfiguration change, RecoveryPolicy policy, AdminOptions options, PrintWriter out) {
-        boolean differs = !policy.equals(change.recovery());
-        change.setRecovery(policy);
+        boolean differs = !policy.equals(change.recoveryPolicy());
+        change.setRecoveryPolicy(policy);
         ClusterConfig cluster = change.currentConfig();
         if (options.dryRun()) {
-            change.check(cluster.replicas(), cluster.parameters());
+            change.dryRun(cluster.replicas(), cluster.parameters());
         } else if (differs) {
-            change.apply(cluster.replicas(), cluster.parameters());
+            change.applyAndAwaitEra(cluster.replicas(), cluster.parameters());
         }
         if (options.json()) {
             Json.print(

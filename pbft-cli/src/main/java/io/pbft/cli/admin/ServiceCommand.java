@@ -16,7 +16,7 @@ import picocli.CommandLine.Spec;
         description = "Disable or enable a built-in service.",
         subcommands = {ServiceCommand.Disable.class, ServiceCommand.Enable.class})
 public final class ServiceCommand extends CommandGroup {
-    private abstract static class Switch implements Callable<Integer> {
+    private abstract static class ToggleCommand implements Callable<Integer> {
         @Spec
         private CommandSpec spec;
 
@@ -28,8 +28,8 @@ public final class ServiceCommand extends CommandGroup {
 
         int setEnabled(boolean enabled) {
             BuiltInService service = ServiceNames.parse("NAME", name);
-            return SettingsReport.after(
-                    settings -> settings.setEnabled(service, enabled, options.dryRun()),
+            return SettingsReport.applyAndPrint(
+                    settings -> settings.setServiceEnabled(service, enabled, options.dryRun()),
                     options,
                     spec.commandLine().getOut());
         }
@@ -42,7 +42,7 @@ public final class ServiceCommand extends CommandGroup {
                 "The service keeps its data. Any clients that still use it fail immediately."
             },
             footer = {"Examples:", "  pbft service disable --dir D guest"})
-    static final class Disable extends Switch {
+    static final class Disable extends ToggleCommand {
         @Override
         public Integer call() {
             return setEnabled(false);
@@ -53,7 +53,7 @@ public final class ServiceCommand extends CommandGroup {
             name = "enable",
             description = "Enable a service that was disabled, or that 'pbft init --services' omitted.",
             footer = {"Examples:", "  pbft service enable --dir D guest"})
-    static final class Enable extends Switch {
+    static final class Enable extends ToggleCommand {
         @Override
         public Integer call() {
             return setEnabled(true);

@@ -21,14 +21,14 @@ final class ServiceUpgrade {
             this.service = wanted.substring(0, Math.max(end, 0));
             this.version = Integer.parseInt(wanted.substring(end + 1));
         } catch (NumberFormatException e) {
-            throw expected(wanted);
+            throw usageError(wanted);
         }
         if (service.isEmpty() || version < 1) {
-            throw expected(wanted);
+            throw usageError(wanted);
         }
     }
 
-    private static CliException expected(String wanted) {
+    private static CliException usageError(String wanted) {
         return CliException.usage("--service: expected NAME=VERSION, such as bank=2, found " + wanted);
     }
 
@@ -38,17 +38,19 @@ final class ServiceUpgrade {
      * @return the previously active version
      * @throws CliException if a replica lacks the version; the message names that replica
      */
-    int run(ClusterDirectory folder, List<Path> admins, UpgradeReadiness sight, boolean dryRun) {
-        try (AdminSession session = AdminOptions.connect(folder, admins)) {
+    int run(ClusterDirectory directory, List<Path> admins, UpgradeReadiness readiness, boolean dryRun) {
+        try (AdminSession session = AdminOptions.connect(directory, admins)) {
             // Replicas that do not know the service would answer differently, and the answer is replicated state.
-            require(sight, List.of());
+            requireInstalledOnAll(readiness, List.of());
             int before = session.activeServiceVersion(service);
             if (version <= before) {
                 throw CliException.usage("version " + before + " of " + service
                         + " is active. Only a newer version can be activated, because the state may depend on"
                         + " the active version");
             }
-            require(sight, IntStream.rangeClosed(before + 1, version).boxed().toList());
+            requireInstalledOnAll(
+                    readiness,
+                    IntStream.rangeClosed(before + 1, version).boxed().toList());
             if (!dryRun) {
                 session.upgradeService(service, before, version);
             }
@@ -57,17 +59,17 @@ final class ServiceUpgrade {
     }
 
     /** Fails unless every replica reports the service with all of these versions. */
-    private void require(UpgradeReadiness sight, List<Integer> versions) {
+    private void requireInstalledOnAll(UpgradeReadiness readiness, List<Integer> versions) {
         List<String> missing = new ArrayList<>();
-        for (ProbeResult seen : sight.replicas()) {
-            HealthReport news = seen.news();
-            if (news == null) {
+        for (ProbeResult seen : readiness.probeResults()) {
+            HealthReport health = seen.news();
+            if (health == null) {
                 missing.add("replica " + seen.id() + ": " + seen.problem());
                 continue;
             }
-            List<Integer> installed = news.versions().services().get(service);
+            List<Integer> installed = health.versions().services().get(service);
             if (installed == null) {
-                String others = news.versions().describeServices();
+                String others = health.versions().describeServices();
                 missing.add("replica " + seen.id() + " has " + (others.isEmpty() ? "no versioned service" : others));
             } else if (!installed.containsAll(versions)) {
                 missing.add("replica " + seen.id() + " has " + service + " " + installed + " but needs " + versions);

@@ -16,12 +16,12 @@ final class SettingsReport {
     private SettingsReport() {}
 
     /** Applies a change with the administrators' keys, and prints the settings that it returns. */
-    static int after(Function<SettingsChanges, ClusterSettings> change, AdminOptions options, PrintWriter out) {
+    static int applyAndPrint(Function<SettingsChanges, ClusterSettings> change, AdminOptions options, PrintWriter out) {
         try (AdminSession session = options.connect()) {
-            session.requireSignatures(session.configuration());
+            session.requireSignatures(session.readRegistry());
             ClusterSettings settings = change.apply(new SettingsChanges(session));
             if (options.json()) {
-                Json.print(out, document(settings));
+                Json.print(out, toJson(settings));
                 return Exit.OK;
             }
             if (options.dryRun()) {
@@ -33,7 +33,7 @@ final class SettingsReport {
         }
     }
 
-    static ObjectNode document(ClusterSettings settings) {
+    static ObjectNode toJson(ClusterSettings settings) {
         ObjectNode document = Json.object()
                 .put("limitBytes", settings.limitBytes())
                 .put("stateBytes", settings.stateBytes())
@@ -44,13 +44,13 @@ final class SettingsReport {
     }
 
     static void print(ClusterSettings settings, PrintWriter out) {
-        out.println("state size limit: " + (settings.limitBytes() == 0 ? "none" : usage(settings)));
+        out.println("state size limit: " + (settings.limitBytes() == 0 ? "none" : describeStateSize(settings)));
         String disabled =
                 settings.disabled().stream().map(BuiltInService::serviceName).collect(Collectors.joining(", "));
         out.println("disabled services: " + (disabled.isEmpty() ? "none" : disabled));
     }
 
-    private static String usage(ClusterSettings settings) {
+    private static String describeStateSize(ClusterSettings settings) {
         return settings.limitBytes() + " bytes, with " + (settings.measuring() ? "at least " : "")
                 + settings.stateBytes() + " in use"
                 + (settings.stateBytes() >= settings.limitBytes() ? ", so writes that add data fail" : "");

@@ -41,13 +41,13 @@ public final class TimerCommand extends CommandGroup {
         List<Bytes> keys =
                 options.keyFiles().stream().map(KeyFiles::readPrivate).toList();
         try (AdminConnection connection =
-                new AdminConnection(options.clusterDirectory().read(), keys, TIMEOUT)) {
+                new AdminConnection(options.clusterDirectory().readNewestConfig(), keys, TIMEOUT)) {
             return work.applyAsInt(connection);
         }
     }
 
     private static void requireClient(AdminConnection session, int client) {
-        if (session.configuration().clients().stream().noneMatch(one -> one.id() == client)) {
+        if (session.readRegistry().clients().stream().noneMatch(registration -> registration.id() == client)) {
             throw CliException.usage("There is no client " + client + ". To list the clients, run pbft config.");
         }
     }
@@ -96,8 +96,8 @@ public final class TimerCommand extends CommandGroup {
                 return;
             }
             for (TimerInfo timer : timers) {
-                out.println(timer.client() + "\t" + TerminalText.line(timer.name()) + "\t" + phase(timer) + "\t"
-                        + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + TerminalText.line(timer.service()));
+                out.println(timer.client() + "\t" + TerminalText.escapeLine(timer.name()) + "\t" + phase(timer) + "\t"
+                        + Instant.ofEpochMilli(timer.timeMillis()) + "\t" + TerminalText.escapeLine(timer.service()));
             }
             out.flush();
         }
@@ -142,7 +142,7 @@ public final class TimerCommand extends CommandGroup {
             }
             return withConnection(options, session -> {
                 requireClient(session, client);
-                session.requireSignatures(session.configuration());
+                session.requireSignatures(session.readRegistry());
                 TimerChanges timers = new TimerChanges(session);
                 long count = options.dryRun()
                         ? timers.list(timer -> timer.client() == client
@@ -150,7 +150,7 @@ public final class TimerCommand extends CommandGroup {
                                 .size()
                         : timers.cancel(client, name.orElse(""));
                 print(count);
-                return count == 0 && name.isPresent() ? Exit.DOES_NOT_HOLD : Exit.OK;
+                return count == 0 && name.isPresent() ? Exit.NEGATIVE_RESULT : Exit.OK;
             });
         }
 
@@ -164,7 +164,7 @@ public final class TimerCommand extends CommandGroup {
                                 .put("timers", count)
                                 .put("changed", count > 0 && !options.dryRun()));
             } else {
-                out.println((options.dryRun() ? "Would cancel " : "Cancelled ") + Failures.count(count, "timer")
+                out.println((options.dryRun() ? "Would cancel " : "Cancelled ") + Failures.pluralize(count, "timer")
                         + " of client " + client + ".");
             }
         }

@@ -56,16 +56,16 @@ public final class UpgradeCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            ClusterDirectory folder = dir.clusterDirectory();
-            UpgradeReadiness sight = UpgradeReadiness.of(folder, folder.read());
+            ClusterDirectory directory = dir.clusterDirectory();
+            UpgradeReadiness readiness = UpgradeReadiness.of(directory, directory.readNewestConfig());
             PrintWriter out = spec.commandLine().getOut();
             if (json) {
-                Json.print(out, sight.document());
+                Json.print(out, readiness.toJson());
             } else {
-                sight.print(out);
+                readiness.print(out);
             }
             out.flush();
-            return sight.anyRuns() ? Exit.OK : Exit.UNREACHABLE;
+            return readiness.isAnyReplicaRunning() ? Exit.OK : Exit.UNREACHABLE;
         }
     }
 
@@ -107,55 +107,55 @@ public final class UpgradeCommand extends CommandGroup {
                 description = "Activate this version of the application's state machine instead.")
         private @Nullable String service;
 
-        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.KEYS)
-        private List<Path> admins = new ArrayList<>();
+        @Option(names = "--admin", paramLabel = "FILE", description = AdminOptions.ADMIN_KEY_HELP)
+        private List<Path> adminKeyFiles = new ArrayList<>();
 
         @Override
         public Integer call() {
-            ClusterDirectory folder = dir.clusterDirectory();
-            ClusterConfig found = folder.read();
+            ClusterDirectory directory = dir.clusterDirectory();
+            ClusterConfig found = directory.readNewestConfig();
             if (service != null) {
-                return activate(folder, new ServiceUpgrade(service));
+                return activateServiceVersion(directory, new ServiceUpgrade(service));
             }
-            Optional<UpgradeReadiness> running = onlineReadiness(folder, found);
+            Optional<UpgradeReadiness> running = onlineReadiness(directory, found);
             if (running.isPresent()) {
-                return activateOnline(folder, found, running.get());
+                return activateOnline(directory, found, running.get());
             }
             if (found.administrators().configuration() > 1) {
-                throw CliException.usage(folder.configFile()
+                throw CliException.usage(directory.configFile()
                         + " shows that administrators have already changed this cluster. If a local replica"
                         + " missed the upgrade, copy the files 'cluster.first.json' and 'terms' into its"
                         + " directory from an upgraded replica");
             }
             ClusterConfig before = new ClusterConfig(
                     found.clusterId(), found.replicas(), found.clients(), found.parameters(), Administrators.NONE);
-            List<ReplicaFolder> here = OfflineChangeOptions.localReplicas(folder, before);
+            List<ReplicaFolder> local = OfflineChangeOptions.localReplicas(directory, before);
             if (found.administrators().exist()
-                    && !here.isEmpty()
-                    && here.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
+                    && !local.isEmpty()
+                    && local.stream().allMatch(replica -> Files.exists(replica.firstCluster()))) {
                 throw CliException.usage(
-                        "this cluster has administrators already. They are listed in " + folder.configFile());
+                        "this cluster has administrators already. They are listed in " + directory.configFile());
             }
             ClusterConfig next = found;
             if (!found.administrators().exist()) {
                 next = offlineOptions.dryRun()
                         ? before.with(new Administrators(1, List.of(ClusterDirectory.placeholderKey())))
-                        : withAdministrator(folder, before);
+                        : withAdministrator(directory, before);
             }
-            long after = offlineOptions.change(folder, before, next);
+            long after = offlineOptions.applyToLocalReplicas(directory, before, next);
             if (!offlineOptions.dryRun()) {
-                for (ReplicaFolder replica : here) {
+                for (ReplicaFolder replica : local) {
                     replica.keepFirstCluster(next);
                 }
-                folder.replaceConfig(next);
+                directory.replaceConfig(next);
             }
-            print(folder, after);
+            print(directory, after);
             return Exit.OK;
         }
 
-        private Integer activate(ClusterDirectory folder, ServiceUpgrade upgrade) {
-            UpgradeReadiness sight = UpgradeReadiness.of(folder, folder.read());
-            int before = upgrade.run(folder, admins, sight, offlineOptions.dryRun());
+        private Integer activateServiceVersion(ClusterDirectory directory, ServiceUpgrade upgrade) {
+            UpgradeReadiness readiness = UpgradeReadiness.of(directory, directory.readNewestConfig());
+            int before = upgrade.run(directory, adminKeyFiles, readiness, offlineOptions.dryRun());
             PrintWriter out = spec.commandLine().getOut();
             if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
@@ -170,33 +170,33 @@ public final class UpgradeCommand extends CommandGroup {
         }
 
         /** Returns the replicas' version reports, or empty if no replica appears to be running. */
-        private static Optional<UpgradeReadiness> onlineReadiness(ClusterDirectory folder, ClusterConfig cluster) {
-            boolean here = StatusResult.queryLocal(folder, cluster).stream().anyMatch(row -> row.status() != null);
-            boolean elsewhere =
-                    cluster.replicas().stream().anyMatch(replica -> !Files.isDirectory(folder.replica(replica.id())));
-            return here || elsewhere
-                    ? Optional.of(UpgradeReadiness.of(folder, cluster)).filter(UpgradeReadiness::anyRuns)
+        private static Optional<UpgradeReadiness> onlineReadiness(ClusterDirectory directory, ClusterConfig cluster) {
+            boolean local = StatusResult.queryLocal(directory, cluster).stream().anyMatch(row -> row.status() != null);
+            boolean elsewhere = cluster.replicas().stream()
+                    .anyMatch(replica -> !Files.isDirectory(directory.replicaDirectory(replica.id())));
+            return local || elsewhere
+                    ? Optional.of(UpgradeReadiness.of(directory, cluster)).filter(UpgradeReadiness::isAnyReplicaRunning)
                     : Optional.empty();
         }
 
-        private Integer activateOnline(ClusterDirectory folder, ClusterConfig found, UpgradeReadiness sight) {
-            if (sight.isActive()) {
-                throw CliException.usage(
-                        "version " + sight.activeVersion() + " is already active, and this cluster has administrators");
+        private Integer activateOnline(ClusterDirectory directory, ClusterConfig found, UpgradeReadiness readiness) {
+            if (readiness.isLatestVersionActive()) {
+                throw CliException.usage("version " + readiness.activeVersion()
+                        + " is already active, and this cluster has administrators");
             }
             if (offlineOptions.afterSeq() != 0) {
                 throw CliException.usage("--after applies only to a stopped cluster, but this cluster is running");
             }
-            if (!sight.mayActivate()) {
+            if (!readiness.mayActivate()) {
                 throw CliException.failed(
-                        "version 2 cannot be activated: " + sight.describeObstacles() + ". Nothing was changed");
+                        "version 2 cannot be activated: " + readiness.describeObstacles() + ". Nothing was changed");
             }
-            requireSameAdministrator(folder, found, sight);
+            requireSameAdministrator(directory, found, readiness);
             PrintWriter out = spec.commandLine().getOut();
             OnlineUpgrade.Outcome done = new OnlineUpgrade.Outcome(0, List.of());
             if (!offlineOptions.dryRun()) {
-                ClusterConfig next = found.administrators().exist() ? found : withAdministrator(folder, found);
-                done = new OnlineUpgrade(folder, next).run(admins);
+                ClusterConfig next = found.administrators().exist() ? found : withAdministrator(directory, found);
+                done = new OnlineUpgrade(directory, next).run(adminKeyFiles);
             }
             if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
@@ -210,45 +210,46 @@ public final class UpgradeCommand extends CommandGroup {
             } else if (done.activeAfterSeq() > 0) {
                 out.println("Version 2 is active after sequence number " + done.activeAfterSeq()
                         + ". The administrator's key is "
-                        + AdminOptions.keyFiles(folder, admins).get(0) + ".");
+                        + AdminOptions.keyFiles(directory, adminKeyFiles).get(0) + ".");
             } else if (done.unpreparedReplicas().isEmpty()) {
                 out.println("All replicas are prepared, but version 2 is not active yet. To activate it, run this"
                         + " command again on the machine where you ran it first, which has the administrator's key.");
             } else {
-                out.println(
-                        "Replicas " + done.unpreparedReplicas() + " are not prepared yet. Copy " + folder.configFile()
-                                + " to their machines and run this command on each."
-                                + " Then run it again on the machine that has"
-                                + " the administrator's key.");
+                out.println("Replicas " + done.unpreparedReplicas() + " are not prepared yet. Copy "
+                        + directory.configFile()
+                        + " to their machines and run this command on each."
+                        + " Then run it again on the machine that has"
+                        + " the administrator's key.");
             }
             return Exit.OK;
         }
 
         /** Replicas that were prepared with different administrators would diverge after the activation. */
         private static void requireSameAdministrator(
-                ClusterDirectory folder, ClusterConfig found, UpgradeReadiness sight) {
-            boolean begun = sight.unprepared().size() < sight.replicas().size();
-            if (begun
+                ClusterDirectory directory, ClusterConfig found, UpgradeReadiness readiness) {
+            boolean started = readiness.unpreparedReplicas().size()
+                    < readiness.probeResults().size();
+            if (started
                     && !found.administrators().exist()
-                    && !Files.exists(folder.admin(0).resolve("key.pem"))) {
-                throw CliException.usage("the upgrade was started on another machine, and " + folder.configFile()
+                    && !Files.exists(directory.adminDirectory(0).resolve("key.pem"))) {
+                throw CliException.usage("the upgrade was started on another machine, and " + directory.configFile()
                         + " does not list its administrator. Copy cluster.json from that machine and retry."
                         + " Nothing was changed");
             }
         }
 
         /** Adds an administrator to the configuration. Reuses the key of an interrupted attempt if there is one. */
-        private static ClusterConfig withAdministrator(ClusterDirectory folder, ClusterConfig before) {
-            Path own = folder.admin(0);
+        private static ClusterConfig withAdministrator(ClusterDirectory directory, ClusterConfig before) {
+            Path adminDirectory = directory.adminDirectory(0);
             PublicKey key;
             try {
-                key = Files.exists(own.resolve("key.pem"))
+                key = Files.exists(adminDirectory.resolve("key.pem"))
                         ? new Ed25519()
-                                .signer(KeyFiles.readPrivate(own.resolve("key.pem")))
+                                .signer(KeyFiles.readPrivate(adminDirectory.resolve("key.pem")))
                                 .publicKey()
-                        : ClusterDirectory.newKey(own, new SecureRandom());
+                        : ClusterDirectory.createKeyDirectory(adminDirectory, new SecureRandom());
             } catch (IOException e) {
-                throw CliException.usage("cannot create " + own + " for the administrator's key: " + e, e);
+                throw CliException.usage("cannot create " + adminDirectory + " for the administrator's key: " + e, e);
             }
             return new ClusterConfig(
                     before.clusterId(),
@@ -258,7 +259,7 @@ public final class UpgradeCommand extends CommandGroup {
                     new Administrators(1, List.of(key)));
         }
 
-        private void print(ClusterDirectory folder, long after) {
+        private void print(ClusterDirectory directory, long after) {
             PrintWriter out = spec.commandLine().getOut();
             if (offlineOptions.json()) {
                 ObjectNode document = Json.object();
@@ -270,8 +271,8 @@ public final class UpgradeCommand extends CommandGroup {
                 out.println("Version 2 can be activated after sequence number " + after + ". Nothing was changed.");
             } else {
                 out.println("Version 2 becomes active after sequence number " + after + ". The administrator's key is "
-                        + folder.admin(0).resolve("key.pem") + ".");
-                out.println("If replicas run on other machines, copy " + folder.configFile()
+                        + directory.adminDirectory(0).resolve("key.pem") + ".");
+                out.println("If replicas run on other machines, copy " + directory.configFile()
                         + " there and run this command with --after " + after + ". Then start all replicas again.");
             }
         }

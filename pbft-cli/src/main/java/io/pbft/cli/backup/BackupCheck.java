@@ -26,7 +26,7 @@ import java.util.Optional;
  * restore}.
  */
 public final class BackupCheck {
-    private static final int PREFIX_BYTES = 8;
+    private static final int MAGIC_BYTES = 8;
 
     /** Decompressors, by the magic number of their format. */
     private static final Map<String, String> DECOMPRESSORS =
@@ -40,7 +40,7 @@ public final class BackupCheck {
      * @throws CliException if the input is compressed
      */
     static boolean isBackup(InputFile file, BufferedInputStream in) throws IOException {
-        Bytes start = InputFile.peek(in, PREFIX_BYTES);
+        Bytes start = InputFile.peek(in, MAGIC_BYTES);
         DECOMPRESSORS.forEach((magic, program) -> {
             if (start.startsWith(Bytes.fromHex(magic))) {
                 throw CliException.usage(file + " is compressed. Decompress it first, or pipe the output of \""
@@ -51,7 +51,7 @@ public final class BackupCheck {
     }
 
     /** The summary of a fully verified backup. */
-    record VerifiedBackup(BackupFile.Header head, BackupFile.EntrySummary totals) {}
+    record VerifiedBackup(BackupFile.Header header, BackupFile.EntrySummary totals) {}
 
     /**
      * Reads and verifies a backup to its end.
@@ -60,24 +60,25 @@ public final class BackupCheck {
      * @param sink receives the entries
      * @throws BackupFile.InvalidBackupException if the input is not a backup or does not match its certificate
      */
-    static VerifiedBackup read(
-            InputStream input, Optional<KnownEras> known, PrintWriter err, String doing, BackupFile.EntrySink sink)
+    static VerifiedBackup readAndVerify(
+            InputStream input, Optional<KnownEras> known, PrintWriter err, String activity, BackupFile.EntrySink sink)
             throws IOException {
         NativeProvider.register();
         DataInputStream in = new DataInputStream(input);
         BackupFile.Header head = BackupFile.readHeader(in);
         known.ifPresentOrElse(
-                eras -> BackupTrust.require(head, eras), () -> BackupFile.requireCertified(head, head.cluster()));
+                eras -> BackupTrust.requireTrusted(head, eras),
+                () -> BackupFile.requireCertified(head, head.cluster()));
         return new VerifiedBackup(
-                head, BackupFile.readEntries(in, head, new ProgressReporter(err, doing, head.entries()), sink));
+                head, BackupFile.readEntries(in, head, new ProgressReporter(err, activity, head.entryCount()), sink));
     }
 
-    static VerificationResult of(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
+    static VerificationResult verify(InputStream in, Optional<KnownEras> known, PrintWriter err) throws IOException {
         ObjectNode document = Json.object();
         document.put("kind", "backup");
         VerifiedBackup whole;
         try {
-            whole = read(in, known, err, "checked", entry -> {});
+            whole = readAndVerify(in, known, err, "checked", entry -> {});
         } catch (BackupFile.InvalidBackupException e) {
             document.put("valid", false);
             document.put("reason", e.getMessage());
@@ -85,28 +86,29 @@ public final class BackupCheck {
                     false, List.of("This backup cannot be used: " + e.getMessage() + "."), document);
         }
         document.put("valid", true);
-        describe(document, whole.head(), whole.totals());
+        addSummaryToJson(document, whole.header(), whole.totals());
         return new VerificationResult(
                 true,
                 List.of(
                         "The backup is valid.",
-                        sentence(whole.head(), whole.totals()),
+                        describeContent(whole.header(), whole.totals()),
                         known.isPresent()
-                                ? "Replicas " + BackupTrust.signers(whole.head()) + " of the cluster signed this state."
-                                : "Replicas " + BackupTrust.signers(whole.head())
+                                ? "Replicas " + BackupTrust.signers(whole.header())
+                                        + " of the cluster signed this state."
+                                : "Replicas " + BackupTrust.signers(whole.header())
                                         + " signed it, according to the keys in the backup itself. To check"
                                         + " that it comes from your cluster, add --config cluster.json"),
                 document);
     }
 
-    static String sentence(BackupFile.Header head, BackupFile.EntrySummary passed) {
+    static String describeContent(BackupFile.Header head, BackupFile.EntrySummary passed) {
         return "It contains the state of checkpoint " + head.checkpoint().seq() + ", at the agreed time "
                 + Instant.ofEpochMilli(passed.timeMillis())
                 + String.format(Locale.ROOT, ": %,d entries, ", passed.entries())
                 + PlainText.formatMegabytes(passed.bytes()) + ".";
     }
 
-    static void describe(ObjectNode document, BackupFile.Header head, BackupFile.EntrySummary passed) {
+    static void addSummaryToJson(ObjectNode document, BackupFile.Header head, BackupFile.EntrySummary passed) {
         document.put("clusterId", head.cluster().clusterId().toHex());
         document.put("seq", head.checkpoint().seq());
         document.put("timeMillis", passed.timeMillis());

@@ -86,33 +86,33 @@ public final class BackupCommand implements Callable<Integer> {
             throw CliException.usage(file + " exists and is not overwritten; name another file");
         }
         NativeProvider.register();
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = folder.read();
+        ClusterDirectory clusterDir = dir.clusterDirectory();
+        ClusterConfig cluster = clusterDir.readNewestConfig();
         PrintWriter err = spec.commandLine().getErr();
         BackupSource source =
-                BackupSource.open(folder, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
+                BackupSource.open(clusterDir, cluster, id == null ? OptionalInt.empty() : OptionalInt.of(id), err);
         StateSnapshot state = source.state();
         try {
-            long earliest = BackupHeaders.earliestEra(source.head());
+            long earliest = BackupHeaders.earliestEra(source.header());
             if (earliest > 0) {
                 err.println("pbft: warning: replica " + source.replica() + " lacks the transition proof of era "
                         + earliest + ", so verify this backup with a cluster.json of that era or a later one."
                         + " A replica that has been a member for longer may have all proofs");
             }
-            ProgressReporter passing =
-                    new ProgressReporter(err, "written", source.head().entries());
+            ProgressReporter progress =
+                    new ProgressReporter(err, "written", source.header().entryCount());
             BackupWriter writing = out -> {
                 try (SpoolingOutput spooling = new SpoolingOutput(out, state.file())) {
                     OutputStream buffered = new BufferedOutputStream(spooling, BUFFER_BYTES);
-                    BackupFile.EntrySummary written = BackupFile.write(buffered, source.head(), state, passing);
+                    BackupFile.EntrySummary written = BackupFile.write(buffered, source.header(), state, progress);
                     state.close();
                     spooling.finish();
                     return written;
                 }
             };
-            BackupFile.EntrySummary passed = toOutput ? toOutput(writing) : toFile(writing);
+            BackupFile.EntrySummary passed = toOutput ? writeToStandardOutput(writing) : writeToFile(writing);
             if (!toOutput) {
-                print(folder, source, passed);
+                print(clusterDir, source, passed);
             }
             return Exit.OK;
         } catch (BackupFile.InvalidBackupException e) {
@@ -130,21 +130,21 @@ public final class BackupCommand implements Callable<Integer> {
         BackupFile.EntrySummary writeTo(OutputStream out) throws IOException;
     }
 
-    private static BackupFile.EntrySummary toOutput(BackupWriter writing) {
+    private static BackupFile.EntrySummary writeToStandardOutput(BackupWriter writing) {
         try {
             OutputStream out = StandardOutput.stream();
             BackupFile.EntrySummary passed = writing.writeTo(out);
             out.flush();
             return passed;
         } catch (IOException e) {
-            throw CliException.usage(StandardOutput.message(e), e);
+            throw CliException.usage(StandardOutput.writeErrorMessage(e), e);
         }
     }
 
     /**
      * Writes a file that only its owner can read. The file gets its final name once it is complete and synced to disk.
      */
-    private BackupFile.EntrySummary toFile(BackupWriter writing) {
+    private BackupFile.EntrySummary writeToFile(BackupWriter writing) {
         Path unfinished = file.resolveSibling(file.getFileName() + ".unfinished");
         var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
         try {
@@ -162,24 +162,24 @@ public final class BackupCommand implements Callable<Integer> {
             return passed;
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot write " + file + ": " + Failures.reason(e)
+                    "cannot write " + file + ": " + Failures.describeFileError(e)
                             + ". Check the directory's permissions and free space. You can delete " + unfinished,
                     e);
         }
     }
 
-    private void print(ClusterDirectory folder, BackupSource source, BackupFile.EntrySummary passed) {
+    private void print(ClusterDirectory clusterDir, BackupSource source, BackupFile.EntrySummary passed) {
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             ObjectNode document = Json.object();
             document.put("file", file.toString());
             document.put("replica", source.replica());
             document.put("upToDate", source.upToDate());
-            BackupCheck.describe(document, source.head(), passed);
+            BackupCheck.addSummaryToJson(document, source.header(), passed);
             Json.print(out, document);
         } else {
-            out.println("Wrote the backup to " + file + ". " + BackupCheck.sentence(source.head(), passed));
-            out.println("Verify it with: pbft verify --config " + folder.configFile() + " " + file);
+            out.println("Wrote the backup to " + file + ". " + BackupCheck.describeContent(source.header(), passed));
+            out.println("Verify it with: pbft verify --config " + clusterDir.configFile() + " " + file);
             out.flush();
         }
     }

@@ -29,11 +29,11 @@ import java.util.concurrent.TimeUnit;
  * @param state the snapshot, which the caller must close
  * @param upToDate whether the checkpoint is known to include everything that the replica had executed
  */
-record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, boolean upToDate) {
+record BackupSource(int replica, BackupFile.Header header, StateSnapshot state, boolean upToDate) {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     /** A cluster with light but continuous traffic can take a long time to reach its next checkpoint. */
-    private static final long CHECKPOINT_SECONDS_MAX = 60;
+    private static final long CHECKPOINT_WAIT_SECONDS_MAX = 60;
 
     private static final long POLL_MILLIS = 100;
 
@@ -44,38 +44,40 @@ record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, bo
      * @param err receives progress messages and warnings about missing writes
      * @throws CliException if no backup can be taken on this machine
      */
-    static BackupSource open(ClusterDirectory folder, ClusterConfig cluster, OptionalInt chosen, PrintWriter err) {
-        int id = chosen.orElseGet(() -> choose(folder, cluster));
-        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
-        if (!Files.isDirectory(own.state())) {
-            throw CliException.usage("no replica state found in " + own.path()
+    static BackupSource open(ClusterDirectory directory, ClusterConfig cluster, OptionalInt chosen, PrintWriter err) {
+        int id = chosen.orElseGet(() -> chooseReplica(directory, cluster));
+        ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
+        if (!Files.isDirectory(replicaFolder.state())) {
+            throw CliException.usage("no replica state found in " + replicaFolder.path()
                     + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
-        OptionalInt port = port(own);
-        return port.isPresent() ? ofRunning(cluster, id, own, port.getAsInt(), err) : ofStopped(cluster, id, own, err);
+        OptionalInt port = adminPortIfRunning(replicaFolder);
+        return port.isPresent()
+                ? ofRunning(cluster, id, replicaFolder, port.getAsInt(), err)
+                : ofStopped(cluster, id, replicaFolder, err);
     }
 
-    private static int choose(ClusterDirectory folder, ClusterConfig cluster) {
+    private static int chooseReplica(ClusterDirectory directory, ClusterConfig cluster) {
         int found = -1;
         for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
-            ReplicaFolder own = ReplicaFolder.of(folder.path(), replica.id());
-            if (Files.isDirectory(own.state())) {
-                if (StatusResult.query(folder, replica.id()).isRunning()) {
+            ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), replica.id());
+            if (Files.isDirectory(replicaFolder.state())) {
+                if (StatusResult.query(directory, replica.id()).isRunning()) {
                     return replica.id();
                 }
                 found = found < 0 ? replica.id() : found;
             }
         }
         if (found < 0) {
-            throw CliException.usage("no replica state found in " + folder.path()
+            throw CliException.usage("no replica state found in " + directory.path()
                     + ". Run the backup on a replica's machine, as a user who can read its directory");
         }
         return found;
     }
 
-    private static OptionalInt port(ReplicaFolder own) {
+    private static OptionalInt adminPortIfRunning(ReplicaFolder replicaFolder) {
         try {
-            AdminEndpoint.Address address = AdminEndpoint.readAddress(own.admin());
+            AdminEndpoint.Address address = AdminEndpoint.readAddress(replicaFolder.admin());
             return ProcessHandle.of(address.pid()).isPresent() ? OptionalInt.of(address.port()) : OptionalInt.empty();
         } catch (IOException e) {
             // The replica is not running.
@@ -83,12 +85,13 @@ record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, bo
         }
     }
 
-    private static BackupSource ofRunning(ClusterConfig cluster, int id, ReplicaFolder own, int port, PrintWriter err) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(CHECKPOINT_SECONDS_MAX);
-        CertifiedCheckpoint first = ask(id, port);
-        boolean told = false;
+    private static BackupSource ofRunning(
+            ClusterConfig cluster, int id, ReplicaFolder replicaFolder, int port, PrintWriter err) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(CHECKPOINT_WAIT_SECONDS_MAX);
+        CertifiedCheckpoint first = queryCheckpoint(id, port);
+        boolean reported = false;
         while (true) {
-            CheckpointCertificate stable = ask(id, port).decodeCertificate();
+            CheckpointCertificate stable = queryCheckpoint(id, port).decodeCertificate();
             boolean whole = stable.seq() >= first.executed();
             boolean late = System.nanoTime() - deadline >= 0;
             if (whole && stable.seq() == 0) {
@@ -97,10 +100,10 @@ record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, bo
             }
             // The snapshot is missing if the replica has reached a later checkpoint since the query.
             Optional<StateSnapshot> state = whole || late
-                    ? StateSnapshot.open(own.path(), true, stable.seq(), stable.state())
+                    ? StateSnapshot.open(replicaFolder.path(), true, stable.seq(), stable.state())
                     : Optional.empty();
             if (state.isPresent()) {
-                BackupFile.Header head = BackupHeaders.of(own, cluster, stable, state.get());
+                BackupFile.Header head = BackupHeaders.of(replicaFolder, cluster, stable, state.get());
                 if (BackupFile.isCertified(head)) {
                     if (!whole) {
                         err.println("pbft: warning: the latest certified checkpoint is " + stable.seq()
@@ -116,8 +119,8 @@ record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, bo
                 throw CliException.unreachable(
                         "replica " + id + " has no certified checkpoint. Run 'pbft doctor' to find the cause");
             }
-            if (!whole && !told) {
-                told = true;
+            if (!whole && !reported) {
+                reported = true;
                 err.println("waiting for a checkpoint that includes sequence number " + first.executed() + " ...");
                 err.flush();
             }
@@ -134,7 +137,7 @@ record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, bo
         }
     }
 
-    private static CertifiedCheckpoint ask(int id, int port) {
+    private static CertifiedCheckpoint queryCheckpoint(int id, int port) {
         try {
             return LocalAdminClient.get(port, "/checkpoint", TIMEOUT, CertifiedCheckpoint.class);
         } catch (IOException e) {
@@ -145,26 +148,29 @@ record BackupSource(int replica, BackupFile.Header head, StateSnapshot state, bo
         }
     }
 
-    private static BackupSource ofStopped(ClusterConfig cluster, int id, ReplicaFolder own, PrintWriter err) {
-        DirectoryInspection inspection = DirectoryInspection.of(cluster, id, own);
-        CheckpointCertificate stable = inspection.stable();
+    private static BackupSource ofStopped(ClusterConfig cluster, int id, ReplicaFolder replicaFolder, PrintWriter err) {
+        DirectoryInspection inspection = DirectoryInspection.of(cluster, id, replicaFolder);
+        CheckpointCertificate stable = inspection.stableCheckpoint();
         if (stable.seq() == 0) {
             throw CliException.failed("replica " + id + " has no certified checkpoint. Start it and retry");
         }
-        StateSnapshot state = StateSnapshot.open(own.path(), false, stable.seq(), stable.state())
+        StateSnapshot state = StateSnapshot.open(replicaFolder.path(), false, stable.seq(), stable.state())
                 .orElseThrow(
                         () -> new StorageFailure("replica " + id + " lacks the state of its last certified checkpoint, "
                                 + stable.seq() + ". Select another replica with --id"));
         err.println("pbft: warning: replica " + id + " is not running, so the backup ends at its last certified"
-                + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes." + journalAfter(inspection)
+                + " checkpoint, " + stable.seq() + ", and may lack acknowledged writes."
+                + describeLaterRequests(inspection)
                 + " For a complete backup, start the cluster and back up a running replica.");
-        return new BackupSource(id, BackupHeaders.of(own, cluster, stable, state), state, false);
+        return new BackupSource(id, BackupHeaders.of(replicaFolder, cluster, stable, state), state, false);
     }
 
     /** An empty journal proves nothing, because the other replicas may have continued after it stopped. */
-    private static String journalAfter(DirectoryInspection inspection) {
-        DirectoryInspection.Range proposals = inspection.promises().get(JournalEntry.Kind.PROPOSAL);
-        return proposals == null || proposals.last() <= inspection.stable().seq()
+    private static String describeLaterRequests(DirectoryInspection inspection) {
+        DirectoryInspection.EntryRange proposals =
+                inspection.entryRangesByKind().get(JournalEntry.Kind.PROPOSAL);
+        return proposals == null
+                        || proposals.last() <= inspection.stableCheckpoint().seq()
                 ? ""
                 : " Its journal has later requests, up to sequence number " + proposals.last() + ".";
     }

@@ -23,41 +23,43 @@ public final class BackupTrust {
     private BackupTrust() {}
 
     /** @throws BackupFile.InvalidBackupException if the trusted replicas did not sign the checkpoint */
-    public static void require(BackupFile.Header head, KnownEras trusted) {
-        ClusterConfig given = trusted.trustedConfig();
-        BackupFile.requireSameCluster(head, given);
+    public static void requireTrusted(BackupFile.Header head, KnownEras trusted) {
+        ClusterConfig trustedConfig = trusted.trustedConfig();
+        BackupFile.requireSameCluster(head, trustedConfig);
         long era = head.cluster().era().number();
         long seq = head.checkpoint().seq();
-        boolean older = era < given.era().number();
-        if (older && seq > given.era().base().seq()) {
+        boolean older = era < trustedConfig.era().number();
+        if (older && seq > trustedConfig.era().base().seq()) {
             throw new BackupFile.InvalidBackupException("it names era " + era + ", which ended before its checkpoint "
                     + seq + ". It may have been forged with retired keys");
         }
-        KnownEras known = trusted.forSeq(seq);
-        Optional<ClusterConfig> ofEra = known.find(era, head.history());
+        KnownEras known = trusted.eligibleForSeq(seq);
+        Optional<ClusterConfig> ofEra = known.findConfig(era, head.eraProofPages());
         if (ofEra.isPresent()) {
             BackupFile.requireCertified(head, ofEra.get());
             return;
         }
         // Verifies the signatures under the keys that the backup names. Only keys that are also trusted count below.
         BackupFile.requireCertified(head, head.cluster());
-        if (older && signersIn(given, head) >= given.quorum().weak()) {
+        if (older
+                && countTrustedSigners(trustedConfig, head)
+                        >= trustedConfig.quorum().weak()) {
             return;
         }
-        for (ClusterConfig cluster : known.all()) {
-            if (startsAt(cluster, head.checkpoint())
-                    || signersIn(cluster, head) >= cluster.quorum().quorum()) {
+        for (ClusterConfig cluster : known.configs()) {
+            if (isEraBase(cluster, head.checkpoint())
+                    || countTrustedSigners(cluster, head) >= cluster.quorum().quorum()) {
                 return;
             }
         }
         throw new BackupFile.InvalidBackupException("it was signed in era " + era + ", the configuration is from era "
-                + given.era().number() + ", and too few of the signers have the same key in both. Use the"
+                + trustedConfig.era().number() + ", and too few of the signers have the same key in both. Use the"
                 + " cluster.json of era " + era + ", which commands that change the cluster retain as "
                 + KnownEras.fileName(era));
     }
 
     /** A configuration names the state with which its era starts. */
-    private static boolean startsAt(ClusterConfig cluster, CheckpointCertificate checkpoint) {
+    private static boolean isEraBase(ClusterConfig cluster, CheckpointCertificate checkpoint) {
         CheckpointCertificate base = cluster.era().base();
         return cluster.era().number() > 0
                 && base.seq() == checkpoint.seq()
@@ -70,7 +72,7 @@ public final class BackupTrust {
                 .toList();
     }
 
-    private static long signersIn(ClusterConfig trusted, BackupFile.Header head) {
+    private static long countTrustedSigners(ClusterConfig trusted, BackupFile.Header head) {
         return signers(head).stream()
                 .map(NodeId::replica)
                 .filter(signer -> trusted.has(signer)

@@ -1,6 +1,6 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.KnownEras;
 import io.pbft.cli.kv.KvCommand;
@@ -53,13 +53,13 @@ public final class ExportCommand implements Callable<Integer> {
     private static final Duration PAGE_TIMEOUT = Duration.ofSeconds(60);
 
     /** Checking for a write error flushes the output, so it is not done for every line. */
-    private static final int LINES_PER_CHECK = 256;
+    private static final int LINES_PER_ERROR_CHECK = 256;
 
     @Spec
     private CommandSpec spec;
 
     @Mixin
-    private ClientIdentity identity;
+    private ClientIdentityOptions identity;
 
     @Option(
             names = "--backup",
@@ -75,34 +75,34 @@ public final class ExportCommand implements Callable<Integer> {
             description = "Export only keys with this prefix (default: all keys).")
     private String prefix;
 
-    private long printed;
+    private long printedCount;
 
     @Override
     public Integer call() {
         NativeProvider.register();
         PrintWriter out = spec.commandLine().getOut();
-        Bytes beginning = ArgumentBytes.bytes(prefix);
+        Bytes beginning = ArgumentBytes.toBytes(prefix);
         if (backup.isPresent()) {
-            fromBackup(new InputFile(backup.get()), beginning, out);
+            exportFromBackup(new InputFile(backup.get()), beginning, out);
         } else {
-            fromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
+            exportFromCluster(identity.config().withDeadline(PAGE_TIMEOUT), beginning, out);
         }
-        requireWritten(out);
-        if (printed == 0) {
-            spec.commandLine().getErr().println(KvCommand.noKeys(beginning, Json::show));
+        requireNoWriteError(out);
+        if (printedCount == 0) {
+            spec.commandLine().getErr().println(KvCommand.noKeysMessage(beginning, Json::quoteForTerminal));
         }
         return Exit.OK;
     }
 
-    private void fromBackup(InputFile file, Bytes beginning, PrintWriter out) {
-        ClusterDirectory folder = identity.clusterDirectory();
+    private void exportFromBackup(InputFile file, Bytes beginning, PrintWriter out) {
+        ClusterDirectory directory = identity.clusterDirectory();
         try (BufferedInputStream in = file.open()) {
             if (!BackupCheck.isBackup(file, in)) {
                 throw CliException.failed(file + " is not a backup");
             }
-            BackupCheck.read(
+            BackupCheck.readAndVerify(
                     in,
-                    Optional.of(KnownEras.loadBeside(folder.configFile(), folder.read())),
+                    Optional.of(KnownEras.loadBeside(directory.configFile(), directory.readNewestConfig())),
                     spec.commandLine().getErr(),
                     "exported",
                     entry -> {
@@ -115,11 +115,11 @@ public final class ExportCommand implements Callable<Integer> {
             throw CliException.failed(
                     "this backup cannot be used: " + e.getMessage() + ". Discard any output, because it is unverified");
         } catch (IOException e) {
-            throw file.unreadable(e);
+            throw file.readError(e);
         }
     }
 
-    private void fromCluster(ClientConfig config, Bytes beginning, PrintWriter out) {
+    private void exportFromCluster(ClientConfig config, Bytes beginning, PrintWriter out) {
         try (PbftClient client = PbftClient.connect(config)) {
             Optional<Bytes> after = Optional.empty();
             boolean more = true;
@@ -128,7 +128,7 @@ public final class ExportCommand implements Callable<Integer> {
                 KvResult result = KvResult.decode(
                         client.query(page.encode(), ReadMode.FAST).result());
                 if (!(result instanceof KvResult.Entries found)) {
-                    throw KvCommand.unexpected(result);
+                    throw KvCommand.unexpectedResultError(result);
                 }
                 List<KvResult.Entry> entries = found.entries();
                 entries.forEach(entry -> print(out, entry.key(), entry.value()));
@@ -141,16 +141,16 @@ public final class ExportCommand implements Callable<Integer> {
     }
 
     private void print(PrintWriter out, Bytes key, Bytes value) {
-        out.print(JsonLines.write(key, value) + System.lineSeparator());
-        if (++printed % LINES_PER_CHECK == 0) {
-            requireWritten(out);
+        out.print(JsonLines.formatEntry(key, value) + System.lineSeparator());
+        if (++printedCount % LINES_PER_ERROR_CHECK == 0) {
+            requireNoWriteError(out);
         }
     }
 
     /** A closed pipe is an error here, because the reader may take a partial export for a complete one. */
-    private static void requireWritten(PrintWriter out) {
-        StandardOutput.failure(out).ifPresent(failure -> {
-            throw CliException.usage(StandardOutput.message(failure), failure);
+    private static void requireNoWriteError(PrintWriter out) {
+        StandardOutput.firstWriteError(out).ifPresent(failure -> {
+            throw CliException.usage(StandardOutput.writeErrorMessage(failure), failure);
         });
     }
 }

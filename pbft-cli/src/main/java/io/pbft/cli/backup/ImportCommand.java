@@ -1,6 +1,6 @@
 package io.pbft.cli.backup;
 
-import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -37,18 +37,18 @@ import picocli.CommandLine.Spec;
         },
         footer = {"Examples:", "  pbft import --dir D all.jsonl", "  pbft export --dir OLD | pbft import --dir NEW"})
 public final class ImportCommand implements Callable<Integer> {
-    private static final Duration DEADLINE = Duration.ofSeconds(60);
+    private static final Duration OPERATION_TIMEOUT = Duration.ofSeconds(60);
 
     /** The maximum number of writes in flight. */
-    private static final int OUTSTANDING_MAX = 500;
+    private static final int PENDING_PUTS_MAX = 500;
 
-    private static final long OUTSTANDING_BYTES_MAX = 8L << 20;
+    private static final long PENDING_BYTES_MAX = 8L << 20;
 
     @Spec
     private CommandSpec spec;
 
     @Mixin
-    private ClientIdentity identity;
+    private ClientIdentityOptions identity;
 
     @Parameters(
             index = "0",
@@ -61,78 +61,79 @@ public final class ImportCommand implements Callable<Integer> {
     /** A write in flight. */
     private record PendingPut(long line, int bytes, CompletableFuture<Reply> reply) {}
 
-    private final Deque<PendingPut> outstanding = new ArrayDeque<>();
-    private long outstandingBytes;
-    private long imported;
+    private final Deque<PendingPut> pendingPuts = new ArrayDeque<>();
+    private long pendingBytes;
+    private long importedCount;
 
     @Override
     public Integer call() {
         NativeProvider.register();
         InputFile input = new InputFile(file);
-        try (PbftClient client = PbftClient.connect(identity.config().withDeadline(DEADLINE));
-                EntryReader entries = new EntryReader(input.open())) {
-            send(client, entries);
-        } catch (EntryReader.InvalidInput e) {
-            throw CliException.usage(e.getMessage() + ". " + progress() + " Correct the input and import it again", e);
+        try (PbftClient client = PbftClient.connect(identity.config().withDeadline(OPERATION_TIMEOUT));
+                ImportEntryReader entries = new ImportEntryReader(input.open())) {
+            submitAll(client, entries);
+        } catch (ImportEntryReader.InvalidInput e) {
+            throw CliException.usage(
+                    e.getMessage() + ". " + describeProgress() + " Correct the input and import it again", e);
         } catch (IOException e) {
-            throw input.unreadable(e);
+            throw input.readError(e);
         }
-        spec.commandLine().getOut().println("imported " + Failures.count(imported, "key"));
+        spec.commandLine().getOut().println("imported " + Failures.pluralize(importedCount, "key"));
         return Exit.OK;
     }
 
-    private void send(PbftClient client, EntryReader entries) throws IOException {
-        ProgressReporter passing = new ProgressReporter(spec.commandLine().getErr(), "imported", 0);
+    private void submitAll(PbftClient client, ImportEntryReader entries) throws IOException {
+        ProgressReporter progress = new ProgressReporter(spec.commandLine().getErr(), "imported", 0);
         long puts = 0;
         long bytes = 0;
         try {
-            for (Optional<EntryReader.Entry> entry = entries.next(); entry.isPresent(); entry = entries.next()) {
+            for (Optional<ImportEntryReader.Entry> entry = entries.next(); entry.isPresent(); entry = entries.next()) {
                 Bytes operation = entry.get().put().encode();
-                awaitInFlightLimit(OUTSTANDING_MAX - 1, OUTSTANDING_BYTES_MAX - operation.size());
-                outstanding.add(new PendingPut(entry.get().line(), operation.size(), client.submit(operation)));
-                outstandingBytes += operation.size();
+                awaitPendingAtMost(PENDING_PUTS_MAX - 1, PENDING_BYTES_MAX - operation.size());
+                pendingPuts.add(new PendingPut(entry.get().line(), operation.size(), client.submit(operation)));
+                pendingBytes += operation.size();
                 bytes += operation.size();
-                passing.onProgress(++puts, bytes);
+                progress.onProgress(++puts, bytes);
             }
         } catch (IOException e) {
-            awaitInFlightLimit(0, 0);
+            awaitPendingAtMost(0, 0);
             throw e;
         }
-        awaitInFlightLimit(0, 0);
+        awaitPendingAtMost(0, 0);
     }
 
     /** Waits until at most {@code count} puts with at most {@code bytes} bytes are in flight. */
-    private void awaitInFlightLimit(int count, long bytes) {
-        while (outstanding.size() > count || (outstandingBytes > bytes && !outstanding.isEmpty())) {
-            PendingPut first = outstanding.remove();
-            outstandingBytes -= first.bytes();
+    private void awaitPendingAtMost(int count, long bytes) {
+        while (pendingPuts.size() > count || (pendingBytes > bytes && !pendingPuts.isEmpty())) {
+            PendingPut first = pendingPuts.remove();
+            pendingBytes -= first.bytes();
             try {
                 PbftClient.await(first.reply());
-                imported++;
+                importedCount++;
             } catch (PbftException e) {
-                throw failure(first.line(), e);
+                throw putFailedError(first.line(), e);
             }
         }
     }
 
-    private CliException failure(long line, PbftException cause) {
-        String what = "line " + line + ": " + cause.getMessage() + ". " + progress()
-                + (outstanding.isEmpty()
+    private CliException putFailedError(long line, PbftException cause) {
+        String message = "line " + line + ": " + cause.getMessage() + ". " + describeProgress()
+                + (pendingPuts.isEmpty()
                         ? ""
-                        : " Up to " + outstanding.size() + " later ones may have been imported too.");
+                        : " Up to " + pendingPuts.size() + " later ones may have been imported too.");
         if (cause instanceof OperationFailedException) {
-            return CliException.failed(what + " The service rejected this entry. Remove it from the input, or use"
+            return CliException.failed(message + " The service rejected this entry. Remove it from the input, or use"
                     + " --client to select a client that may write it");
         }
         boolean transientFailure = Failures.exitCode(cause) == Exit.UNREACHABLE
                 || (cause instanceof RejectedException rejected
                         && rejected.reason() == RejectedException.Reason.RESULTS_FULL);
         return transientFailure
-                ? CliException.unreachable(what + " Run the import again when the cluster is available", cause)
-                : CliException.usage(what, cause);
+                ? CliException.unreachable(message + " Run the import again when the cluster is available", cause)
+                : CliException.usage(message, cause);
     }
 
-    private String progress() {
-        return "Imported " + Failures.count(imported, "key") + " before it.";
+    private String describeProgress() {
+        return "Imported " + Failures.pluralize(importedCount, "key") + " before it.";
     }
 }

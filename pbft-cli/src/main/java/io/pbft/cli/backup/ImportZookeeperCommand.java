@@ -3,7 +3,7 @@ package io.pbft.cli.backup;
 import io.pbft.checkpoint.tree.StateEntry;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
-import io.pbft.cli.cluster.PlanOptions;
+import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -48,7 +48,7 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
     private ClusterDirOption dir;
 
     @Mixin
-    private PlanOptions plan;
+    private LayoutOptions layoutOptions;
 
     @Option(
             names = "--log-dir",
@@ -72,23 +72,23 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         if (!Files.exists(source)) {
             throw CliException.usage("Cannot import " + source + ", because it does not exist.");
         }
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterDirectory.Plan planned = plan.plan();
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterDirectory.Layout planned = layoutOptions.layout();
         // Read and validate everything first, so that bad input leaves nothing behind.
-        ImportedTree tree = read();
-        folder.create(planned, cluster -> write(tree, folder, cluster));
+        ImportedTree tree = readTree();
+        directory.create(planned, cluster -> writeInitialState(tree, directory, cluster));
 
         PrintWriter out = spec.commandLine().getOut();
-        out.println("Read " + tree.snapshot() + " and " + Failures.count(tree.transactions(), "transaction")
+        out.println("Read " + tree.snapshot() + " and " + Failures.pluralize(tree.transactionCount(), "transaction")
                 + ", up to zxid 0x" + Long.toHexString(tree.lastZxid()) + ".");
-        out.println("Imported " + Failures.count(tree.nodes(), "node") + " and dropped "
-                + Failures.count(tree.droppedEphemerals(), "ephemeral node") + ".");
-        out.println("Start the new cluster with: pbft up --dir " + folder.path());
+        out.println("Imported " + Failures.pluralize(tree.nodeCount(), "node") + " and dropped "
+                + Failures.pluralize(tree.droppedEphemerals(), "ephemeral node") + ".");
+        out.println("Start the new cluster with: pbft up --dir " + directory.path());
         out.flush();
         return Exit.OK;
     }
 
-    private ImportedTree read() {
+    private ImportedTree readTree() {
         try {
             return snapshotOnly
                     ? ZookeeperData.readSnapshot(source, this::warn)
@@ -97,7 +97,7 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
             throw CliException.failed("Cannot import ZooKeeper's data. " + e.getMessage());
         } catch (IOException e) {
             String file = e instanceof FileSystemException failed ? failed.getFile() : source.toString();
-            throw CliException.usage("Cannot read " + file + ": " + Failures.reason(e), e);
+            throw CliException.usage("Cannot read " + file + ": " + Failures.describeFileError(e), e);
         } catch (OutOfMemoryError e) {
             throw CliException.usage(
                     "Cannot import ZooKeeper's data, because the tree does not fit into memory. Use at least the heap"
@@ -111,13 +111,13 @@ public final class ImportZookeeperCommand implements Callable<Integer> {
         spec.commandLine().getErr().flush();
     }
 
-    private static void write(ImportedTree tree, ClusterDirectory folder, ClusterConfig cluster) {
-        try (ClusterRestorer replicas = new ClusterRestorer(folder.path(), cluster)) {
+    private static void writeInitialState(ImportedTree tree, ClusterDirectory directory, ClusterConfig cluster) {
+        try (ClusterRestorer replicas = new ClusterRestorer(directory.path(), cluster)) {
             tree.writeTo((key, value) -> replicas.addEntry(new StateEntry(false, key, value)));
             var unused = replicas.finish(0);
         } catch (IOException e) {
             throw CliException.usage(
-                    "Cannot write to " + folder.path() + ": " + Failures.reason(e)
+                    "Cannot write to " + directory.path() + ": " + Failures.describeFileError(e)
                             + ". The disk needs space for one copy of the tree per replica. Delete the incomplete"
                             + " cluster and retry.",
                     e);

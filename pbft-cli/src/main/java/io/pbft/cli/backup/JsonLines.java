@@ -12,20 +12,21 @@ import io.pbft.crypto.Bytes;
  */
 final class JsonLines {
     private static final ObjectMapper MAPPER = new ObjectMapper();
-    private static final String BASE64 = "Base64";
+    private static final String BASE64_SUFFIX = "Base64";
 
     private JsonLines() {}
 
-    static String write(Bytes key, Bytes value) {
+    static String formatEntry(Bytes key, Bytes value) {
         ObjectNode line = MAPPER.createObjectNode();
         put(line, "key", key);
         put(line, "value", value);
-        return Json.escapeDelete(line.toString());
+        return Json.escapeDelCharacter(line.toString());
     }
 
     private static void put(ObjectNode line, String name, Bytes bytes) {
-        Json.text(bytes)
+        Json.tryDecodeUtf8(bytes)
                 .ifPresentOrElse(
-                        text -> line.put(name, text), () -> line.put(name + BASE64, Encoding.BASE64.write(bytes)));
+                        text -> line.put(name, text),
+                        () -> line.put(name + BASE64_SUFFIX, Encoding.BASE64.encode(bytes)));
     }
 }

@@ -5,7 +5,7 @@ import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.cluster.InitCommand;
 import io.pbft.cli.cluster.KnownEras;
-import io.pbft.cli.cluster.PlanOptions;
+import io.pbft.cli.cluster.LayoutOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -56,7 +56,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private static final int BUFFER_BYTES = 1 << 20;
 
     /** From this size on, copying the state is slow enough to warrant a progress message. */
-    private static final long PROGRESS_BYTES_MIN = 100_000_000;
+    private static final long PROGRESS_MESSAGE_BYTES_MIN = 100_000_000;
 
     @Spec
     private CommandSpec spec;
@@ -65,14 +65,14 @@ public final class RestoreCommand implements Callable<Integer> {
     private ClusterDirOption dir;
 
     @Mixin
-    private PlanOptions plan;
+    private LayoutOptions layoutOptions;
 
     @Option(
             names = "--config",
             paramLabel = "cluster.json",
             description = "Require the backup to come from this cluster. By default, the keys in the backup itself"
                     + " are trusted.")
-    private Optional<Path> config = Optional.empty();
+    private Optional<Path> trustedConfigFile = Optional.empty();
 
     @Option(
             names = "--keep-etcd-revision",
@@ -96,27 +96,29 @@ public final class RestoreCommand implements Callable<Integer> {
             if (!BackupCheck.isBackup(input, in)) {
                 throw CliException.usage(input + " is not a backup. Create one with 'pbft backup'");
             }
-            Optional<KnownEras> known = config.map(KnownEras::read);
-            ClusterDirectory folder = dir.clusterDirectory();
-            ClusterDirectory.Plan planned = plan.plan();
+            Optional<KnownEras> known = trustedConfigFile.map(KnownEras::read);
+            ClusterDirectory clusterDir = dir.clusterDirectory();
+            ClusterDirectory.Layout planned = layoutOptions.layout();
             // The backup is read twice, so that nothing is created before all of it has been verified.
-            try (FileChannel copy = input.isRegularFile() ? FileChannel.open(file) : spool(in, folder.path())) {
-                ClusterConfig source =
-                        read(copy, known, "checked", entry -> {}).head().cluster();
+            try (FileChannel copy =
+                    input.isRegularFile() ? FileChannel.open(file) : copyToTempFile(in, clusterDir.path())) {
+                ClusterConfig source = readAndVerify(copy, known, "checked", entry -> {})
+                        .header()
+                        .cluster();
                 RestoreResult[] restored = new RestoreResult[1];
-                ClusterConfig cluster = folder.create(
-                        planned.without(ClusterIds.disabledServices(source.clusterId())),
-                        made -> restored[0] = restore(copy, folder, made, known));
-                print(folder, cluster, restored[0]);
+                ClusterConfig cluster = clusterDir.create(
+                        planned.withDisabledServices(ClusterIds.disabledServices(source.clusterId())),
+                        created -> restored[0] = restore(copy, clusterDir, created, known));
+                print(clusterDir, cluster, restored[0]);
             }
         } catch (IOException e) {
-            throw input.unreadable(e);
+            throw input.readError(e);
         }
         return Exit.OK;
     }
 
     /** Copies a pipe to a private temporary file on the target's disk, because /tmp is often small or in memory. */
-    private static FileChannel spool(InputStream in, Path target) throws IOException {
+    private static FileChannel copyToTempFile(InputStream in, Path target) throws IOException {
         Path directory = target.toAbsolutePath();
         while (!Files.isDirectory(directory)) {
             directory = directory.resolveSibling("");
@@ -133,55 +135,57 @@ public final class RestoreCommand implements Callable<Integer> {
                 copy.close();
             }
             throw CliException.usage(
-                    "cannot copy the piped backup to a temporary file in " + directory + ": " + Failures.reason(e)
+                    "cannot copy the piped backup to a temporary file in " + directory + ": "
+                            + Failures.describeFileError(e)
                             + ". The directory must be writable and have free space for the backup",
                     e);
         }
     }
 
-    private BackupCheck.VerifiedBackup read(
-            FileChannel backup, Optional<KnownEras> known, String doing, BackupFile.EntrySink sink) throws IOException {
+    private BackupCheck.VerifiedBackup readAndVerify(
+            FileChannel backup, Optional<KnownEras> known, String activity, BackupFile.EntrySink sink)
+            throws IOException {
         InputStream in = new BufferedInputStream(Channels.newInputStream(backup.position(0)), BUFFER_BYTES);
         try {
-            return BackupCheck.read(in, known, spec.commandLine().getErr(), doing, sink);
+            return BackupCheck.readAndVerify(in, known, spec.commandLine().getErr(), activity, sink);
         } catch (BackupFile.InvalidBackupException e) {
             throw CliException.failed("this backup cannot be used: " + e.getMessage());
         }
     }
 
     private RestoreResult restore(
-            FileChannel copy, ClusterDirectory folder, ClusterConfig cluster, Optional<KnownEras> known) {
-        try (ClusterRestorer replicas = new ClusterRestorer(folder.path(), cluster)) {
-            BackupCheck.VerifiedBackup backup = read(copy, known, "restored", replicas::addEntry);
-            if (backup.totals().bytes() >= PROGRESS_BYTES_MIN) {
+            FileChannel copy, ClusterDirectory clusterDir, ClusterConfig cluster, Optional<KnownEras> known) {
+        try (ClusterRestorer replicas = new ClusterRestorer(clusterDir.path(), cluster)) {
+            BackupCheck.VerifiedBackup backup = readAndVerify(copy, known, "restored", replicas::addEntry);
+            if (backup.totals().bytes() >= PROGRESS_MESSAGE_BYTES_MIN) {
                 spec.commandLine().getErr().println("copying the state to the other replicas");
                 spec.commandLine().getErr().flush();
             }
-            OptionalLong etcdRevision = RestoredEtcd.adapt(replicas.state(), !keepEtcdRevision);
+            OptionalLong etcdRevision = EtcdRestoreMigration.apply(replicas.state(), !keepEtcdRevision);
             return new RestoreResult(
-                    backup, replicas.finish(backup.head().checkpoint().seq()), etcdRevision);
+                    backup, replicas.finish(backup.header().checkpoint().seq()), etcdRevision);
         } catch (IOException e) {
             throw CliException.usage(
-                    "cannot write to " + folder.path() + ": " + Failures.reason(e)
+                    "cannot write to " + clusterDir.path() + ": " + Failures.describeFileError(e)
                             + ". The disk needs space for one copy of the state per replica. Delete the"
                             + " incomplete cluster and retry",
                     e);
         }
     }
 
-    private void print(ClusterDirectory folder, ClusterConfig cluster, RestoreResult restored) {
+    private void print(ClusterDirectory clusterDir, ClusterConfig cluster, RestoreResult restored) {
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             ObjectNode document = Json.object();
-            document.put("dir", folder.path().toString());
+            document.put("dir", clusterDir.path().toString());
             document.put("clusterId", cluster.clusterId().toHex());
             document.put("begins", restored.startSeq());
             restored.etcdRevision().ifPresent(revision -> document.put("etcdRevision", revision));
-            document.set("backup", backup(restored.backup()));
+            document.set("backup", backupToJson(restored.backup()));
             Json.print(out, document);
         } else {
-            out.println("Restored the backup to a new cluster of " + InitCommand.describe(cluster.quorum()) + " in "
-                    + folder.path() + ". Start it with: pbft up --dir " + folder.path());
+            out.println("Restored the backup to a new cluster of " + InitCommand.describeQuorum(cluster.quorum())
+                    + " in " + clusterDir.path() + ". Start it with: pbft up --dir " + clusterDir.path());
             restored.etcdRevision()
                     .ifPresent(revision -> out.println(
                             "The etcd service continues at revision " + revision + ", and its history is compacted."));
@@ -189,9 +193,9 @@ public final class RestoreCommand implements Callable<Integer> {
         }
     }
 
-    private static ObjectNode backup(BackupCheck.VerifiedBackup backup) {
+    private static ObjectNode backupToJson(BackupCheck.VerifiedBackup backup) {
         ObjectNode document = Json.object();
-        BackupCheck.describe(document, backup.head(), backup.totals());
+        BackupCheck.addSummaryToJson(document, backup.header(), backup.totals());
         return document;
     }
 }

@@ -26,33 +26,33 @@ import org.jspecify.annotations.Nullable;
  * the rest goes to a temporary file instead. The caller can then close the snapshot before it calls {@link #finish}.
  */
 final class SpoolingOutput extends OutputStream {
-    private static final int GROWTH_DIVISOR = 8;
+    private static final int STATE_GROWTH_DIVISOR = 8;
     private static final long POLL_MILLIS = 100;
 
     /** The temporary file leaves at least this much of the disk to the replica. */
     private static final long FREE_BYTES_MIN = 256L << 20;
 
     private final OutputStream destination;
-    private final File state;
-    private final long stateBytesMax;
+    private final File stateFile;
+    private final long spoolThresholdBytes;
     private final long freeBytesMin;
     private final ExecutorService writer = Executors.newSingleThreadExecutor(task -> {
         Thread thread = new Thread(task, "pbft-backup");
         thread.setDaemon(true);
         return thread;
     });
-    private Future<Boolean> pending = CompletableFuture.completedFuture(true);
+    private Future<Boolean> pendingWrite = CompletableFuture.completedFuture(true);
     private @Nullable FileChannel spool;
 
-    /** @param state the state file, alongside which the temporary file is created */
-    SpoolingOutput(OutputStream destination, Path state) {
-        this(destination, state, FREE_BYTES_MIN);
+    /** @param stateFile the state file, alongside which the temporary file is created */
+    SpoolingOutput(OutputStream destination, Path stateFile) {
+        this(destination, stateFile, FREE_BYTES_MIN);
     }
 
-    SpoolingOutput(OutputStream destination, Path state, long freeBytesMin) {
+    SpoolingOutput(OutputStream destination, Path stateFile, long freeBytesMin) {
         this.destination = destination;
-        this.state = state.toFile();
-        this.stateBytesMax = this.state.length() + this.state.length() / GROWTH_DIVISOR;
+        this.stateFile = stateFile.toFile();
+        this.spoolThresholdBytes = this.stateFile.length() + this.stateFile.length() / STATE_GROWTH_DIVISOR;
         this.freeBytesMin = freeBytesMin;
     }
 
@@ -64,13 +64,13 @@ final class SpoolingOutput extends OutputStream {
     @Override
     public void write(byte[] bytes, int offset, int length) throws IOException {
         byte[] copy = Arrays.copyOfRange(bytes, offset, offset + length);
-        while (spool == null && !await(POLL_MILLIS)) {
-            if (state.length() > stateBytesMax) {
+        while (spool == null && !awaitPendingWrite(POLL_MILLIS)) {
+            if (stateFile.length() > spoolThresholdBytes) {
                 spool = openSpool();
             }
         }
         if (spool == null) {
-            pending = writer.submit(() -> {
+            pendingWrite = writer.submit(() -> {
                 destination.write(copy);
                 return true;
             });
@@ -80,9 +80,9 @@ final class SpoolingOutput extends OutputStream {
     }
 
     /** Returns whether the pending write has completed. */
-    private boolean await(long millis) throws IOException {
+    private boolean awaitPendingWrite(long millis) throws IOException {
         try {
-            return pending.get(millis, TimeUnit.MILLISECONDS);
+            return pendingWrite.get(millis, TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             return false;
         } catch (ExecutionException e) {
@@ -97,37 +97,38 @@ final class SpoolingOutput extends OutputStream {
     private FileChannel openSpool() {
         try {
             return FileChannel.open(
-                    state.toPath()
+                    stateFile
+                            .toPath()
                             .resolveSibling("backup-" + ProcessHandle.current().pid()),
                     StandardOpenOption.CREATE_NEW,
                     StandardOpenOption.READ,
                     StandardOpenOption.WRITE,
                     StandardOpenOption.DELETE_ON_CLOSE);
         } catch (IOException e) {
-            throw cannotSpool(Failures.reason(e));
+            throw spoolError(Failures.describeFileError(e));
         }
     }
 
     private void append(FileChannel file, byte[] bytes) {
-        if (state.getUsableSpace() - bytes.length < freeBytesMin) {
-            throw cannotSpool("its disk is nearly full");
+        if (stateFile.getUsableSpace() - bytes.length < freeBytesMin) {
+            throw spoolError("its disk is nearly full");
         }
         try {
             Channels.newOutputStream(file).write(bytes);
         } catch (IOException e) {
-            throw cannotSpool(Failures.reason(e));
+            throw spoolError(Failures.describeFileError(e));
         }
     }
 
-    private CliException cannotSpool(String reason) {
+    private CliException spoolError(String reason) {
         return CliException.usage("cannot complete the backup, because its destination is slow and the rest cannot be"
-                + " buffered in " + state.getParent() + ": " + reason
+                + " buffered in " + stateFile.getParent() + ": " + reason
                 + ". Waiting would fill the replica's disk. Use a faster destination or free some space, and retry");
     }
 
     /** Waits until the destination has accepted all data. */
     void finish() throws IOException {
-        await(Long.MAX_VALUE);
+        awaitPendingWrite(Long.MAX_VALUE);
         if (spool != null) {
             Channels.newInputStream(spool.position(0)).transferTo(destination);
         }

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 
 /** The result of a verification, as text and as JSON. */
-record VerificationResult(boolean valid, List<String> sentences, ObjectNode document) {
+record VerificationResult(boolean valid, List<String> textLines, ObjectNode document) {
     VerificationResult {
-        sentences = List.copyOf(sentences);
+        textLines = List.copyOf(textLines);
     }
 }

@@ -2,7 +2,7 @@ package io.pbft.cli.backup;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.cluster.KnownEras;
-import io.pbft.cli.cluster.ReceiptHistory;
+import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
@@ -66,7 +66,7 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--config",
             paramLabel = "cluster.json",
             description = "The trusted cluster configuration. Optional only for a backup.")
-    private Optional<Path> config = Optional.empty();
+    private Optional<Path> trustedConfigFile = Optional.empty();
 
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
@@ -83,23 +83,23 @@ public final class VerifyCommand implements Callable<Integer> {
             throw CliException.usage(
                     file + " is a directory; expected a receipt, evidence or a backup, one file at a time");
         }
-        VerificationResult finding = verify(new InputFile(file), config.map(KnownEras::read));
+        VerificationResult finding = verify(new InputFile(file), trustedConfigFile.map(KnownEras::read));
         if (json) {
             Json.print(spec.commandLine().getOut(), finding.document());
         } else {
-            finding.sentences().stream()
-                    .map(TerminalText::line)
+            finding.textLines().stream()
+                    .map(TerminalText::escapeLine)
                     .forEach(spec.commandLine().getOut()::println);
         }
         spec.commandLine().getOut().flush();
-        return finding.valid() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return finding.valid() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
     private VerificationResult verify(InputFile input, Optional<KnownEras> known) {
         PrintWriter err = spec.commandLine().getErr();
         try (BufferedInputStream in = input.open()) {
             if (BackupCheck.isBackup(input, in)) {
-                return BackupCheck.of(in, known, err);
+                return BackupCheck.verify(in, known, err);
             }
             KnownEras eras = known.orElseThrow(() ->
                     new ParameterException(spec.commandLine(), "Missing required option: '--config=cluster.json'"));
@@ -108,21 +108,23 @@ public final class VerifyCommand implements Callable<Integer> {
                 throw CliException.usage(input + " is too large to be a receipt or evidence");
             }
             return Equivocation.hasMagic(content)
-                    ? evidence(eras, content)
-                    : receipt(ReceiptHistory.read(input, err, history -> signers(eras, content, history)), content);
+                    ? verifyEvidence(eras, content)
+                    : verifyReceipt(
+                            ReceiptProofFile.read(input, err, history -> signingConfig(eras, content, history)),
+                            content);
         } catch (IOException e) {
-            throw input.unreadable(e);
+            throw input.readError(e);
         }
     }
 
     /** Selects the configuration of the receipt's era, or else a known one in which the signers have the same keys. */
-    private static ClusterConfig signers(
+    private static ClusterConfig signingConfig(
             KnownEras known, Bytes content, Iterable<EraProofChain.ProofResponse> history) {
         try {
             Receipt receipt = Receipt.decode(content);
-            KnownEras eligible = known.forSeq(receipt.leaf().seq());
-            return eligible.find(receipt.era(), history)
-                    .or(() -> eligible.all().stream()
+            KnownEras eligible = known.eligibleForSeq(receipt.leaf().seq());
+            return eligible.findConfig(receipt.era(), history)
+                    .or(() -> eligible.configs().stream()
                             .filter(cluster -> receipt.verify(cluster).valid())
                             .findFirst())
                     .orElse(known.trustedConfig());
@@ -132,7 +134,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    private VerificationResult receipt(ClusterConfig cluster, Bytes content) {
+    private VerificationResult verifyReceipt(ClusterConfig cluster, Bytes content) {
         ObjectNode document = Json.object();
         document.put("kind", "receipt");
         Receipt.Verdict verdict = Receipt.verify(cluster, new Ed25519(), content);
@@ -145,8 +147,8 @@ public final class VerifyCommand implements Callable<Integer> {
         Receipt receipt = Receipt.decode(content);
         List<Integer> signed = new ArrayList<>();
         receipt.trees().forEach(tree -> tree.signatories().forEach(by -> signed.add(by.replica())));
-        String operation = operation(receipt.operation());
-        String result = result(receipt);
+        String operation = describeOperation(receipt.operation());
+        String result = describeResult(receipt);
         document.put("client", receipt.leaf().client());
         document.put("seq", receipt.leaf().seq());
         document.put("timeMillis", receipt.leaf().timeMillis());
@@ -168,15 +170,15 @@ public final class VerifyCommand implements Callable<Integer> {
                 document);
     }
 
-    private VerificationResult evidence(KnownEras known, Bytes content) {
+    private VerificationResult verifyEvidence(KnownEras known, Bytes content) {
         ObjectNode document = Json.object();
         document.put("kind", "evidence");
         String reason;
         try {
             Equivocation evidence = Equivocation.decode(content);
             document.put("accused", evidence.accused().toString());
-            ClusterConfig cluster =
-                    known.find(Math.max(0, Era.of(evidence.first())), List.of()).orElse(known.trustedConfig());
+            ClusterConfig cluster = known.findConfig(Math.max(0, Era.of(evidence.first())), List.of())
+                    .orElse(known.trustedConfig());
             if (evidence.verify(new Verifier(cluster, new Ed25519(), 0))) {
                 document.put("valid", true);
                 document.put("first", describe(evidence.first().statement()));
@@ -209,7 +211,7 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     /** Formats an operation as a key-value command if possible, and in hexadecimal otherwise. */
-    private static String operation(Bytes payload) {
+    private static String describeOperation(Bytes payload) {
         try {
             KvOperation operation = KvOperation.decode(payload);
             if (operation instanceof KvOperation.Put put) {
@@ -234,7 +236,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    private static String result(Receipt receipt) {
+    private static String describeResult(Receipt receipt) {
         if (receipt.leaf().outcome() != Outcome.EXECUTED) {
             return receipt.leaf().outcome() + " " + Json.quote(receipt.result());
         }
@@ -253,7 +255,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 return Long.toString(incremented.value());
             }
             if (result instanceof KvResult.Entries entries) {
-                return Failures.count(entries.entries().size(), "key");
+                return Failures.pluralize(entries.entries().size(), "key");
             }
             return "done";
         } catch (MalformedMessage e) {

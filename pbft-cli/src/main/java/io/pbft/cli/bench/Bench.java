@@ -2,7 +2,7 @@ package io.pbft.cli.bench;
 
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.load.KeySpace;
-import io.pbft.cli.load.Load;
+import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
@@ -23,13 +23,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.HdrHistogram.Histogram;
 
-/** Runs a {@link Load} against a cluster and measures the resource usage of the local replicas. */
+/** Runs a {@link LoadGenerator} against a cluster and measures the resource usage of the local replicas. */
 final class Bench implements AutoCloseable {
-    static final int WRITE = 0;
-    static final int READ = 1;
+    static final int WRITE_KIND = 0;
+    static final int READ_KIND = 1;
 
     private static final Bytes READ_KEY = Bytes.utf8("bench/read");
-    private static final int REPORT_SECONDS = 1;
+    private static final int REPORT_INTERVAL_SECONDS = 1;
 
     private final ClientThreads threads =
             ClientThreads.of(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
@@ -38,41 +38,41 @@ final class Bench implements AutoCloseable {
     private final Plan plan;
     private final Consumer<String> progress;
     private final List<PbftClient> clients = new ArrayList<>();
-    private final List<SplittableRandom> randoms = new ArrayList<>();
-    private final List<Bytes> writes = new ArrayList<>();
-    private final Bytes read = new KvOperation.Get(READ_KEY).encode();
+    private final List<SplittableRandom> randomByWorker = new ArrayList<>();
+    private final List<Bytes> putByWorker = new ArrayList<>();
+    private final Bytes encodedGet = new KvOperation.Get(READ_KEY).encode();
 
     /**
-     * @param outstanding operations in flight per client, in a closed loop
-     * @param size size of a written value in bytes
-     * @param replySize size of a read value in bytes
+     * @param inFlightPerClient operations in flight per client, in a closed loop
+     * @param writeValueBytes size of a written value in bytes
+     * @param readValueBytes size of a read value in bytes
      * @param readShare fraction of operations that are reads, from 0 to 1
-     * @param perSecond the open-loop rate, or 0 for a closed loop
+     * @param openLoopRate the open-loop rate, or 0 for a closed loop
      * @param keySpace the keys to read and write; if empty, each worker overwrites its own key
-     * @param load whether to write every key of the key space before the warm-up
+     * @param preloadKeys whether to write every key of the key space before the warm-up
      */
     record Plan(
-            int outstanding,
-            int size,
-            int replySize,
+            int inFlightPerClient,
+            int writeValueBytes,
+            int readValueBytes,
             double readShare,
             ReadMode readMode,
-            double perSecond,
+            double openLoopRate,
             int warmUpSeconds,
-            int seconds,
+            int measureSeconds,
             Optional<KeySpace> keySpace,
-            boolean load) {}
+            boolean preloadKeys) {}
 
     /**
-     * @param replicas resource usage of the local replicas during the measurement
-     * @param loaded the measurement of the load phase, if there was one
+     * @param replicaCosts resource usage of the local replicas during the measurement
+     * @param preloadResult the measurement of the load phase, if there was one
      */
     record Result(
-            Load.IntervalResult measured,
-            List<ReplicaCost> replicas,
+            LoadGenerator.IntervalResult measured,
+            List<ReplicaCost> replicaCosts,
             double clientCpuSeconds,
-            StageTimes stages,
-            Optional<Load.IntervalResult> loaded) {}
+            StageTimes stageTimes,
+            Optional<LoadGenerator.IntervalResult> preloadResult) {}
 
     Bench(
             ClusterDirectory clusterDirectory,
@@ -85,111 +85,114 @@ final class Bench implements AutoCloseable {
         this.plan = plan;
         this.progress = progress;
         identities.forEach(identity -> clients.add(PbftClient.connect(identity, threads)));
-        byte[] bytes = new byte[plan.size()];
-        new SplittableRandom(plan.size()).nextBytes(bytes);
+        byte[] bytes = new byte[plan.writeValueBytes()];
+        new SplittableRandom(plan.writeValueBytes()).nextBytes(bytes);
         Bytes value = Bytes.wrap(bytes);
-        for (int i = 0; i < workers(); i++) {
+        for (int i = 0; i < workerCount(); i++) {
             Bytes key = Bytes.utf8("bench/" + i % clients.size() + "/" + i / clients.size());
-            writes.add(new KvOperation.Put(key, value).encode());
-            randoms.add(new SplittableRandom(i));
+            putByWorker.add(new KvOperation.Put(key, value).encode());
+            randomByWorker.add(new SplittableRandom(i));
         }
     }
 
-    private int workers() {
-        return clients.size() * plan.outstanding();
+    private int workerCount() {
+        return clients.size() * plan.inFlightPerClient();
     }
 
     Result run() throws InterruptedException {
-        clients.get(0).call(new KvOperation.Put(READ_KEY, Bytes.wrap(new byte[plan.replySize()])).encode());
-        Optional<Load.IntervalResult> loaded = plan.load() && plan.keySpace().isPresent()
-                ? Optional.of(loadKeys(plan.keySpace().get().keys()))
-                : Optional.empty();
-        try (Load load = new Load(2, this::startOperation)) {
-            if (plan.perSecond() > 0) {
-                load.startOpen(plan.perSecond(), workers());
+        clients.get(0).call(new KvOperation.Put(READ_KEY, Bytes.wrap(new byte[plan.readValueBytes()])).encode());
+        Optional<LoadGenerator.IntervalResult> loaded =
+                plan.preloadKeys() && plan.keySpace().isPresent()
+                        ? Optional.of(preloadKeys(plan.keySpace().get().keys()))
+                        : Optional.empty();
+        try (LoadGenerator load = new LoadGenerator(2, this::startOperation)) {
+            if (plan.openLoopRate() > 0) {
+                load.startOpenLoop(plan.openLoopRate(), workerCount());
             } else {
-                load.startClosed(workers());
+                load.startClosedLoop(workerCount());
             }
             runPhase(load, "warm-up", plan.warmUpSeconds());
-            long answeredBefore = load.completedCount();
+            long completedBefore = load.completedCount();
             List<ReplicaCost.Sample> before = ReplicaCost.sample(clusterDirectory, cluster);
-            ProcessUsage own = ProcessUsage.of(ProcessHandle.current().pid());
+            ProcessUsage ownUsage = ProcessUsage.of(ProcessHandle.current().pid());
             load.beginMeasuring();
-            runPhase(load, "measured", plan.seconds());
-            Load.IntervalResult measured = load.endMeasuring();
+            runPhase(load, "measured", plan.measureSeconds());
+            LoadGenerator.IntervalResult measured = load.endMeasuring();
             ProcessUsage ownCost =
-                    ProcessUsage.of(ProcessHandle.current().pid()).since(own);
-            long answered = load.completedCount() - answeredBefore;
+                    ProcessUsage.of(ProcessHandle.current().pid()).since(ownUsage);
+            long completed = load.completedCount() - completedBefore;
             List<ReplicaCost.Sample> after = ReplicaCost.sample(clusterDirectory, cluster);
             return new Result(
                     measured,
                     ReplicaCost.between(before, after, measured.operations()),
                     ownCost.cpuSeconds(),
-                    stages(before, after, measured, answered),
+                    stageTimes(before, after, measured, completed),
                     loaded);
         }
     }
 
     /** Writes each key once. */
-    private Load.IntervalResult loadKeys(int keys) throws InterruptedException {
+    private LoadGenerator.IntervalResult preloadKeys(int keys) throws InterruptedException {
         AtomicInteger next = new AtomicInteger();
-        try (Load load = new Load(1, worker -> put(worker, KeySpace.key(next.getAndIncrement())))) {
+        try (LoadGenerator load = new LoadGenerator(1, worker -> put(worker, KeySpace.key(next.getAndIncrement())))) {
             load.beginMeasuring();
-            load.startClosed(workers(), keys);
+            load.startClosedLoop(workerCount(), keys);
             CountDownLatch ended = new CountDownLatch(1);
-            var unused = load.ended().whenComplete((nothing, failure) -> ended.countDown());
-            while (!ended.await(REPORT_SECONDS, TimeUnit.SECONDS)) {
+            var unused = load.completion().whenComplete((nothing, failure) -> ended.countDown());
+            while (!ended.await(REPORT_INTERVAL_SECONDS, TimeUnit.SECONDS)) {
                 progress.accept("loaded " + load.completedCount() + "/" + keys + " keys");
             }
-            Load.IntervalResult measured = load.endMeasuring();
-            if (!measured.errors().isEmpty()) {
-                throw CliException.unreachable("cannot load the keys, because some writes failed: " + measured.errors()
-                        + ". Check the cluster with pbft doctor");
+            LoadGenerator.IntervalResult measured = load.endMeasuring();
+            if (!measured.errorCounts().isEmpty()) {
+                throw CliException.unreachable("cannot load the keys, because some writes failed: "
+                        + measured.errorCounts() + ". Check the cluster with pbft doctor");
             }
             return measured;
         }
     }
 
-    private Load.PendingOperation put(int worker, Bytes key) {
-        Bytes operation = new KvOperation.Put(key, KeySpace.randomValue(plan.size())).encode();
-        return new Load.PendingOperation(
-                WRITE, clients.get(worker % clients.size()).submit(operation));
+    private LoadGenerator.PendingOperation put(int worker, Bytes key) {
+        Bytes operation = new KvOperation.Put(key, KeySpace.randomValue(plan.writeValueBytes())).encode();
+        return new LoadGenerator.PendingOperation(
+                WRITE_KIND, clients.get(worker % clients.size()).submit(operation));
     }
 
-    private StageTimes stages(
+    private StageTimes stageTimes(
             List<ReplicaCost.Sample> before,
             List<ReplicaCost.Sample> after,
-            Load.IntervalResult measured,
-            long answered) {
+            LoadGenerator.IntervalResult measured,
+            long completed) {
         Histogram ordered = plan.readMode() == ReadMode.ORDERED
-                ? measured.all()
-                : measured.latencyMicros().get(WRITE);
+                ? measured.combinedLatencyMicros()
+                : measured.latencyMicros().get(WRITE_KIND);
         double share = (double) ordered.getTotalCount() / Math.max(1, measured.operations());
-        return StageTimes.between(before, after, ordered, share * answered);
+        return StageTimes.between(before, after, ordered, share * completed);
     }
 
-    private void runPhase(Load load, String phase, int seconds) throws InterruptedException {
+    private void runPhase(LoadGenerator load, String phase, int seconds) throws InterruptedException {
         long last = load.completedCount();
-        for (int i = 0; i < seconds; i += REPORT_SECONDS) {
-            TimeUnit.SECONDS.sleep(REPORT_SECONDS);
+        for (int i = 0; i < seconds; i += REPORT_INTERVAL_SECONDS) {
+            TimeUnit.SECONDS.sleep(REPORT_INTERVAL_SECONDS);
             long now = load.completedCount();
-            progress.accept(phase + " " + (i + REPORT_SECONDS) + "/" + seconds + " s: " + (now - last) / REPORT_SECONDS
-                    + " operations/s");
+            progress.accept(phase + " " + (i + REPORT_INTERVAL_SECONDS) + "/" + seconds + " s: "
+                    + (now - last) / REPORT_INTERVAL_SECONDS + " operations/s");
             last = now;
         }
     }
 
-    private Load.PendingOperation startOperation(int worker) {
+    private LoadGenerator.PendingOperation startOperation(int worker) {
         PbftClient client = clients.get(worker % clients.size());
-        boolean reads = plan.readShare() > 0 && randoms.get(worker).nextDouble() < plan.readShare();
+        boolean reads = plan.readShare() > 0 && randomByWorker.get(worker).nextDouble() < plan.readShare();
         if (plan.keySpace().isPresent()) {
             Bytes key = plan.keySpace().get().randomKey();
             return reads
-                    ? new Load.PendingOperation(READ, client.read(new KvOperation.Get(key).encode(), plan.readMode()))
+                    ? new LoadGenerator.PendingOperation(
+                            READ_KIND, client.read(new KvOperation.Get(key).encode(), plan.readMode()))
                     : put(worker, key);
         }
-        CompletableFuture<?> answer = reads ? client.read(read, plan.readMode()) : client.submit(writes.get(worker));
-        return new Load.PendingOperation(reads ? READ : WRITE, answer);
+        CompletableFuture<?> reply =
+                reads ? client.read(encodedGet, plan.readMode()) : client.submit(putByWorker.get(worker));
+        return new LoadGenerator.PendingOperation(reads ? READ_KIND : WRITE_KIND, reply);
     }
 
     @Override

@@ -3,12 +3,12 @@ package io.pbft.cli.bench;
 import io.pbft.cli.cluster.ClusterDirOption;
 import io.pbft.cli.cluster.ClusterDirectory;
 import io.pbft.cli.load.KeySpace;
-import io.pbft.cli.load.Load;
+import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.support.ReadOption;
+import io.pbft.cli.support.ReadModeOption;
 import io.pbft.client.ClientConfig;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
@@ -63,28 +63,28 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "C",
             defaultValue = "1",
             description = "Number of clients from cluster.json to use (${DEFAULT-VALUE}).")
-    private int clients;
+    private int clientCount;
 
     @Option(
             names = "--outstanding",
             paramLabel = "O",
             defaultValue = "16",
             description = "Operations in flight per client (${DEFAULT-VALUE}).")
-    private int outstanding;
+    private int inFlightPerClient;
 
     @Option(
             names = "--size",
             paramLabel = "B",
             defaultValue = "100",
             description = "Size of written values in bytes (${DEFAULT-VALUE}).")
-    private int size;
+    private int writeValueBytes;
 
     @Option(
             names = "--reply-size",
             paramLabel = "R",
             defaultValue = "100",
             description = "Size of read values in bytes (${DEFAULT-VALUE}).")
-    private int replySize;
+    private int readValueBytes;
 
     @Option(
             names = "--seconds",
@@ -108,7 +108,7 @@ public final class BenchCommand implements Callable<Integer> {
     private double readShare;
 
     @Mixin
-    private ReadOption read;
+    private ReadModeOption read;
 
     @Option(
             names = "--rate",
@@ -123,7 +123,7 @@ public final class BenchCommand implements Callable<Integer> {
             defaultValue = "0",
             description = "Broadcast requests of B bytes or more to all replicas instead of sending them through"
                     + " the primary; 0 disables this (${DEFAULT-VALUE}).")
-    private int spread;
+    private int broadcastThresholdBytes;
 
     @Option(
             names = "--keys",
@@ -131,7 +131,7 @@ public final class BenchCommand implements Callable<Integer> {
             description = "Write N keys with the prefix bench/, and then read and write random ones. All values have"
                     + " B bytes, and the keys stay in the cluster. By default, each operation in flight overwrites"
                     + " its own key.")
-    private @Nullable Integer keys;
+    private @Nullable Integer keyCount;
 
     @Option(
             names = "--distribution",
@@ -148,13 +148,13 @@ public final class BenchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         NativeProvider.register();
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = folder.read();
-        CliException.checkRange("--clients", clients, 1, cluster.clients().size());
-        CliException.checkRange("--outstanding", outstanding, 1, 1 << 16);
-        CliException.checkRange("--size", size, 0, KvOperation.VALUE_BYTES_MAX);
-        CliException.checkRange("--reply-size", replySize, 0, KvOperation.VALUE_BYTES_MAX);
-        CliException.checkRange("--spread", spread, 0, Limits.REQUEST_BYTES_MAX);
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterConfig cluster = directory.readNewestConfig();
+        CliException.checkRange("--clients", clientCount, 1, cluster.clients().size());
+        CliException.checkRange("--outstanding", inFlightPerClient, 1, 1 << 16);
+        CliException.checkRange("--size", writeValueBytes, 0, KvOperation.VALUE_BYTES_MAX);
+        CliException.checkRange("--reply-size", readValueBytes, 0, KvOperation.VALUE_BYTES_MAX);
+        CliException.checkRange("--spread", broadcastThresholdBytes, 0, Limits.REQUEST_BYTES_MAX);
         CliException.checkRange("--seconds", seconds, 1, 86_400);
         CliException.checkRange("--warm-up", warmUp, 0, 86_400);
         if (!(readShare >= 0 && readShare <= 1)) {
@@ -164,52 +164,62 @@ public final class BenchCommand implements Callable<Integer> {
             throw CliException.usage("--rate: expected 0 to " + RATE_MAX + ", found " + rate);
         }
         Bench.Plan plan = new Bench.Plan(
-                outstanding, size, replySize, readShare, read.mode(false), rate, warmUp, seconds, keySpace(), !noLoad);
+                inFlightPerClient,
+                writeValueBytes,
+                readValueBytes,
+                readShare,
+                read.mode(false),
+                rate,
+                warmUp,
+                seconds,
+                keySpace(),
+                !noLoad);
         PrintWriter err = spec.commandLine().getErr();
-        err.println(Failures.count(clients, "client")
+        err.println(Failures.pluralize(clientCount, "client")
                 + (rate > 0
                         ? ", " + Numbers.format(rate, 0) + " operations/s"
-                        : " with " + outstanding + " outstanding each")
+                        : " with " + inFlightPerClient + " outstanding each")
                 + "; measuring " + seconds + " s after a warm-up of " + warmUp + " s");
         Bench.Result result;
-        try (Bench bench = new Bench(folder, cluster, identities(folder, cluster), plan, line -> {
+        try (Bench bench = new Bench(directory, cluster, clientConfigs(directory, cluster), plan, line -> {
             err.println(line);
             err.flush();
         })) {
             result = bench.run();
         }
-        BenchReport report = new BenchReport(clients, plan, result);
+        BenchReport report = new BenchReport(clientCount, plan, result);
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, report.document());
+            Json.print(out, report.toJson());
         } else {
-            report.table(out);
+            report.printTable(out);
         }
         out.flush();
-        if (!result.measured().errors().isEmpty()) {
+        if (!result.measured().errorCounts().isEmpty()) {
             throw CliException.unreachable(
-                    "some operations failed: " + result.measured().errors());
+                    "some operations failed: " + result.measured().errorCounts());
         }
         return Exit.OK;
     }
 
     private Optional<KeySpace> keySpace() {
-        if (keys == null) {
+        if (keyCount == null) {
             if (distribution != null || noLoad) {
                 throw CliException.usage((noLoad ? "--no-load" : "--distribution") + " requires --keys");
             }
             return Optional.empty();
         }
-        CliException.checkRange("--keys", keys, 1, KeySpace.KEYS_MAX);
-        return Optional.of(new KeySpace(keys, distribution == null ? KeySpace.Distribution.UNIFORM : distribution));
+        CliException.checkRange("--keys", keyCount, 1, KeySpace.KEYS_MAX);
+        return Optional.of(new KeySpace(keyCount, distribution == null ? KeySpace.Distribution.UNIFORM : distribution));
     }
 
-    private List<ClientConfig> identities(ClusterDirectory folder, ClusterConfig cluster) {
+    private List<ClientConfig> clientConfigs(ClusterDirectory directory, ClusterConfig cluster) {
         List<ClientConfig> identities = new ArrayList<>();
-        int most = rate > 0 ? Load.OPEN_OUTSTANDING_MAX : outstanding;
-        for (int i = 0; i < clients; i++) {
-            ClientConfig identity = ClientConfig.of(cluster, i, folder.client(i).resolve("key.pem"))
-                    .withSpreadBytes(spread);
+        int most = rate > 0 ? LoadGenerator.OPEN_LOOP_IN_FLIGHT_MAX : inFlightPerClient;
+        for (int i = 0; i < clientCount; i++) {
+            ClientConfig identity = ClientConfig.of(
+                            cluster, i, directory.clientDirectory(i).resolve("key.pem"))
+                    .withSpreadBytes(broadcastThresholdBytes);
             identities.add(identity.withOutstandingMax(
                     Math.max(most, identity.outstandingMax()), identity.outstandingBytesMax()));
         }

@@ -54,13 +54,13 @@ record ReplicaCost(
     }
 
     /** Samples the local replicas that respond. */
-    static List<Sample> sample(ClusterDirectory folder, ClusterConfig cluster) {
+    static List<Sample> sample(ClusterDirectory directory, ClusterConfig cluster) {
         List<Sample> samples = new ArrayList<>();
         for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
             try {
                 AdminEndpoint.Address address = AdminEndpoint.readAddress(
-                        ReplicaFolder.of(folder.path(), replica.id()).admin());
-                Map<String, Double> metrics = scrape(address.port());
+                        ReplicaFolder.of(directory.path(), replica.id()).admin());
+                Map<String, Double> metrics = scrapeMetrics(address.port());
                 samples.add(new Sample(replica.id(), address.pid(), ProcessUsage.of(address.pid()), metrics));
             } catch (IOException e) {
                 LOG.debug("cannot sample replica {}, because it is not running on this machine", replica.id(), e);
@@ -88,7 +88,7 @@ record ReplicaCost(
                 end.id(),
                 used.cpuSeconds(),
                 used.residentBytes(),
-                used.waits() + used.preemptions(),
+                used.voluntarySwitches() + used.involuntarySwitches(),
                 metricDelta(begin, end, "pbft_network_bytes_total{direction=\"in\"}"),
                 metricDelta(begin, end, "pbft_network_bytes_total{direction=\"out\"}"),
                 metricDelta(begin, end, "pbft_journal_writes_total"),
@@ -99,20 +99,20 @@ record ReplicaCost(
         return end.metric(metric) - begin.metric(metric);
     }
 
-    private static Map<String, Double> scrape(int port) throws IOException {
+    private static Map<String, Double> scrapeMetrics(int port) throws IOException {
         HttpURLConnection connection = (HttpURLConnection)
                 URI.create("http://127.0.0.1:" + port + "/metrics").toURL().openConnection(java.net.Proxy.NO_PROXY);
         connection.setConnectTimeout(TIMEOUT_MILLIS);
         connection.setReadTimeout(TIMEOUT_MILLIS);
         try (InputStream in = connection.getInputStream()) {
-            return parse(new String(in.readNBytes(RESPONSE_BYTES_MAX), StandardCharsets.UTF_8));
+            return parseMetrics(new String(in.readNBytes(RESPONSE_BYTES_MAX), StandardCharsets.UTF_8));
         } finally {
             connection.disconnect();
         }
     }
 
     /** Parses the Prometheus text format, which consists of "name{labels} value" lines and comments. */
-    static Map<String, Double> parse(String metrics) {
+    static Map<String, Double> parseMetrics(String metrics) {
         Map<String, Double> values = new HashMap<>();
         for (String line : metrics.split("\n", -1)) {
             int space = line.lastIndexOf(' ');

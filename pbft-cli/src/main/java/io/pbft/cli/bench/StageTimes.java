@@ -19,18 +19,22 @@ import org.HdrHistogram.Histogram;
  * are means over operations.
  *
  * @param unavailableReason the reason why no breakdown is available, or an empty string
- * @param millis the mean duration of each stage
- * @param latencyMillis the latency that the client measured; empty if the primary's means include other clients'
+ * @param meanMillisByStage the mean duration of each stage
+ * @param clientLatencyMillis the latency that the client measured; empty if the primary's means include other clients'
  *     operations
  */
-record StageTimes(String unavailableReason, int primary, Map<Stage, Double> millis, OptionalDouble latencyMillis) {
+record StageTimes(
+        String unavailableReason,
+        int primary,
+        Map<Stage, Double> meanMillisByStage,
+        OptionalDouble clientLatencyMillis) {
     /**
      * Allows for a few extra operations, because samples are not taken exactly when the measurement starts and ends.
      */
-    private static final double TOLERANCE = 1.1;
+    private static final double OPERATION_COUNT_TOLERANCE = 1.1;
 
     StageTimes {
-        millis = Collections.unmodifiableMap(new EnumMap<>(millis));
+        meanMillisByStage = Collections.unmodifiableMap(new EnumMap<>(meanMillisByStage));
     }
 
     private StageTimes(String unavailableReason) {
@@ -39,10 +43,13 @@ record StageTimes(String unavailableReason, int primary, Map<Stage, Double> mill
 
     /**
      * @param latencyMicros latencies of the client's ordered operations
-     * @param answered the approximate number of these operations that completed between the samples
+     * @param completed the approximate number of these operations that completed between the samples
      */
     static StageTimes between(
-            List<ReplicaCost.Sample> before, List<ReplicaCost.Sample> after, Histogram latencyMicros, double answered) {
+            List<ReplicaCost.Sample> before,
+            List<ReplicaCost.Sample> after,
+            Histogram latencyMicros,
+            double completed) {
         Optional<ReplicaCost.Sample> first = primary(before);
         Optional<ReplicaCost.Sample> last = primary(after);
         if (latencyMicros.getTotalCount() == 0) {
@@ -53,7 +60,7 @@ record StageTimes(String unavailableReason, int primary, Map<Stage, Double> mill
         }
         ReplicaCost.Sample begin = first.get();
         ReplicaCost.Sample end = last.get();
-        if (begin.pid() != end.pid() || !view(begin).equals(view(end))) {
+        if (begin.pid() != end.pid() || !eraAndView(begin).equals(eraAndView(end))) {
             return new StageTimes("the primary was replaced or restarted meanwhile");
         }
         Map<Stage, Double> millis = new EnumMap<>(Stage.class);
@@ -65,7 +72,7 @@ record StageTimes(String unavailableReason, int primary, Map<Stage, Double> mill
         if (served <= 0) {
             return new StageTimes("replica " + end.id() + ", the primary, did not measure it");
         }
-        boolean alone = served <= TOLERANCE * answered;
+        boolean alone = served <= OPERATION_COUNT_TOLERANCE * completed;
         return new StageTimes(
                 "",
                 end.id(),
@@ -81,12 +88,12 @@ record StageTimes(String unavailableReason, int primary, Map<Stage, Double> mill
                         .thenComparingDouble(sample -> sample.metric("pbft_view")));
     }
 
-    private static List<Double> view(ReplicaCost.Sample sample) {
+    private static List<Double> eraAndView(ReplicaCost.Sample sample) {
         return List.of(sample.metric("pbft_era"), sample.metric("pbft_view"));
     }
 
-    private static double metricDelta(ReplicaCost.Sample begin, ReplicaCost.Sample end, Stage stage, String what) {
-        String series = "pbft_stage_seconds_" + what + "{stage=\"" + name(stage) + "\"}";
+    private static double metricDelta(ReplicaCost.Sample begin, ReplicaCost.Sample end, Stage stage, String label) {
+        String series = "pbft_stage_seconds_" + label + "{stage=\"" + name(stage) + "\"}";
         return end.metric(series) - begin.metric(series);
     }
 
@@ -98,45 +105,48 @@ record StageTimes(String unavailableReason, int primary, Map<Stage, Double> mill
      * Returns the latency outside the primary's stages. It is negative if backups replied before the primary finished.
      */
     private OptionalDouble remainderMillis() {
-        return latencyMillis.isEmpty()
-                ? latencyMillis
-                : OptionalDouble.of(latencyMillis.getAsDouble()
-                        - millis.values().stream().mapToDouble(x -> x).sum());
+        return clientLatencyMillis.isEmpty()
+                ? clientLatencyMillis
+                : OptionalDouble.of(clientLatencyMillis.getAsDouble()
+                        - meanMillisByStage.values().stream()
+                                .mapToDouble(x -> x)
+                                .sum());
     }
 
-    ObjectNode document() {
+    ObjectNode toJson() {
         ObjectNode document = Json.object();
         if (!unavailableReason.isEmpty()) {
             return document.put("notKnown", unavailableReason);
         }
         document.put("primary", primary);
         ObjectNode means = document.putObject("meanMillis");
-        millis.forEach((stage, mean) -> means.put(name(stage), mean));
+        meanMillisByStage.forEach((stage, mean) -> means.put(name(stage), mean));
         remainderMillis().ifPresent(rest -> means.put("elsewhere", rest));
-        latencyMillis.ifPresent(all -> document.put("meanLatencyMillis", all));
+        clientLatencyMillis.ifPresent(all -> document.put("meanLatencyMillis", all));
         return document;
     }
 
-    void table(PrintWriter out) {
+    void printTable(PrintWriter out) {
         if (!unavailableReason.isEmpty()) {
             out.println("No latency breakdown is available: " + unavailableReason + ".");
             return;
         }
-        row(out, "", "mean ms", "waiting for (measured by the primary, replica " + primary + ")");
-        millis.forEach((stage, mean) -> row(out, name(stage), Numbers.format(mean, 3), describeStage(stage)));
-        if (latencyMillis.isEmpty()) {
+        printRow(out, "", "mean ms", "waiting for (measured by the primary, replica " + primary + ")");
+        meanMillisByStage.forEach(
+                (stage, mean) -> printRow(out, name(stage), Numbers.format(mean, 3), describeStage(stage)));
+        if (clientLatencyMillis.isEmpty()) {
             out.println("These means include operations of other clients.");
             return;
         }
         double rest = remainderMillis().getAsDouble();
-        row(
+        printRow(
                 out,
                 "elsewhere",
                 Numbers.format(rest, 3),
                 rest < 0
                         ? "other replicas answered before the primary did"
                         : "this client, the network, f + 1 replies");
-        row(out, "total", Numbers.format(latencyMillis.getAsDouble(), 3), "the mean latency");
+        printRow(out, "total", Numbers.format(clientLatencyMillis.getAsDouble(), 3), "the mean latency");
     }
 
     private static String describeStage(Stage stage) {
@@ -150,7 +160,7 @@ record StageTimes(String unavailableReason, int primary, Map<Stage, Double> mill
         };
     }
 
-    private static void row(PrintWriter out, String name, String mean, String what) {
-        out.println(String.format(Locale.ROOT, "%-14s %12s  %s", name, mean, what));
+    private static void printRow(PrintWriter out, String name, String mean, String label) {
+        out.println(String.format(Locale.ROOT, "%-14s %12s  %s", name, mean, label));
     }
 }

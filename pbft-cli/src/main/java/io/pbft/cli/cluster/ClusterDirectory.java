@@ -42,30 +42,31 @@ public record ClusterDirectory(Path path) {
     private static final int PORT_MAX = 65_535;
 
     /** The replica addresses, client count and disabled services of a new cluster. */
-    public record Plan(List<InetSocketAddress> replicas, int clients, Set<BuiltInService> disabled) {
-        public Plan {
-            replicas = List.copyOf(replicas);
+    public record Layout(
+            List<InetSocketAddress> replicaAddresses, int clientCount, Set<BuiltInService> disabledServices) {
+        public Layout {
+            replicaAddresses = List.copyOf(replicaAddresses);
         }
 
-        public Plan(List<InetSocketAddress> replicas, int clients) {
-            this(replicas, clients, Set.of());
+        public Layout(List<InetSocketAddress> replicaAddresses, int clientCount) {
+            this(replicaAddresses, clientCount, Set.of());
         }
 
-        public Plan without(Set<BuiltInService> services) {
-            return new Plan(replicas, clients, services);
+        public Layout withDisabledServices(Set<BuiltInService> services) {
+            return new Layout(replicaAddresses, clientCount, services);
         }
 
         /** Places all replicas on one host. */
-        public Plan(String host, List<Integer> ports, int clients) {
+        public Layout(String host, List<Integer> ports, int clientCount) {
             this(
                     ports.stream()
                             .map(port -> InetSocketAddress.createUnresolved(host, port))
                             .toList(),
-                    clients);
+                    clientCount);
         }
 
         /** @throws CliException if a count is out of range or an address is repeated */
-        static Plan of(List<InetSocketAddress> replicas, int clients) {
+        static Layout of(List<InetSocketAddress> replicas, int clients) {
             CliException.checkRange("--replica", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
             CliException.checkRange("--clients", clients, 1, Limits.CLIENTS_MAX);
             for (InetSocketAddress replica : replicas) {
@@ -74,11 +75,11 @@ public record ClusterDirectory(Path path) {
                             + " is listed twice. Each replica needs its own address");
                 }
             }
-            return new Plan(replicas, clients);
+            return new Layout(replicas, clients);
         }
 
         /** @throws CliException if a count or port is out of range */
-        public static Plan of(int replicas, int clients, String host, int basePort) {
+        public static Layout of(int replicas, int clients, String host, int basePort) {
             if (replicas < Limits.REPLICAS_MIN) {
                 throw CliException.usage("--replicas: expected at least " + Limits.REPLICAS_MIN + ", found " + replicas
                         + ". Tolerating f faulty replicas requires 3f + 1 replicas");
@@ -90,7 +91,7 @@ public record ClusterDirectory(Path path) {
             for (int i = 0; i < replicas; i++) {
                 ports.add(basePort + i);
             }
-            return new Plan(host, ports, clients);
+            return new Layout(host, ports, clients);
         }
     }
 
@@ -109,20 +110,20 @@ public record ClusterDirectory(Path path) {
         return Files.exists(configFile());
     }
 
-    public Path replica(int id) {
+    public Path replicaDirectory(int id) {
         return path.resolve("replica-" + id);
     }
 
     /** The pack of a replica whose key was generated on its own machine. It contains no secret. */
-    public Path publicPack(int id) {
+    public Path publicPackFile(int id) {
         return path.resolve("packs").resolve("replica-" + id + ".pack");
     }
 
-    public Path client(int id) {
+    public Path clientDirectory(int id) {
         return path.resolve("client-" + id);
     }
 
-    public Path admin(int id) {
+    public Path adminDirectory(int id) {
         return path.resolve("admin-" + id);
     }
 
@@ -131,7 +132,7 @@ public record ClusterDirectory(Path path) {
      *
      * @throws CliException if the directory contains no cluster
      */
-    public ClusterConfig read() {
+    public ClusterConfig readNewestConfig() {
         requireDirectory();
         if (!Files.exists(path)) {
             throw CliException.usage(
@@ -144,7 +145,7 @@ public record ClusterDirectory(Path path) {
         ClusterConfig newest = ClusterConfig.read(configFile(), new Ed25519());
         try (DirectoryStream<Path> replicas = Files.newDirectoryStream(path, "replica-*")) {
             for (Path replica : replicas) {
-                newest = newestOf(replica, newest);
+                newest = newestConfigOf(replica, newest);
             }
         } catch (IOException e) {
             throw CliException.usage("cannot list " + path + ": " + e, e);
@@ -152,7 +153,7 @@ public record ClusterDirectory(Path path) {
         return newest;
     }
 
-    private static ClusterConfig newestOf(Path replica, ClusterConfig known) {
+    private static ClusterConfig newestConfigOf(Path replica, ClusterConfig known) {
         try {
             return new ReplicaFolder(replica).newest(known);
         } catch (ConfigException e) {
@@ -168,7 +169,7 @@ public record ClusterDirectory(Path path) {
      *
      * @throws CliException if a cluster already exists or the directory is not writable
      */
-    public ClusterConfig create(Plan plan) {
+    public ClusterConfig create(Layout plan) {
         return create(plan, config -> {});
     }
 
@@ -177,7 +178,7 @@ public record ClusterDirectory(Path path) {
      *
      * @param prepare runs before {@code cluster.json} is written, and therefore before any replica can start
      */
-    public ClusterConfig create(Plan plan, Consumer<ClusterConfig> prepare) {
+    public ClusterConfig create(Layout plan, Consumer<ClusterConfig> prepare) {
         return create(plan, List.of(), prepare);
     }
 
@@ -186,25 +187,27 @@ public record ClusterDirectory(Path path) {
      *
      * @param replicaKeys one public key per replica; if empty, the replicas' keys and directories are created here
      */
-    ClusterConfig create(Plan plan, List<PublicKey> replicaKeys, Consumer<ClusterConfig> prepare) {
+    ClusterConfig create(Layout plan, List<PublicKey> replicaKeys, Consumer<ClusterConfig> prepare) {
         requireDirectory();
         try {
             Files.createDirectories(path);
             requireUnused();
             SecureRandom random = new SecureRandom();
             List<ReplicaInfo> replicas = new ArrayList<>();
-            for (int i = 0; i < plan.replicas().size(); i++) {
-                InetSocketAddress address = plan.replicas().get(i);
-                PublicKey key = replicaKeys.isEmpty() ? newKey(replica(i), random) : replicaKeys.get(i);
+            for (int i = 0; i < plan.replicaAddresses().size(); i++) {
+                InetSocketAddress address = plan.replicaAddresses().get(i);
+                PublicKey key =
+                        replicaKeys.isEmpty() ? createKeyDirectory(replicaDirectory(i), random) : replicaKeys.get(i);
                 replicas.add(new ReplicaInfo(i, address.getHostString(), address.getPort(), key));
             }
             List<ClientInfo> clients = new ArrayList<>();
-            for (int i = 0; i < plan.clients(); i++) {
-                clients.add(new ClientInfo(i, newKey(client(i), random)));
+            for (int i = 0; i < plan.clientCount(); i++) {
+                clients.add(new ClientInfo(i, createKeyDirectory(clientDirectory(i), random)));
             }
-            Administrators administrators = new Administrators(1, List.of(newKey(admin(0), random)));
+            Administrators administrators =
+                    new Administrators(1, List.of(createKeyDirectory(adminDirectory(0), random)));
             ClusterConfig config = new ClusterConfig(
-                    ClusterIds.create(random, plan.disabled()),
+                    ClusterIds.create(random, plan.disabledServices()),
                     replicas,
                     clients,
                     ProtocolParameters.NEW_CLUSTER,
@@ -214,7 +217,7 @@ public record ClusterDirectory(Path path) {
                     ReplicaFolder.of(path, replica.id()).markNew();
                     ReplicaFolder.of(path, replica.id()).keepFirstCluster(config);
                 } else {
-                    PublicPack.write(publicPack(replica.id()), config, replica);
+                    PublicPack.write(publicPackFile(replica.id()), config, replica);
                 }
             }
             prepare.accept(config);
@@ -243,7 +246,8 @@ public record ClusterDirectory(Path path) {
                 long before =
                         ClusterConfig.read(configFile(), new Ed25519()).era().number();
                 if (before < next.era().number()) {
-                    Files.copy(configFile(), KnownEras.file(path, before), StandardCopyOption.REPLACE_EXISTING);
+                    Files.copy(
+                            configFile(), KnownEras.eraConfigFile(path, before), StandardCopyOption.REPLACE_EXISTING);
                 }
             }
             next.write(temporary);
@@ -257,7 +261,7 @@ public record ClusterDirectory(Path path) {
      * Records the replicas and parameters of {@code active} if it belongs to a later era than {@code cluster.json}. A
      * failure is only logged, so that read-only commands work in a read-only directory.
      */
-    public void advanceEra(ClusterConfig active) {
+    public void saveIfLaterEra(ClusterConfig active) {
         ClusterConfig file = ClusterConfig.read(configFile(), new Ed25519());
         if (active.era().number() <= file.era().number()) {
             return;
@@ -281,11 +285,11 @@ public record ClusterDirectory(Path path) {
     }
 
     /** Creates a directory with a new private key, accessible only to its owner. */
-    public static PublicKey newKey(Path folder, SecureRandom random) throws IOException {
+    public static PublicKey createKeyDirectory(Path directory, SecureRandom random) throws IOException {
         Files.createDirectory(
-                folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+                directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         Bytes privateKey = Ed25519.newPrivateKey(random);
-        KeyFiles.writePrivate(folder.resolve("key.pem"), privateKey);
+        KeyFiles.writePrivate(directory.resolve("key.pem"), privateKey);
         return new Ed25519().signer(privateKey).publicKey();
     }
 
@@ -302,9 +306,9 @@ public record ClusterDirectory(Path path) {
                             + path + ", or choose another directory");
         }
         try (DirectoryStream<Path> left = Files.newDirectoryStream(path, "{replica,client,admin}-*")) {
-            for (Path folder : left) {
+            for (Path directory : left) {
                 throw CliException.usage(
-                        folder + " may contain a key of a cluster whose cluster.json is missing. Either"
+                        directory + " may contain a key of a cluster whose cluster.json is missing. Either"
                                 + " restore cluster.json, or move the replica-*, client-* and admin-*"
                                 + " directories away");
             }

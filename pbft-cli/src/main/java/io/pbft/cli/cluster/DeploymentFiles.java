@@ -21,39 +21,41 @@ final class DeploymentFiles {
     private DeploymentFiles() {}
 
     /** Creates the cluster and its deployment files, which then contain the only copy of each replica's key. */
-    static ClusterConfig create(ClusterDirectory folder, Deployment deployment, ClusterDirectory.Plan plan) {
-        int replicas = plan.replicas().size();
-        Path directory = folder.path().resolve(deployment.directory());
+    static ClusterConfig create(ClusterDirectory clusterDir, Deployment deployment, ClusterDirectory.Layout plan) {
+        int replicas = plan.replicaAddresses().size();
+        Path directory = clusterDir.path().resolve(deployment.directoryName());
         if (Files.exists(directory)) {
             throw CliException.usage(directory + " exists and is not overwritten. Choose a different --dir");
         }
         List<InetSocketAddress> addresses = IntStream.range(0, replicas)
                 .mapToObj(id -> InetSocketAddress.createUnresolved(deployment.host(id), Deployment.PORT))
                 .toList();
-        return folder.create(ClusterDirectory.Plan.of(addresses, plan.clients()).without(plan.disabled()), cluster -> {
-            try {
-                write(directory, deployment.files(content(folder, cluster)));
-                for (int id = 0; id < replicas; id++) {
-                    delete(folder.replica(id));
-                }
-            } catch (IOException e) {
-                throw CliException.usage(
-                        "cannot write " + directory + ": " + Failures.reason(e)
-                                + ". Delete the incomplete cluster and retry",
-                        e);
-            }
-        });
+        return clusterDir.create(
+                ClusterDirectory.Layout.of(addresses, plan.clientCount()).withDisabledServices(plan.disabledServices()),
+                cluster -> {
+                    try {
+                        write(directory, deployment.renderFiles(content(clusterDir, cluster)));
+                        for (int id = 0; id < replicas; id++) {
+                            deleteReplicaDirectory(clusterDir.replicaDirectory(id));
+                        }
+                    } catch (IOException e) {
+                        throw CliException.usage(
+                                "cannot write " + directory + ": " + Failures.describeFileError(e)
+                                        + ". Delete the incomplete cluster and retry",
+                                e);
+                    }
+                });
     }
 
-    private static Deployment.Content content(ClusterDirectory folder, ClusterConfig cluster) throws IOException {
+    private static Deployment.Content content(ClusterDirectory clusterDir, ClusterConfig cluster) throws IOException {
         return new Deployment.Content(
                 cluster.clusterId().toHex(),
                 cluster.toJson(),
                 cluster.quorum().faulty(),
                 cluster.replicas().stream()
-                        .map(replica -> ReplicaPack.reusable(folder, cluster, replica.id()))
+                        .map(replica -> ReplicaPack.reusableContent(clusterDir, cluster, replica.id()))
                         .toList(),
-                Files.readString(folder.client(0).resolve("key.pem")));
+                Files.readString(clusterDir.clientDirectory(0).resolve("key.pem")));
     }
 
     /**
@@ -74,7 +76,7 @@ final class DeploymentFiles {
     }
 
     /** Deletes a new data directory, because it would allow a second first start with the same key. */
-    private static void delete(Path replica) throws IOException {
+    private static void deleteReplicaDirectory(Path replica) throws IOException {
         try (Stream<Path> files = Files.list(replica)) {
             for (Path file : files.toList()) {
                 Files.delete(file);

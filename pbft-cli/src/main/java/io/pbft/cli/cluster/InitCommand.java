@@ -47,7 +47,7 @@ public final class InitCommand implements Callable<Integer> {
     private ClusterDirOption dir;
 
     @Mixin
-    private PlanOptions plan;
+    private LayoutOptions layoutOptions;
 
     @Option(
             names = "--public-key",
@@ -74,18 +74,19 @@ public final class InitCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterDirectory.Plan planned = plan.plan().without(ServiceNames.allExcept("--services", services));
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterDirectory.Layout planned =
+                layoutOptions.layout().withDisabledServices(ServiceNames.allExcept("--services", services));
         Optional<Deployment> deployment = containers.deployment();
-        int replicas = planned.replicas().size();
+        int replicas = planned.replicaAddresses().size();
         requireOneKeyPerReplica(replicas);
         ClusterConfig config = deployment
-                .map(target -> DeploymentFiles.create(folder, target, planned))
-                .orElseGet(() -> folder.create(planned, replicaKeys, created -> {}));
+                .map(target -> DeploymentFiles.create(directory, target, planned))
+                .orElseGet(() -> directory.create(planned, replicaKeys, created -> {}));
         Quorum quorum = config.quorum();
         if (json) {
             ObjectNode document = Json.object();
-            document.put("dir", folder.path().toString());
+            document.put("dir", directory.path().toString());
             document.put("clusterId", config.clusterId().toHex());
             document.put("replicas", quorum.replicas());
             document.put("f", quorum.faulty());
@@ -94,11 +95,11 @@ public final class InitCommand implements Callable<Integer> {
         } else {
             String next = deployment
                     .map(target -> ". Start it with:\n\n"
-                            + target.firstStart(folder.path().resolve(target.directory()), replicas))
-                    .orElseGet(() -> next(config, folder));
+                            + target.firstStartCommands(directory.path().resolve(target.directoryName()), replicas))
+                    .orElseGet(() -> describeNextStep(config, directory));
             spec.commandLine()
                     .getOut()
-                    .println("Created a cluster of " + describe(quorum) + " in " + folder.path() + next);
+                    .println("Created a cluster of " + describeQuorum(quorum) + " in " + directory.path() + next);
         }
         return Exit.OK;
     }
@@ -112,9 +113,10 @@ public final class InitCommand implements Callable<Integer> {
         }
     }
 
-    private String next(ClusterConfig config, ClusterDirectory folder) {
+    private String describeNextStep(ClusterConfig config, ClusterDirectory directory) {
         if (!replicaKeys.isEmpty()) {
-            return ". Copy each file in " + folder.publicPack(0).getParent() + " to its replica's machine, and start"
+            return ". Copy each file in " + directory.publicPackFile(0).getParent()
+                    + " to its replica's machine, and start"
                     + " the replica there with: pbft replica --dir D --pack replica-I.pack";
         }
         long hosts = config.replicas().stream()
@@ -122,13 +124,13 @@ public final class InitCommand implements Callable<Integer> {
                 .distinct()
                 .count();
         return hosts == 1
-                ? ". Start it with: pbft up --dir " + folder.path()
-                : ". Create each machine's pack with: pbft pack --dir " + folder.path() + " --id I, for I from 0 to "
+                ? ". Start it with: pbft up --dir " + directory.path()
+                : ". Create each machine's pack with: pbft pack --dir " + directory.path() + " --id I, for I from 0 to "
                         + (config.replicas().size() - 1);
     }
 
     /** Returns a phrase such as "4 replicas, of which 1 may be faulty,". */
-    public static String describe(Quorum quorum) {
-        return Failures.count(quorum.replicas(), "replica") + ", of which " + quorum.faulty() + " may be faulty,";
+    public static String describeQuorum(Quorum quorum) {
+        return Failures.pluralize(quorum.replicas(), "replica") + ", of which " + quorum.faulty() + " may be faulty,";
     }
 }

@@ -28,60 +28,62 @@ import org.slf4j.LoggerFactory;
  * that commands and replicas have stored in the same directory. Signatures are verified with the keys of their era.
  *
  * @param trustedConfig the content of {@code cluster.json}
- * @param all the configurations that are used to verify signatures
+ * @param configs the configurations that are used to verify signatures
  */
-public record KnownEras(ClusterConfig trustedConfig, List<ClusterConfig> all, List<ReplicaFolder> replicas) {
+public record KnownEras(
+        ClusterConfig trustedConfig, List<ClusterConfig> configs, List<ReplicaFolder> replicaDirectories) {
     private static final Logger LOG = LoggerFactory.getLogger(KnownEras.class);
-    private static final String PREFIX = "cluster.era-";
+    private static final String ERA_FILE_PREFIX = "cluster.era-";
 
     /** Returns where the {@code cluster.json} of an era is retained after a newer one replaces it. */
-    static Path file(Path directory, long era) {
+    static Path eraConfigFile(Path directory, long era) {
         return directory.resolve(fileName(era));
     }
 
     public static String fileName(long era) {
-        return PREFIX + era + ".json";
+        return ERA_FILE_PREFIX + era + ".json";
     }
 
     public static KnownEras read(Path configFile) {
         return loadBeside(configFile, ClusterConfig.read(configFile, new Ed25519()));
     }
 
-    public static KnownEras loadBeside(Path configFile, ClusterConfig given) {
+    public static KnownEras loadBeside(Path configFile, ClusterConfig config) {
         Path directory = configFile.toAbsolutePath().resolveSibling("");
-        List<Path> files = list(directory, PREFIX + "*.json");
+        List<Path> files = list(directory, ERA_FILE_PREFIX + "*.json");
         List<ReplicaFolder> replicas = list(directory, "replica-*").stream()
                 .filter(Files::isDirectory)
                 .map(ReplicaFolder::new)
                 .toList();
-        Set<ClusterConfig> all = new LinkedHashSet<>(List.of(given));
+        Set<ClusterConfig> all = new LinkedHashSet<>(List.of(config));
         for (ReplicaFolder replica : replicas) {
-            orSkip(() -> replica.newest(given)).ifPresent(all::add);
+            tryRead(() -> replica.newest(config)).ifPresent(all::add);
             if (Files.exists(replica.firstCluster())) {
                 files.add(replica.firstCluster());
             }
         }
         for (Path file : files) {
-            orSkip(() -> ClusterConfig.read(file, new Ed25519()))
-                    .filter(kept -> kept.clusterId().equals(given.clusterId()))
+            tryRead(() -> ClusterConfig.read(file, new Ed25519()))
+                    .filter(stored -> stored.clusterId().equals(config.clusterId()))
                     .ifPresent(all::add);
         }
-        return new KnownEras(given, List.copyOf(all), replicas);
+        return new KnownEras(config, List.copyOf(all), replicas);
     }
 
     /**
      * Returns the configurations that may vouch for a sequence number. One whose era is known to have ended before that
      * number is excluded, because its keys may have been retired and disclosed since.
      */
-    public KnownEras forSeq(long seq) {
-        long earliest = all.stream()
+    public KnownEras eligibleForSeq(long seq) {
+        long earliest = configs.stream()
                 .filter(known -> known.era().base().seq() < seq)
                 .mapToLong(known -> known.era().number())
                 .max()
                 .orElse(0);
-        List<ClusterConfig> eligible =
-                all.stream().filter(known -> known.era().number() >= earliest).toList();
-        return new KnownEras(trustedConfig, eligible, replicas);
+        List<ClusterConfig> eligible = configs.stream()
+                .filter(known -> known.era().number() >= earliest)
+                .toList();
+        return new KnownEras(trustedConfig, eligible, replicaDirectories);
     }
 
     /**
@@ -89,9 +91,9 @@ public record KnownEras(ClusterConfig trustedConfig, List<ClusterConfig> all, Li
      *
      * @param history untrusted era transition proofs, which are verified before they are used. They are iterated once
      */
-    public Optional<ClusterConfig> find(long era, Iterable<EraProofChain.ProofResponse> history) {
+    public Optional<ClusterConfig> findConfig(long era, Iterable<EraProofChain.ProofResponse> history) {
         List<ClusterConfig> starts = new ArrayList<>();
-        for (ClusterConfig known : all.stream()
+        for (ClusterConfig known : configs.stream()
                 .filter(known -> known.era().number() <= era)
                 .sorted(Comparator.comparingLong(known -> era - known.era().number()))
                 .toList()) {
@@ -102,15 +104,15 @@ public record KnownEras(ClusterConfig trustedConfig, List<ClusterConfig> all, Li
             starts.add(reached);
         }
         for (EraProofChain.ProofResponse page : history) {
-            List<Link> links = page.proofs().stream()
-                    .filter(link -> link.plan().plan().era() <= era)
+            List<Link> proofs = page.proofs().stream()
+                    .filter(proof -> proof.plan().plan().era() <= era)
                     .toList();
-            EraProofChain.ProofResponse upToEra = new EraProofChain.ProofResponse(links, page.successions());
+            EraProofChain.ProofResponse upToEra = new EraProofChain.ProofResponse(proofs, page.adminKeyChanges());
             // Starting points that have converged are followed only once.
             Map<List<Object>, ClusterConfig> distinct = new LinkedHashMap<>();
             for (ClusterConfig start : starts) {
                 ClusterConfig reached =
-                        EraProofChain.verifyChain(start, upToEra, new Ed25519()).proven();
+                        EraProofChain.verifyChain(start, upToEra, new Ed25519()).provenConfig();
                 if (reached.era().number() == era) {
                     return Optional.of(reached);
                 }
@@ -123,14 +125,14 @@ public record KnownEras(ClusterConfig trustedConfig, List<ClusterConfig> all, Li
 
     private ClusterConfig followLocalProofs(ClusterConfig from, long era) {
         ClusterConfig reached = from;
-        for (ReplicaFolder replica : replicas) {
+        for (ReplicaFolder replica : replicaDirectories) {
             ClusterConfig before = reached;
-            reached = orSkip(() -> replica.inEra(before, era)).orElse(before);
+            reached = tryRead(() -> replica.inEra(before, era)).orElse(before);
         }
         return reached;
     }
 
-    private static Optional<ClusterConfig> orSkip(Supplier<ClusterConfig> reading) {
+    private static Optional<ClusterConfig> tryRead(Supplier<ClusterConfig> reading) {
         try {
             return Optional.of(reading.get());
         } catch (ConfigException | StorageFailure e) {

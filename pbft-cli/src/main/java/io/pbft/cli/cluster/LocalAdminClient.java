@@ -20,21 +20,21 @@ public final class LocalAdminClient {
 
     /**
      * @param path a route such as {@code /status}
-     * @param answer the type to parse the JSON response into
+     * @param responseType the type to parse the JSON response into
      * @throws IOException if the request fails or times out, or the response cannot be parsed
      */
-    public static <T> T get(int port, String path, Duration patience, Class<T> answer) throws IOException {
-        HttpURLConnection connection = open(port, path, patience);
+    public static <T> T get(int port, String path, Duration timeout, Class<T> responseType) throws IOException {
+        HttpURLConnection connection = open(port, path, timeout);
         try (InputStream in = connection.getInputStream()) {
-            return JSON.readValue(in.readNBytes(RESPONSE_BYTES_MAX), answer);
+            return JSON.readValue(in.readNBytes(RESPONSE_BYTES_MAX), responseType);
         } finally {
             connection.disconnect();
         }
     }
 
     /** Returns whether a route such as {@code /health/ready} responds with status 200. */
-    public static boolean isHealthy(int port, String path, Duration patience) throws IOException {
-        HttpURLConnection connection = open(port, path, patience);
+    public static boolean isHealthy(int port, String path, Duration timeout) throws IOException {
+        HttpURLConnection connection = open(port, path, timeout);
         try {
             return connection.getResponseCode() == HttpURLConnection.HTTP_OK;
         } finally {
@@ -42,11 +42,11 @@ public final class LocalAdminClient {
         }
     }
 
-    private static HttpURLConnection open(int port, String path, Duration patience) throws IOException {
+    private static HttpURLConnection open(int port, String path, Duration timeout) throws IOException {
         HttpURLConnection connection = (HttpURLConnection)
                 URI.create("http://127.0.0.1:" + port + path).toURL().openConnection(Proxy.NO_PROXY);
-        connection.setConnectTimeout((int) patience.toMillis());
-        connection.setReadTimeout((int) patience.toMillis());
+        connection.setConnectTimeout((int) timeout.toMillis());
+        connection.setReadTimeout((int) timeout.toMillis());
         return connection;
     }
 }

@@ -41,21 +41,21 @@ public final class PackCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = folder.read();
-        if (Files.exists(folder.publicPack(id)) && !Files.exists(folder.replica(id))) {
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterConfig cluster = directory.readNewestConfig();
+        if (Files.exists(directory.publicPackFile(id)) && !Files.exists(directory.replicaDirectory(id))) {
             throw CliException.usage("replica " + id + " generated its key on its own machine, so its pack already"
-                    + " exists: copy " + folder.publicPack(id) + " there");
+                    + " exists: copy " + directory.publicPackFile(id) + " there");
         }
         Optional<String> address = cluster.replica(id)
                 .map(ClusterConfig.ReplicaInfo::address)
-                .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(ReplicaPack::address));
+                .or(() -> ReplicaFolder.of(directory.path(), id).joinsAt().map(ReplicaPack::formatAddress));
         if (address.isEmpty()) {
-            throw CliException.usage("--id: there is no replica " + id + " in " + folder.configFile() + "; expected "
+            throw CliException.usage("--id: there is no replica " + id + " in " + directory.configFile() + "; expected "
                     + ClusterDirectory.formatReplicaIds(cluster));
         }
         Path target = file.orElse(Path.of("replica-" + id + ".pack"));
-        ReplicaPack.write(target, folder, cluster, id);
+        ReplicaPack.write(target, directory, cluster, id);
         spec.commandLine()
                 .getOut()
                 .println("Packed replica " + id + " for " + address.get() + " into " + target

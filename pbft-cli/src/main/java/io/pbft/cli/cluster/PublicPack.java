@@ -14,7 +14,7 @@ import java.nio.file.Path;
 
 /**
  * A {@link ReplicaPack} that names a key from {@code pbft key generate} instead of containing one. Unpacking moves that
- * key out of {@link GeneratedKeys}, so the pack can start a new replica only once and does not need to be writable.
+ * key out of {@link UnassignedKeyStore}, so the pack can start a new replica only once and does not need to be writable.
  */
 public final class PublicPack {
     private PublicPack() {}
@@ -31,16 +31,16 @@ public final class PublicPack {
             Files.createDirectories(file.resolveSibling(""));
             Files.writeString(file, pack.toString());
         } catch (IOException e) {
-            throw CliException.usage("cannot write " + file + ": " + Failures.reason(e), e);
+            throw CliException.usage("cannot write " + file + ": " + Failures.describeFileError(e), e);
         }
     }
 
-    static boolean isPublic(JsonNode pack) {
+    static boolean isPublicPack(JsonNode pack) {
         return pack.path("publicKey").asText().matches("[0-9a-f]{64}");
     }
 
     static void requireGeneratedHere(Path file, JsonNode pack, Path directory) {
-        if (!new GeneratedKeys(directory).contains(key(pack))) {
+        if (!new UnassignedKeyStore(directory).contains(key(pack))) {
             throw CliException.usage("Cannot unpack " + file + ": its key " + key(pack) + " was not generated in "
                     + directory + ", or was already used. Use the machine and --dir where 'pbft key generate'"
                     + " printed that key. If the key is lost, replace the replica with 'pbft member replace'.");
@@ -48,7 +48,7 @@ public final class PublicPack {
     }
 
     static void installKey(JsonNode pack, Path directory, Path replicaDirectory) throws IOException {
-        new GeneratedKeys(directory).install(key(pack), replicaDirectory);
+        new UnassignedKeyStore(directory).install(key(pack), replicaDirectory);
     }
 
     private static PublicKey key(JsonNode pack) {

@@ -38,15 +38,16 @@ public final class ReplicaPack {
     private ReplicaPack() {}
 
     /** Writes the pack of a replica that has never run. */
-    static void write(Path file, ClusterDirectory folder, ClusterConfig cluster, int id) {
-        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
-        if (!Files.exists(own.path().resolve("never-started"))) {
-            throw CliException.usage("replica " + id + " has already run in " + own.path()
+    static void write(Path file, ClusterDirectory directory, ClusterConfig cluster, int id) {
+        ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
+        if (!Files.exists(replicaFolder.path().resolve("never-started"))) {
+            throw CliException.usage("replica " + id + " has already run in " + replicaFolder.path()
                     + ", which contains its journal. A pack is only for a new replica. Stop the replica and"
                     + " move its whole directory instead");
         }
         try {
-            save(file, content(own, cluster, id).put("neverStarted", true), StandardOpenOption.CREATE_NEW);
+            writeOwnerOnly(
+                    file, content(replicaFolder, cluster, id).put("neverStarted", true), StandardOpenOption.CREATE_NEW);
         } catch (FileAlreadyExistsException e) {
             throw CliException.usage(file + " exists and is not overwritten; move it away first", e);
         } catch (IOException e) {
@@ -55,59 +56,61 @@ public final class ReplicaPack {
     }
 
     /** Returns a pack that is already marked as used, and therefore safe to mount read-only at every start. */
-    static String reusable(ClusterDirectory folder, ClusterConfig cluster, int id) {
-        return content(ReplicaFolder.of(folder.path(), id), cluster, id).toString();
+    static String reusableContent(ClusterDirectory directory, ClusterConfig cluster, int id) {
+        return content(ReplicaFolder.of(directory.path(), id), cluster, id).toString();
     }
 
-    private static ObjectNode content(ReplicaFolder own, ClusterConfig cluster, int id) {
+    private static ObjectNode content(ReplicaFolder replicaFolder, ClusterConfig cluster, int id) {
         ObjectNode pack = JSON.createObjectNode();
         pack.put("replica", id).put("neverStarted", false);
-        pack.put("privateKey", KeyFiles.privatePem(KeyFiles.readPrivate(own.key())));
+        pack.put("privateKey", KeyFiles.privatePem(KeyFiles.readPrivate(replicaFolder.key())));
         pack.put("cluster", cluster.toJson());
-        own.joinsAt().ifPresent(joins -> pack.put("joins", address(joins)));
-        if (Files.exists(own.firstCluster())) {
+        replicaFolder.joinsAt().ifPresent(joins -> pack.put("joins", formatAddress(joins)));
+        if (Files.exists(replicaFolder.firstCluster())) {
             pack.put(
                     "firstCluster",
-                    ClusterConfig.read(own.firstCluster(), new Ed25519()).toJson());
+                    ClusterConfig.read(replicaFolder.firstCluster(), new Ed25519())
+                            .toJson());
         }
         return pack;
     }
 
-    static String address(InetSocketAddress joins) {
+    static String formatAddress(InetSocketAddress joins) {
         return Addresses.format(joins);
     }
 
     /** Unpacks the replica into the cluster directory unless it already exists there, and returns its ID. */
-    public static int unpackIfAbsent(Path file, ClusterDirectory folder) {
+    public static int unpackIfAbsent(Path file, ClusterDirectory directory) {
         if (!Files.exists(file)) {
-            throw CliException.usage("--pack: there is no " + file + " and no cluster in " + folder.path()
+            throw CliException.usage("--pack: there is no " + file + " and no cluster in " + directory.path()
                     + ". Run 'pbft pack --dir D --id I' on the machine that created the cluster, and copy the"
                     + " pack here");
         }
         try {
             JsonNode pack = read(file);
             int id = pack.get("replica").intValue();
-            if (folder.hasConfig() && Files.exists(folder.replica(id))) {
+            if (directory.hasConfig() && Files.exists(directory.replicaDirectory(id))) {
                 return id;
             }
-            ClusterConfig cluster = cluster(file, pack, "cluster");
-            if (folder.hasConfig()) {
-                requireCompatible(file, cluster, folder);
+            ClusterConfig cluster = parseConfig(file, pack, "cluster");
+            if (directory.hasConfig()) {
+                requireCompatible(file, cluster, directory);
             }
             // Packs from older builds contain only one configuration.
-            ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
-            if (PublicPack.isPublic(pack)) {
-                PublicPack.requireGeneratedHere(file, pack, folder.path());
-                writeReplicaFiles(folder, cluster, id, pack, ReplicaFolder::markNew, first);
+            ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
+            if (PublicPack.isPublicPack(pack)) {
+                PublicPack.requireGeneratedHere(file, pack, directory.path());
+                writeReplicaFiles(directory, cluster, id, pack, ReplicaFolder::markNew, first);
                 return id;
             }
             boolean fresh = pack.path("neverStarted").asBoolean();
             if (fresh) {
                 Path next = file.resolveSibling(file.getFileName() + ".new");
-                save(next, ((ObjectNode) pack).put("neverStarted", false), StandardOpenOption.CREATE);
+                writeOwnerOnly(next, ((ObjectNode) pack).put("neverStarted", false), StandardOpenOption.CREATE);
                 Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
             }
-            writeReplicaFiles(folder, cluster, id, pack, fresh ? ReplicaFolder::markNew : own -> {}, first);
+            writeReplicaFiles(
+                    directory, cluster, id, pack, fresh ? ReplicaFolder::markNew : replicaFolder -> {}, first);
             return id;
         } catch (IOException e) {
             throw CliException.usage(
@@ -119,41 +122,42 @@ public final class ReplicaPack {
     }
 
     /**
-     * Unpacks a {@linkplain #reusable reusable} pack into a directory without a cluster, and returns the replica's ID.
+     * Unpacks a {@linkplain #reusableContent reusable} pack into a directory without a cluster, and returns the replica's ID.
      *
      * @param firstStart whether the replica has never run. Otherwise it rejoins
      */
-    static int provision(Path file, ClusterDirectory folder, boolean firstStart) {
+    static int provision(Path file, ClusterDirectory directory, boolean firstStart) {
         try {
             JsonNode pack = read(file);
             int id = pack.get("replica").intValue();
-            if (PublicPack.isPublic(pack) || pack.path("neverStarted").asBoolean()) {
+            if (PublicPack.isPublicPack(pack) || pack.path("neverStarted").asBoolean()) {
                 throw CliException.usage("--pack: " + file + " needs no provisioning. Pass it to: pbft replica --pack");
             }
-            if (folder.hasConfig() || Files.exists(folder.replica(id))) {
-                throw CliException.usage("cannot provision replica " + id + " because " + folder.path()
+            if (directory.hasConfig() || Files.exists(directory.replicaDirectory(id))) {
+                throw CliException.usage("cannot provision replica " + id + " because " + directory.path()
                         + " already contains data. Nothing was changed. If the data is unusable, replace the volume"
                         + " and run: pbft provision --rejoin");
             }
-            ClusterConfig cluster = cluster(file, pack, "cluster");
-            ClusterConfig first = pack.has("firstCluster") ? cluster(file, pack, "firstCluster") : cluster;
+            ClusterConfig cluster = parseConfig(file, pack, "cluster");
+            ClusterConfig first = pack.has("firstCluster") ? parseConfig(file, pack, "firstCluster") : cluster;
             writeReplicaFiles(
-                    folder,
+                    directory,
                     cluster,
                     id,
                     pack,
-                    firstStart ? ReplicaFolder::markNew : own -> new RejoinMarker(own).set(),
+                    firstStart ? ReplicaFolder::markNew : replicaFolder -> new RejoinMarker(replicaFolder).set(),
                     first);
             return id;
         } catch (IOException e) {
-            throw CliException.usage("cannot unpack " + file + " into " + folder.path() + ": " + Failures.reason(e), e);
+            throw CliException.usage(
+                    "cannot unpack " + file + " into " + directory.path() + ": " + Failures.describeFileError(e), e);
         }
     }
 
     private static JsonNode read(Path file) throws IOException {
         JsonNode pack = JSON.readTree(Files.readAllBytes(file));
         if (!pack.path("replica").isInt()
-                || !(pack.path("privateKey").isTextual() || PublicPack.isPublic(pack))
+                || !(pack.path("privateKey").isTextual() || PublicPack.isPublicPack(pack))
                 || !pack.path("cluster").isTextual()) {
             throw CliException.usage("--pack: " + file + " is not a pack. Create one with: pbft pack --dir D --id I");
         }
@@ -161,64 +165,65 @@ public final class ReplicaPack {
     }
 
     /** Replicas in one directory share its {@code cluster.json}, which a later pack must not replace. */
-    private static void requireCompatible(Path file, ClusterConfig packed, ClusterDirectory folder) {
-        ClusterConfig present = folder.read();
+    private static void requireCompatible(Path file, ClusterConfig packed, ClusterDirectory directory) {
+        ClusterConfig present = directory.readNewestConfig();
         if (!present.clusterId().equals(packed.clusterId())) {
             throw CliException.usage("Cannot unpack " + file + ": it belongs to a different cluster than "
-                    + folder.configFile() + ". Use a separate --dir for each cluster.");
+                    + directory.configFile() + ". Use a separate --dir for each cluster.");
         }
         if (present.era().number() < packed.era().number()) {
             throw CliException.usage("Cannot unpack " + file + ": it is from era "
                     + packed.era().number() + ", but "
-                    + folder.configFile() + " is from era " + present.era().number()
+                    + directory.configFile() + " is from era " + present.era().number()
                     + ". Copy the current cluster.json there, or use a separate --dir for this replica.");
         }
     }
 
-    private static ClusterConfig cluster(Path file, JsonNode pack, String field) {
+    private static ClusterConfig parseConfig(Path file, JsonNode pack, String field) {
         byte[] json = pack.get(field).asText().getBytes(StandardCharsets.UTF_8);
         return ClusterConfig.parse(file + " (" + field + ")", json, new Ed25519());
     }
 
     private static void writeReplicaFiles(
-            ClusterDirectory folder,
+            ClusterDirectory directory,
             ClusterConfig cluster,
             int id,
             JsonNode pack,
             Consumer<ReplicaFolder> mark,
             ClusterConfig first)
             throws IOException {
-        Files.createDirectories(folder.path());
+        Files.createDirectories(directory.path());
         Files.createDirectory(
-                folder.replica(id), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        if (PublicPack.isPublic(pack)) {
-            PublicPack.installKey(pack, folder.path(), folder.replica(id));
+                directory.replicaDirectory(id),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        if (PublicPack.isPublicPack(pack)) {
+            PublicPack.installKey(pack, directory.path(), directory.replicaDirectory(id));
         } else {
-            Path keyFile = folder.replica(id).resolve("key.pem");
+            Path keyFile = directory.replicaDirectory(id).resolve("key.pem");
             Files.createFile(
                     keyFile, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
             Files.writeString(
                     keyFile, pack.get("privateKey").textValue(), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
         }
         if (pack.has("joins")) {
-            ReplicaFolder.of(folder.path(), id).markJoining(pack.get("joins").asText());
+            ReplicaFolder.of(directory.path(), id).markJoining(pack.get("joins").asText());
         }
         if (first.administrators().exist()) {
-            ReplicaFolder.of(folder.path(), id).keepFirstCluster(first);
+            ReplicaFolder.of(directory.path(), id).keepFirstCluster(first);
         }
-        mark.accept(ReplicaFolder.of(folder.path(), id));
-        if (!folder.hasConfig()) {
+        mark.accept(ReplicaFolder.of(directory.path(), id));
+        if (!directory.hasConfig()) {
             // A service manager may start several replicas of this directory at the same time.
-            Path temporary = folder.path().resolve("cluster.json.new-" + id);
+            Path temporary = directory.path().resolve("cluster.json.new-" + id);
             cluster.write(temporary);
-            Files.move(temporary, folder.configFile(), StandardCopyOption.ATOMIC_MOVE);
+            Files.move(temporary, directory.configFile(), StandardCopyOption.ATOMIC_MOVE);
         }
     }
 
     /** Writes and syncs a file that only its owner can read from the moment it is created. */
-    private static void save(Path file, ObjectNode pack, StandardOpenOption how) throws IOException {
+    private static void writeOwnerOnly(Path file, ObjectNode pack, StandardOpenOption openOption) throws IOException {
         var owner = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
-        try (FileChannel channel = FileChannel.open(file, Set.of(how, StandardOpenOption.WRITE), owner)) {
+        try (FileChannel channel = FileChannel.open(file, Set.of(openOption, StandardOpenOption.WRITE), owner)) {
             ByteBuffer left = ByteBuffer.wrap(JSON.writeValueAsBytes(pack));
             while (left.hasRemaining()) {
                 channel.write(left);

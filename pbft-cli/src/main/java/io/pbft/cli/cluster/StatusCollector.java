@@ -39,15 +39,15 @@ public final class StatusCollector {
 
     /** Returns empty if there is neither a usable key nor a running local replica. */
     public static Optional<ClusterHealth> tryCollect(ClusterDirectory folder, ClusterConfig cluster) {
-        Optional<ClientKey> client = client(folder, cluster);
+        Optional<ClientKey> client = findClientKey(folder, cluster);
         if (client.isPresent()) {
             return Optional.of(ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(client.get(), cluster, TIMEOUT)));
         }
         return cluster.replicas().stream()
-                .flatMap(replica -> byReplica(ReplicaFolder.of(folder.path(), replica.id())).stream())
+                .flatMap(replica -> queryViaLocalReplica(ReplicaFolder.of(folder.path(), replica.id())).stream())
                 .findFirst()
                 // Last, because replicas that are not prepared for administrators reject this key.
-                .or(() -> administrator(folder, cluster)
+                .or(() -> findAdminKey(folder, cluster)
                         .map(key -> ClusterHealth.of(-1, cluster, ClusterProbe.queryAll(key, cluster, TIMEOUT))));
     }
 
@@ -58,10 +58,10 @@ public final class StatusCollector {
     }
 
     /** Queries the replicas over the network. Returns an empty list if no client or administrator key is available. */
-    static List<ProbeResult> overNetwork(ClusterDirectory folder, ClusterConfig cluster, Duration patience) {
-        return client(folder, cluster)
-                .or(() -> administrator(folder, cluster))
-                .map(client -> ClusterProbe.queryAll(client, cluster, patience))
+    static List<ProbeResult> probeOverNetwork(ClusterDirectory folder, ClusterConfig cluster, Duration timeout) {
+        return findClientKey(folder, cluster)
+                .or(() -> findAdminKey(folder, cluster))
+                .map(client -> ClusterProbe.queryAll(client, cluster, timeout))
                 .orElse(List.of());
     }
 
@@ -71,23 +71,23 @@ public final class StatusCollector {
      * know the current members even while the cluster is down.
      */
     public static ClusterConfig discoverConfig(ClusterDirectory folder, ClusterConfig known) {
-        Optional<ClientKey> administrator = administrator(folder, known);
-        ClusterConfig newest = client(folder, known)
+        Optional<ClientKey> administrator = findAdminKey(folder, known);
+        ClusterConfig newest = findClientKey(folder, known)
                 .or(() -> administrator)
                 .map(client -> ClusterProbe.discoverConfig(client, known, TIMEOUT))
                 .orElse(known);
         if (administrator.isPresent()) {
-            folder.advanceEra(newest);
+            folder.saveIfLaterEra(newest);
         }
         return newest;
     }
 
     /** Returns the first current administrator key that is in this directory and usable. */
-    private static Optional<ClientKey> administrator(ClusterDirectory folder, ClusterConfig cluster) {
+    private static Optional<ClientKey> findAdminKey(ClusterDirectory folder, ClusterConfig cluster) {
         List<PublicKey> keys = cluster.administrators().keys();
         for (int i = 0; i < keys.size(); i++) {
             try {
-                Bytes key = KeyFiles.readPrivate(folder.admin(i).resolve("key.pem"));
+                Bytes key = KeyFiles.readPrivate(folder.adminDirectory(i).resolve("key.pem"));
                 if (new Ed25519().signer(key).publicKey().equals(keys.get(i))) {
                     return Optional.of(new ClientKey(Administrators.FIRST_ID + i, key));
                 }
@@ -99,11 +99,11 @@ public final class StatusCollector {
     }
 
     /** Returns the first local client key that matches the configuration. */
-    private static Optional<ClientKey> client(ClusterDirectory folder, ClusterConfig cluster) {
+    private static Optional<ClientKey> findClientKey(ClusterDirectory folder, ClusterConfig cluster) {
         Ed25519 scheme = new Ed25519();
         boolean other = false;
         for (ClusterConfig.ClientInfo client : cluster.clients()) {
-            var file = folder.client(client.id()).resolve("key.pem");
+            var file = folder.clientDirectory(client.id()).resolve("key.pem");
             if (Files.exists(file)) {
                 Bytes key = KeyFiles.readPrivate(file);
                 if (scheme.signer(key).publicKey().equals(cluster.key(NodeId.client(client.id())))) {
@@ -112,14 +112,14 @@ public final class StatusCollector {
                 other = true;
             }
         }
-        if (other && administrator(folder, cluster).isEmpty()) {
+        if (other && findAdminKey(folder, cluster).isEmpty()) {
             throw CliException.usage("the keys in " + folder.path() + "/client-* do not match " + folder.configFile()
                     + ", which appears to belong to a different cluster. Copy the replicas' cluster.json here");
         }
         return Optional.empty();
     }
 
-    private static Optional<ClusterHealth> byReplica(ReplicaFolder folder) {
+    private static Optional<ClusterHealth> queryViaLocalReplica(ReplicaFolder folder) {
         if (!Files.exists(folder.admin())) {
             return Optional.empty();
         }

@@ -44,31 +44,31 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
     }
 
     /** Queries local replicas over loopback, and the remaining replicas over the network if a key is available. */
-    public static List<StatusResult> queryAll(ClusterDirectory folder, ClusterConfig cluster) {
-        List<StatusResult> here = queryLocal(folder, cluster);
-        if (here.stream().allMatch(row -> row.status() != null)) {
-            return here;
+    public static List<StatusResult> queryAll(ClusterDirectory directory, ClusterConfig cluster) {
+        List<StatusResult> local = queryLocal(directory, cluster);
+        if (local.stream().allMatch(row -> row.status() != null)) {
+            return local;
         }
-        List<ProbeResult> seen = StatusCollector.overNetwork(folder, cluster, NETWORK_TIMEOUT);
+        List<ProbeResult> seen = StatusCollector.probeOverNetwork(directory, cluster, NETWORK_TIMEOUT);
         return seen.isEmpty()
-                ? here
-                : here.stream().map(row -> row.orNetworkResult(seen)).toList();
+                ? local
+                : local.stream().map(row -> row.orElseProbeResult(seen)).toList();
     }
 
     /** Falls back to the network result if the local query failed. */
-    private StatusResult orNetworkResult(List<ProbeResult> all) {
+    private StatusResult orElseProbeResult(List<ProbeResult> all) {
         if (status != null) {
             return this;
         }
         ProbeResult seen =
-                all.stream().filter(one -> one.id() == id).findFirst().orElseThrow();
+                all.stream().filter(result -> result.id() == id).findFirst().orElseThrow();
         return seen.news() == null
                 ? new StatusResult(id, null, problem + "; over the network: " + seen.problem())
                 : new StatusResult(id, seen.news().status(), "");
     }
 
     /** Queries all local replicas concurrently. */
-    public static List<StatusResult> queryLocal(ClusterDirectory folder, ClusterConfig cluster) {
+    public static List<StatusResult> queryLocal(ClusterDirectory directory, ClusterConfig cluster) {
         ExecutorService threads =
                 Executors.newFixedThreadPool(cluster.replicas().size(), task -> {
                     Thread thread = new Thread(task, "status");
@@ -76,23 +76,23 @@ public record StatusResult(int id, @Nullable ReplicaStatus status, String proble
                     return thread;
                 });
         try {
-            List<CompletableFuture<StatusResult>> answers = new ArrayList<>();
+            List<CompletableFuture<StatusResult>> futures = new ArrayList<>();
             for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
-                answers.add(CompletableFuture.supplyAsync(() -> query(folder, replica.id()), threads));
+                futures.add(CompletableFuture.supplyAsync(() -> query(directory, replica.id()), threads));
             }
-            return answers.stream().map(CompletableFuture::join).toList();
+            return futures.stream().map(CompletableFuture::join).toList();
         } finally {
             threads.shutdown();
         }
     }
 
-    public static StatusResult query(ClusterDirectory folder, int id) {
-        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
-        if (!Files.exists(own.admin())) {
+    public static StatusResult query(ClusterDirectory directory, int id) {
+        ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
+        if (!Files.exists(replicaFolder.admin())) {
             return new StatusResult(id, null, "it does not run on this machine");
         }
         try {
-            AdminEndpoint.Address address = AdminEndpoint.readAddress(own.admin());
+            AdminEndpoint.Address address = AdminEndpoint.readAddress(replicaFolder.admin());
             ReplicaStatus status = LocalAdminClient.get(address.port(), "/status", LOCAL_TIMEOUT, ReplicaStatus.class);
             return status.id() == id && status.pid() == address.pid()
                     ? new StatusResult(id, status, "")

@@ -9,7 +9,7 @@ record ComposeDeployment(String image) implements Deployment {
     private static final int PROJECT_ID_CHARS = 8;
 
     @Override
-    public String directory() {
+    public String directoryName() {
         return "compose";
     }
 
@@ -19,7 +19,7 @@ record ComposeDeployment(String image) implements Deployment {
     }
 
     @Override
-    public Map<String, String> files(Content content) {
+    public Map<String, String> renderFiles(Content content) {
         Map<String, String> files = new TreeMap<>();
         StringBuilder services = new StringBuilder();
         StringBuilder volumes = new StringBuilder();
@@ -42,7 +42,7 @@ record ComposeDeployment(String image) implements Deployment {
     }
 
     @Override
-    public String firstStart(Path directory, int replicas) {
+    public String firstStartCommands(Path directory, int replicas) {
         return "cd " + directory + "\ndocker compose up --detach\nfor i in $(seq 0 " + (replicas - 1)
                 + "); do docker compose exec replica-$i pbft provision --first-start; done";
     }

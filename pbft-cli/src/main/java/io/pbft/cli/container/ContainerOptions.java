@@ -9,8 +9,8 @@ import picocli.CommandLine.Spec;
 
 /** The options of {@code pbft init} that write a Compose file or Kubernetes manifests. */
 public final class ContainerOptions {
-    private static final String IMAGE = "[a-zA-Z0-9][a-zA-Z0-9._:/@-]{0,511}";
-    private static final String DNS_LABEL = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
+    private static final String IMAGE_PATTERN = "[a-zA-Z0-9][a-zA-Z0-9._:/@-]{0,511}";
+    private static final String DNS_LABEL_PATTERN = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
 
     @Spec(Spec.Target.MIXEE)
     private CommandSpec spec;
@@ -44,10 +44,10 @@ public final class ContainerOptions {
         }
         String reference = image.orElseThrow(
                 () -> CliException.usage(option + " requires --image. Build an image with dist/build-image"));
-        if (!reference.matches(IMAGE)) {
+        if (!reference.matches(IMAGE_PATTERN)) {
             throw CliException.usage("--image: expected a reference such as example.com/pbft:1, found " + reference);
         }
-        if (namespace.isPresent() && !namespace.get().matches(DNS_LABEL)) {
+        if (namespace.isPresent() && !namespace.get().matches(DNS_LABEL_PATTERN)) {
             throw CliException.usage("--kubernetes: expected a namespace of up to 63 lowercase letters, digits and"
                     + " inner hyphens, found " + namespace.get());
         }

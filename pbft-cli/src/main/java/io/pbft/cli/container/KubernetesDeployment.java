@@ -12,7 +12,7 @@ import java.util.TreeMap;
  */
 record KubernetesDeployment(String image, String namespace) implements Deployment {
     @Override
-    public String directory() {
+    public String directoryName() {
         return "kubernetes";
     }
 
@@ -22,14 +22,14 @@ record KubernetesDeployment(String image, String namespace) implements Deploymen
     }
 
     @Override
-    public Map<String, String> files(Content content) {
+    public Map<String, String> renderFiles(Content content) {
         Map<String, String> files = new TreeMap<>();
         int replicas = content.packs().size();
         files.put(
                 "cluster.yaml",
                 Template.fill(
                         "kubernetes-cluster.yaml",
-                        Map.of("NAMESPACE", namespace, "MIN_AVAILABLE", replicas - content.faulty())));
+                        Map.of("NAMESPACE", namespace, "MIN_AVAILABLE", replicas - content.faultyMax())));
         for (int id = 0; id < replicas; id++) {
             String pack = base64(content.packs().get(id));
             Map<String, ?> values = Map.of("NAMESPACE", namespace, "IMAGE", image, "ID", id, "PACK", pack);
@@ -49,7 +49,7 @@ record KubernetesDeployment(String image, String namespace) implements Deploymen
     }
 
     @Override
-    public String firstStart(Path directory, int replicas) {
+    public String firstStartCommands(Path directory, int replicas) {
         return "kubectl create --recursive --filename " + directory
                 + "\n# When the pods are running:\nfor i in $(seq 0 " + (replicas - 1) + "); do kubectl exec -n "
                 + namespace + " pbft-$i-0 -- pbft provision --first-start; done";

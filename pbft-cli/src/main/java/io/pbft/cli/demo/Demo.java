@@ -41,7 +41,7 @@ final class Demo {
     private final DemoCluster cluster;
     private final int clients;
     private final int workersPerClient;
-    private final long operations;
+    private final long targetOperationCount;
     private final Timeouts timeouts;
     private final Consumer<String> progress;
     private final long startNanos = System.nanoTime();
@@ -59,13 +59,13 @@ final class Demo {
             DemoCluster cluster,
             int clients,
             int workersPerClient,
-            long operations,
+            long targetOperationCount,
             Timeouts timeouts,
             Consumer<String> progress) {
         this.cluster = cluster;
         this.clients = clients;
         this.workersPerClient = workersPerClient;
-        this.operations = operations;
+        this.targetOperationCount = targetOperationCount;
         this.timeouts = timeouts;
         this.progress = progress;
     }
@@ -80,64 +80,70 @@ final class Demo {
         config.replicas().forEach(replica -> cluster.start(replica.id()));
         awaitAllReplicas();
         printProgress("%d replica processes are up", config.replicas().size());
-        try (DemoWorkload load = new DemoWorkload(identities(), workersPerClient)) {
+        try (DemoWorkload load = new DemoWorkload(clientConfigs(), workersPerClient)) {
             return run(load);
         }
     }
 
     private DemoReport run(DemoWorkload load) throws InterruptedException {
         load.start();
-        long loadBegun = System.nanoTime();
+        long loadStartNanos = System.nanoTime();
         printProgress("started %d clients with %d operations in flight each", clients, workersPerClient);
-        awaitCompleted(load, operations / 6);
-        DemoReport.Kill backup = kill(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
-        awaitCompleted(load, load.completedCount() + operations / 6);
-        DemoReport.Kill primary = kill(load, "the primary", primary(awaitAllReplicas()));
-        awaitCompleted(load, Math.max(operations, load.completedCount() + operations / 6));
-        double seconds = (System.nanoTime() - loadBegun) / 1e9;
+        awaitCompleted(load, targetOperationCount / 6);
+        DemoReport.KillResult backup = killAndRestart(load, "a backup", (primary(awaitAllReplicas()) + 2) % 4);
+        awaitCompleted(load, load.completedCount() + targetOperationCount / 6);
+        DemoReport.KillResult primary = killAndRestart(load, "the primary", primary(awaitAllReplicas()));
+        awaitCompleted(load, Math.max(targetOperationCount, load.completedCount() + targetOperationCount / 6));
+        double seconds = (System.nanoTime() - loadStartNanos) / 1e9;
         load.stop();
         printProgress("%,d operations completed; checking the results", load.completedCount());
-        check("answered", "every operation was answered", load.unanswered());
-        check("results", "every result is the one that the model predicts", load.incorrectResults());
+        recordCheck("answered", "every operation was answered", load.failedOperations());
+        recordCheck("results", "every result is the one that the model predicts", load.incorrectResults());
         boolean usable = !load.hasFailed();
-        check("counter", "the shared counter counted every increment once", usable ? load.checkCounter() : skipped());
-        check("state", "the service holds exactly what was written", usable ? load.checkState() : skipped());
+        recordCheck(
+                "counter",
+                "the shared counter counted every increment once",
+                usable ? load.checkCounter() : skippedCheckReason());
+        recordCheck(
+                "state",
+                "the service holds exactly what was written",
+                usable ? load.checkState() : skippedCheckReason());
         if (usable) {
-            checkReceipt(load.receipt());
+            checkReceipt(load.putAndGetReceipt());
         }
-        DemoReport.Agreement agreement = awaitAgreement();
+        DemoReport.FinalState agreement = awaitAgreement();
         return new DemoReport(
                 cluster.config().replicas().size(),
                 cluster.config().quorum().faulty(),
                 clients,
-                DemoReport.Load.of(load.completedCount(), seconds, load.latencyMicros()),
+                DemoReport.LoadSummary.of(load.completedCount(), seconds, load.latencyMicros()),
                 backup,
                 primary,
                 agreement,
                 checks);
     }
 
-    private List<ClientConfig> identities() {
+    private List<ClientConfig> clientConfigs() {
         List<ClientConfig> identities = new ArrayList<>();
         for (int i = 0; i < clients; i++) {
             identities.add(ClientConfig.of(
                             cluster.config(),
                             i,
-                            cluster.clusterDirectory().client(i).resolve("key.pem"))
+                            cluster.clusterDirectory().clientDirectory(i).resolve("key.pem"))
                     .withDeadline(OPERATION_DEADLINE));
         }
         return identities;
     }
 
     /** Kills a replica, continues the load without it, restarts it, and waits until it has caught up. */
-    private DemoReport.Kill kill(DemoWorkload load, String what, int id) {
-        long viewBefore = view(awaitAllReplicas());
+    private DemoReport.KillResult killAndRestart(DemoWorkload load, String description, int id) {
+        long viewBefore = medianView(awaitAllReplicas());
         long after = load.completedCount();
-        load.pauses().reset();
+        load.pauseMeter().reset();
         cluster.kill(id);
-        printProgress("%,d operations; killed replica %d, %s (SIGKILL)", after, id, what);
-        awaitCompleted(load, after + operations / 6);
-        double pause = load.pauses().longestMillis();
+        printProgress("%,d operations; killed replica %d, %s (SIGKILL)", after, id, description);
+        awaitCompleted(load, after + targetOperationCount / 6);
+        double pause = load.pauseMeter().longestMillis();
         printProgress(
                 "%,d operations without it; longest client wait %.0f ms; restarting it",
                 load.completedCount() - after, pause);
@@ -153,31 +159,32 @@ final class Demo {
                 row -> row.isRunning()
                         && row.requireStatus().pid() == pid
                         && row.requireStatus().lastExecuted() >= goal,
-                this::progressOf);
+                this::progressCounter);
         long catchUpMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - restarted);
         printProgress("replica %d restarted and caught up in %.1f s", id, catchUpMillis / 1e3);
-        return new DemoReport.Kill(id, after, viewBefore, view(awaitAllReplicas()), pause, catchUpMillis);
+        return new DemoReport.KillResult(id, after, viewBefore, medianView(awaitAllReplicas()), pause, catchUpMillis);
     }
 
     private void checkReceipt(Receipt receipt) {
         Receipt.Verdict verdict = receipt.verify(cluster.config(), new Ed25519());
-        check(
+        recordCheck(
                 "receipt",
                 "a receipt is valid, checked with cluster.json alone",
-                optional(verdict.valid(), verdict.reason()));
+                problemUnless(verdict.valid(), verdict.reason()));
         Receipt forged = new Receipt(
                 receipt.clusterId(), receipt.leaf(), receipt.operation(), Bytes.utf8("forged"), receipt.trees());
-        check(
+        recordCheck(
                 "forgery",
                 "the same receipt with another result is not valid",
-                optional(!forged.verify(cluster.config(), new Ed25519()).valid(), "a forged receipt was believed"));
+                problemUnless(
+                        !forged.verify(cluster.config(), new Ed25519()).valid(), "a forged receipt was believed"));
     }
 
     /** Waits until all replicas of the idle cluster, including the restarted ones, report the same state. */
-    private DemoReport.Agreement awaitAgreement() {
+    private DemoReport.FinalState awaitAgreement() {
         List<StatusResult> rows;
         try {
-            rows = await("all replicas to agree", cluster::queryStatus, Demo::allAgree, this::progressOf);
+            rows = await("all replicas to agree", cluster::queryStatus, Demo::allAgree, this::progressCounter);
         } catch (CliException e) {
             rows = cluster.queryStatus();
             // Only replicas that respond and have stopped converging show a disagreement.
@@ -186,21 +193,21 @@ final class Demo {
             }
         }
         boolean all = allAgree(rows);
-        List<String> standings = new ArrayList<>();
+        List<String> statusLines = new ArrayList<>();
         for (StatusResult row : rows) {
             ReplicaStatus status = row.status();
-            standings.add("replica " + row.id()
+            statusLines.add("replica " + row.id()
                     + (status == null
                             ? ": " + row.problem()
                             : " at " + status.lastExecuted() + " with root " + status.stateRoot()));
         }
-        check("agreement", "all replicas ended in the same state", all ? List.of() : standings);
+        recordCheck("agreement", "all replicas ended in the same state", all ? List.of() : statusLines);
         String root = rows.stream()
                 .filter(StatusResult::isRunning)
                 .findFirst()
                 .map(row -> row.requireStatus().stateRoot())
                 .orElse("");
-        return new DemoReport.Agreement(view(rows), highestExecuted(rows), root, all);
+        return new DemoReport.FinalState(medianView(rows), highestExecuted(rows), root, all);
     }
 
     private static boolean allAgree(List<StatusResult> rows) {
@@ -215,12 +222,12 @@ final class Demo {
     }
 
     private static int primary(List<StatusResult> rows) {
-        long view = view(rows);
+        long view = medianView(rows);
         return (int) (view % rows.size());
     }
 
     /** Returns the median view of the working replicas. While the service runs, a quorum shares that view. */
-    private static long view(List<StatusResult> rows) {
+    private static long medianView(List<StatusResult> rows) {
         List<Long> views = new ArrayList<>();
         rows.stream()
                 .filter(StatusResult::isRunning)
@@ -237,35 +244,35 @@ final class Demo {
                 .orElse(0);
     }
 
-    private static Optional<String> optional(boolean holds, String problem) {
+    private static Optional<String> problemUnless(boolean holds, String problem) {
         return holds ? Optional.empty() : Optional.of(problem);
     }
 
-    private static Optional<String> skipped() {
+    private static Optional<String> skippedCheckReason() {
         return Optional.of("not checked, as the load failed");
     }
 
-    private void check(String name, String sentence, Optional<String> problem) {
-        check(name, sentence, problem.stream().toList());
+    private void recordCheck(String name, String sentence, Optional<String> problem) {
+        recordCheck(name, sentence, problem.stream().toList());
     }
 
-    private void check(String name, String sentence, List<String> problems) {
+    private void recordCheck(String name, String sentence, List<String> problems) {
         checks.add(new DemoReport.Check(name, sentence, problems.isEmpty(), String.join("; ", problems)));
     }
 
     /** Waits for one stage of the load. On a slow machine, the stage ends early to keep the demo short. */
     private void awaitCompleted(DemoWorkload load, long count) {
         long first = load.completedCount();
-        long begunNanos = System.nanoTime();
+        long sinceNanos = System.nanoTime();
         await(
                 count + " answered operations",
                 () -> {
                     requireNoFailure(load);
                     return load.completedCount();
                 },
-                answered -> answered >= count
-                        || (System.nanoTime() - begunNanos > STAGE_NANOS_MAX
-                                && answered >= first + STAGE_OPERATIONS_MIN),
+                completed -> completed >= count
+                        || (System.nanoTime() - sinceNanos > STAGE_NANOS_MAX
+                                && completed >= first + STAGE_OPERATIONS_MIN),
                 Long::longValue);
     }
 
@@ -274,8 +281,9 @@ final class Demo {
             throw CliException.failed(
                     "The service returned incorrect results: " + String.join("; ", load.incorrectResults()));
         }
-        if (!load.unanswered().isEmpty()) {
-            throw CliException.unreachable("Operations received no reply: " + String.join("; ", load.unanswered()));
+        if (!load.failedOperations().isEmpty()) {
+            throw CliException.unreachable(
+                    "Operations received no reply: " + String.join("; ", load.failedOperations()));
         }
     }
 
@@ -293,12 +301,12 @@ final class Demo {
                         .sum());
     }
 
-    private long progressOf(List<StatusResult> rows) {
-        return rows.stream().mapToLong(this::progressOf).sum();
+    private long progressCounter(List<StatusResult> rows) {
+        return rows.stream().mapToLong(this::progressCounter).sum();
     }
 
     /** Returns a counter that grows while the replica starts, fetches the state or executes operations. */
-    private long progressOf(StatusResult row) {
+    private long progressCounter(StatusResult row) {
         ReplicaStatus status = row.status();
         if (status == null) {
             return startupProgress(row.id());
@@ -314,7 +322,7 @@ final class Demo {
     }
 
     /** Polls until an observation is {@code done} and returns it. Waits for as long as {@code counter} grows. */
-    private <T> T await(String what, Supplier<T> poll, Predicate<T> done, ToLongFunction<T> counter) {
+    private <T> T await(String description, Supplier<T> poll, Predicate<T> done, ToLongFunction<T> counter) {
         StallDetector detector = new StallDetector(timeouts.stall(), System::nanoTime);
         while (true) {
             T observed = poll.get();
@@ -323,14 +331,14 @@ final class Demo {
             }
             if (detector.isStalled(counter.applyAsLong(observed))) {
                 throw CliException.unreachable("The demo made no progress for "
-                        + timeouts.stall().toSeconds() + " s while waiting for " + what
+                        + timeouts.stall().toSeconds() + " s while waiting for " + description
                         + ". Check the replica logs above and the load on this machine, then run it again.");
             }
             if (isPastTotalTimeout()) {
-                throw CliException.unreachable("The demo exceeded --time-limit while waiting for " + what + ".");
+                throw CliException.unreachable("The demo exceeded --time-limit while waiting for " + description + ".");
             }
             for (ClusterConfig.ReplicaInfo replica : cluster.config().replicas()) {
-                requireNotRefused(replica.id());
+                requireNotExited(replica.id());
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -343,8 +351,8 @@ final class Demo {
     }
 
     /** Fails if a replica exited by itself. Its log contains the reason. */
-    private void requireNotRefused(int id) {
-        Integer code = cluster.process(id).ended().getNow(null);
+    private void requireNotExited(int id) {
+        Integer code = cluster.process(id).exitCode().getNow(null);
         if (code != null && code <= Exit.UNREACHABLE) {
             throw CliException.failed("replica " + id + " " + ReplicaProcess.describeExit(code));
         }

@@ -27,7 +27,7 @@ import java.util.TreeMap;
  * temporary directory. Thread-safe.
  */
 public final class DemoCluster implements AutoCloseable {
-    private static final int LAST_LINES_MAX = 12;
+    private static final int LOG_LINES_MAX = 12;
 
     /**
      * Disables the optimizing compiler, which would use half of the CPU time without benefiting such short-lived
@@ -39,13 +39,13 @@ public final class DemoCluster implements AutoCloseable {
     private final List<String> jvmOptions;
     private final boolean temporary;
     private final ClusterConfig config;
-    private final Thread atExit;
+    private final Thread shutdownHook;
 
     @GuardedBy("this")
-    private final Map<Integer, ReplicaProcess> running = new TreeMap<>();
+    private final Map<Integer, ReplicaProcess> processes = new TreeMap<>();
 
     @GuardedBy("this")
-    private final Map<Integer, Deque<String>> lastLines = new TreeMap<>();
+    private final Map<Integer, Deque<String>> lastLogLines = new TreeMap<>();
 
     @GuardedBy("this")
     private boolean closed;
@@ -55,12 +55,12 @@ public final class DemoCluster implements AutoCloseable {
         this.clusterDirectory = clusterDirectory;
         this.jvmOptions = List.copyOf(jvmOptions);
         this.temporary = temporary;
-        this.atExit = new Thread(this::destroy, "demo-end");
-        Runtime.getRuntime().addShutdownHook(atExit);
+        this.shutdownHook = new Thread(this::killAndCleanUp, "demo-end");
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
         try {
             String host = "127.0.0.1";
             this.config = clusterDirectory.create(
-                    new ClusterDirectory.Plan(host, FreePorts.reserveOn(host, replicas), clients));
+                    new ClusterDirectory.Layout(host, FreePorts.reserveOn(host, replicas), clients));
         } catch (RuntimeException e) {
             close();
             throw e;
@@ -79,7 +79,7 @@ public final class DemoCluster implements AutoCloseable {
     }
 
     /** Creates a cluster in a directory that is retained. */
-    static DemoCluster in(Path directory, int clients, List<String> jvmOptions) {
+    static DemoCluster inDirectory(Path directory, int clients, List<String> jvmOptions) {
         return new DemoCluster(new ClusterDirectory(directory), false, Limits.REPLICAS_MIN, clients, jvmOptions);
     }
 
@@ -95,20 +95,20 @@ public final class DemoCluster implements AutoCloseable {
         if (closed) {
             throw CliException.unreachable("the demonstration was interrupted");
         }
-        Deque<String> lines = lastLines.computeIfAbsent(id, any -> new ArrayDeque<>());
+        Deque<String> lines = lastLogLines.computeIfAbsent(id, any -> new ArrayDeque<>());
         ReplicaProcess replica = ReplicaProcess.start(
                 clusterDirectory.path(),
                 id,
                 jvmOptions,
                 line -> recordLine(lines, line),
                 ended -> recordLine(
-                        lines, ReplicaProcess.describeExit(ended.ended().join())));
-        running.put(id, replica);
+                        lines, ReplicaProcess.describeExit(ended.exitCode().join())));
+        processes.put(id, replica);
         return replica;
     }
 
     private synchronized void recordLine(Deque<String> lines, String line) {
-        if (lines.size() == LAST_LINES_MAX) {
+        if (lines.size() == LOG_LINES_MAX) {
             lines.removeFirst();
         }
         lines.addLast(line);
@@ -121,7 +121,7 @@ public final class DemoCluster implements AutoCloseable {
     }
 
     synchronized ReplicaProcess process(int id) {
-        ReplicaProcess replica = running.get(id);
+        ReplicaProcess replica = processes.get(id);
         if (replica == null) {
             throw new IllegalStateException("replica " + id + " was never started");
         }
@@ -133,9 +133,9 @@ public final class DemoCluster implements AutoCloseable {
     }
 
     /** Returns the last log lines of all replicas, for diagnosing a failure. */
-    synchronized List<String> lastLines() {
+    synchronized List<String> lastLogLines() {
         List<String> all = new ArrayList<>();
-        lastLines.forEach((id, lines) -> lines.forEach(line -> all.add("replica " + id + " | " + line)));
+        lastLogLines.forEach((id, lines) -> lines.forEach(line -> all.add("replica " + id + " | " + line)));
         return all;
     }
 
@@ -145,22 +145,22 @@ public final class DemoCluster implements AutoCloseable {
         List<ReplicaProcess> all;
         synchronized (this) {
             closed = true;
-            all = List.copyOf(running.values());
+            all = List.copyOf(processes.values());
         }
         ReplicaProcess.stopAll(all, Duration.ofSeconds(5));
-        destroy();
+        killAndCleanUp();
         try {
-            Runtime.getRuntime().removeShutdownHook(atExit);
+            Runtime.getRuntime().removeShutdownHook(shutdownHook);
         } catch (IllegalStateException e) {
             // The JVM is shutting down, and the hook performs the same cleanup.
         }
     }
 
-    private void destroy() {
+    private void killAndCleanUp() {
         List<ReplicaProcess> all;
         synchronized (this) {
             closed = true;
-            all = List.copyOf(running.values());
+            all = List.copyOf(processes.values());
         }
         ReplicaProcess.killAll(all);
         all.forEach(ReplicaProcess::kill);
@@ -183,8 +183,8 @@ public final class DemoCluster implements AutoCloseable {
 
                 @Override
                 public FileVisitResult postVisitDirectory(
-                        Path folder, @org.jspecify.annotations.Nullable IOException error) throws IOException {
-                    Files.deleteIfExists(folder);
+                        Path visited, @org.jspecify.annotations.Nullable IOException error) throws IOException {
+                    Files.deleteIfExists(visited);
                     return FileVisitResult.CONTINUE;
                 }
             });

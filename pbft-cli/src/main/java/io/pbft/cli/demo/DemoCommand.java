@@ -67,7 +67,7 @@ public final class DemoCommand implements Callable<Integer> {
         DemoReport report;
         try (DemoCluster cluster = dir == null
                 ? DemoCluster.temporary(Limits.REPLICAS_MIN, clients, DemoCluster.SHORT_LIVED_JVM_OPTIONS)
-                : DemoCluster.in(dir, clients, DemoCluster.SHORT_LIVED_JVM_OPTIONS)) {
+                : DemoCluster.inDirectory(dir, clients, DemoCluster.SHORT_LIVED_JVM_OPTIONS)) {
             try {
                 report = new Demo(cluster, clients, outstanding, operations, timeouts, line -> {
                             err.println(line);
@@ -75,11 +75,11 @@ public final class DemoCommand implements Callable<Integer> {
                         })
                         .run();
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(err::println);
+                cluster.lastLogLines().forEach(err::println);
                 throw e;
             }
             if (!report.passed()) {
-                cluster.lastLines().forEach(err::println);
+                cluster.lastLogLines().forEach(err::println);
             }
         }
         PrintWriter out = spec.commandLine().getOut();
@@ -88,6 +88,6 @@ public final class DemoCommand implements Callable<Integer> {
         } else {
             report.print(out);
         }
-        return report.passed() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return report.passed() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 }

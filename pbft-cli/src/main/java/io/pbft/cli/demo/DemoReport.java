@@ -12,17 +12,17 @@ import org.HdrHistogram.Histogram;
 /** The results of {@code pbft demo}. */
 record DemoReport(
         int replicas,
-        int faulty,
+        int faultyMax,
         int clients,
-        Load load,
-        Kill backup,
-        Kill primary,
-        Agreement agreement,
+        LoadSummary loadSummary,
+        KillResult backupKill,
+        KillResult primaryKill,
+        FinalState agreement,
         List<Check> checks) {
     /** Throughput and latency of the whole run. */
-    record Load(long operations, double seconds, double medianMillis, double p99Millis, double longestMillis) {
-        static Load of(long operations, double seconds, Histogram latencyMicros) {
-            return new Load(
+    record LoadSummary(long operations, double seconds, double medianMillis, double p99Millis, double longestMillis) {
+        static LoadSummary of(long operations, double seconds, Histogram latencyMicros) {
+            return new LoadSummary(
                     operations,
                     seconds,
                     latencyMicros.getValueAtPercentile(50) / 1e3,
@@ -34,18 +34,24 @@ record DemoReport(
     /**
      * The effect of killing a replica with SIGKILL under load.
      *
-     * @param after the number of operations completed before the kill
+     * @param operationsBefore the number of operations completed before the kill
      * @param pauseMillis the longest interval without a completed write while the replica was down
      * @param catchUpMillis the time from the restart until the replica reached the position that its peers had at the
      *     restart
      */
-    record Kill(int replica, long after, long viewBefore, long viewAfter, double pauseMillis, long catchUpMillis) {}
+    record KillResult(
+            int replica,
+            long operationsBefore,
+            long viewBefore,
+            long viewAfter,
+            double pauseMillis,
+            long catchUpMillis) {}
 
     /** The final state of the replicas. */
-    record Agreement(long view, long lastExecuted, String stateRoot, boolean all) {}
+    record FinalState(long view, long lastExecuted, String stateRoot, boolean allAgree) {}
 
     /** The result of one correctness check. */
-    record Check(String name, String sentence, boolean passed, String detail) {}
+    record Check(String name, String description, boolean passed, String detail) {}
 
     DemoReport {
         checks = List.copyOf(checks);
@@ -59,35 +65,35 @@ record DemoReport(
         ObjectNode document = Json.object();
         document.put("ok", passed());
         document.put("replicas", replicas);
-        document.put("f", faulty);
+        document.put("f", faultyMax);
         document.put("clients", clients);
-        document.put("operations", load.operations);
-        document.put("seconds", round(load.seconds));
-        document.put("operationsPerSecond", Math.round(load.operations / load.seconds));
+        document.put("operations", loadSummary.operations);
+        document.put("seconds", round(loadSummary.seconds));
+        document.put("operationsPerSecond", Math.round(loadSummary.operations / loadSummary.seconds));
         document.putObject("latencyMillis")
-                .put("median", round(load.medianMillis))
-                .put("p99", round(load.p99Millis))
-                .put("longest", round(load.longestMillis));
-        document.set("backupKilled", toJson(backup));
-        document.set("primaryKilled", toJson(primary));
+                .put("median", round(loadSummary.medianMillis))
+                .put("p99", round(loadSummary.p99Millis))
+                .put("longest", round(loadSummary.longestMillis));
+        document.set("backupKilled", toJson(backupKill));
+        document.set("primaryKilled", toJson(primaryKill));
         document.putObject("agreement")
                 .put("view", agreement.view)
                 .put("lastExecuted", agreement.lastExecuted)
                 .put("stateRoot", agreement.stateRoot)
-                .put("all", agreement.all);
+                .put("all", agreement.allAgree);
         ObjectNode results = document.putObject("checks");
         checks.forEach(check -> results.put(check.name, check.passed));
         var failures = document.putArray("failures");
         checks.stream()
                 .filter(check -> !check.passed)
-                .forEach(check -> failures.add(check.sentence + ": " + check.detail));
+                .forEach(check -> failures.add(check.description + ": " + check.detail));
         return document;
     }
 
-    private static ObjectNode toJson(Kill kill) {
+    private static ObjectNode toJson(KillResult kill) {
         return Json.object()
                 .put("replica", kill.replica)
-                .put("afterOperations", kill.after)
+                .put("afterOperations", kill.operationsBefore)
                 .put("viewBefore", kill.viewBefore)
                 .put("viewAfter", kill.viewAfter)
                 .put("pauseMillis", round(kill.pauseMillis))
@@ -100,38 +106,38 @@ record DemoReport(
 
     void print(PrintWriter out) {
         out.println();
-        line(
+        printLine(
                 out,
                 "load",
                 "%,d operations from %d clients in %.1f s (%,d per second), all checked against a" + " model",
-                load.operations,
+                loadSummary.operations,
                 clients,
-                load.seconds,
-                Math.round(load.operations / load.seconds));
-        line(
+                loadSummary.seconds,
+                Math.round(loadSummary.operations / loadSummary.seconds));
+        printLine(
                 out,
                 "latency",
                 "median %.1f ms, p99 %.1f ms, max %.0f ms",
-                load.medianMillis,
-                load.p99Millis,
-                load.longestMillis);
-        line(
+                loadSummary.medianMillis,
+                loadSummary.p99Millis,
+                loadSummary.longestMillis);
+        printLine(
                 out,
                 "backup",
                 "replica %d killed by SIGKILL; clients waited %.0f ms at most; back after %.1f s",
-                backup.replica,
-                backup.pauseMillis,
-                backup.catchUpMillis / 1e3);
-        line(
+                backupKill.replica,
+                backupKill.pauseMillis,
+                backupKill.catchUpMillis / 1e3);
+        printLine(
                 out,
                 "primary",
                 "replica %d killed by SIGKILL; clients waited %.0f ms, view %d to %d; back after %.1f s",
-                primary.replica,
-                primary.pauseMillis,
-                primary.viewBefore,
-                primary.viewAfter,
-                primary.catchUpMillis / 1e3);
-        line(
+                primaryKill.replica,
+                primaryKill.pauseMillis,
+                primaryKill.viewBefore,
+                primaryKill.viewAfter,
+                primaryKill.catchUpMillis / 1e3);
+        printLine(
                 out,
                 "state",
                 "%d replicas, sequence number %,d, root %s",
@@ -141,7 +147,7 @@ record DemoReport(
         out.println();
         for (Check check : checks) {
             out.println((check.passed ? "  ok      " : "  FAILED  ")
-                    + check.sentence
+                    + check.description
                     + (check.passed || check.detail.isEmpty() ? "" : ": " + check.detail));
         }
         out.println();
@@ -154,7 +160,7 @@ record DemoReport(
     }
 
     @FormatMethod
-    private static void line(PrintWriter out, String head, @FormatString String format, Object... values) {
+    private static void printLine(PrintWriter out, String head, @FormatString String format, Object... values) {
         out.println(String.format(Locale.ROOT, "  %-8s  ", head) + String.format(Locale.ROOT, format, values));
     }
 }

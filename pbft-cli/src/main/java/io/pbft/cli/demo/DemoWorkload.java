@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class DemoWorkload implements AutoCloseable {
-    static final Bytes COUNTER = Bytes.utf8("counter");
+    static final Bytes COUNTER_KEY = Bytes.utf8("counter");
 
     private static final int KEYS_PER_WORKER = 8;
     private static final int PROBLEMS_MAX = 20;
@@ -40,11 +40,11 @@ final class DemoWorkload implements AutoCloseable {
 
     private final List<PbftClient> clients = new ArrayList<>();
     private final List<Worker> workers = new ArrayList<>();
-    private final Queue<String> unanswered = new ConcurrentLinkedQueue<>();
+    private final Queue<String> failedOperations = new ConcurrentLinkedQueue<>();
     private final Queue<String> incorrectResults = new ConcurrentLinkedQueue<>();
     private final AtomicLong completedCount = new AtomicLong();
     private final Histogram latencyMicros = new ConcurrentHistogram(LATENCY_MICROS_MAX, 3);
-    private final PauseMeter pauses = new PauseMeter();
+    private final PauseMeter pauseMeter = new PauseMeter();
     private volatile boolean stopping;
 
     DemoWorkload(List<ClientConfig> identities, int workersPerClient) {
@@ -58,7 +58,7 @@ final class DemoWorkload implements AutoCloseable {
     }
 
     void start() {
-        pauses.reset();
+        pauseMeter.reset();
         workers.forEach(Worker::start);
     }
 
@@ -80,8 +80,8 @@ final class DemoWorkload implements AutoCloseable {
         return completedCount.get();
     }
 
-    PauseMeter pauses() {
-        return pauses;
+    PauseMeter pauseMeter() {
+        return pauseMeter;
     }
 
     Histogram latencyMicros() {
@@ -89,8 +89,8 @@ final class DemoWorkload implements AutoCloseable {
     }
 
     /** Returns the operations that failed or timed out. */
-    List<String> unanswered() {
-        return List.copyOf(unanswered);
+    List<String> failedOperations() {
+        return List.copyOf(failedOperations);
     }
 
     /** Returns the results that differed from the model. */
@@ -99,7 +99,7 @@ final class DemoWorkload implements AutoCloseable {
     }
 
     boolean hasFailed() {
-        return !unanswered.isEmpty() || !incorrectResults.isEmpty();
+        return !failedOperations.isEmpty() || !incorrectResults.isEmpty();
     }
 
     /** Checks the shared counter after the load has stopped. Returns the problem, if any. */
@@ -107,7 +107,7 @@ final class DemoWorkload implements AutoCloseable {
         BitSet seen = new BitSet();
         long increments = 0;
         for (Worker worker : workers) {
-            for (long result : worker.counted) {
+            for (long result : worker.counterResults) {
                 if (result < 1 || result > Integer.MAX_VALUE || seen.get((int) result)) {
                     return Optional.of("the number " + result + " was given to two increments");
                 }
@@ -115,7 +115,7 @@ final class DemoWorkload implements AutoCloseable {
                 increments++;
             }
         }
-        long value = decodeNumber(clients.get(0).query(new KvOperation.Get(COUNTER).encode(), ReadMode.ORDERED));
+        long value = decodeNumber(clients.get(0).query(new KvOperation.Get(COUNTER_KEY).encode(), ReadMode.ORDERED));
         if (value != increments || seen.length() - 1 != Math.max(increments, 0)) {
             return Optional.of("the counter is " + value + " after " + increments
                     + " increments, and the highest result was " + (seen.length() - 1));
@@ -130,15 +130,15 @@ final class DemoWorkload implements AutoCloseable {
     Optional<String> checkState() {
         for (Worker worker : workers) {
             Map<Bytes, Bytes> found = worker.scan(ReadMode.ORDERED);
-            if (!found.equals(worker.model)) {
-                return Optional.of(worker.prefix + " should hold " + worker.model + " and holds " + found);
+            if (!found.equals(worker.expectedState)) {
+                return Optional.of(worker.prefix + " should hold " + worker.expectedState + " and holds " + found);
             }
         }
         return Optional.empty();
     }
 
     /** Executes one more operation and returns its receipt. */
-    Receipt receipt() {
+    Receipt putAndGetReceipt() {
         return clients.get(0)
                 .call(new KvOperation.Put(Bytes.utf8("receipt"), Bytes.utf8("this was agreed on")).encode())
                 .receipt()
@@ -162,11 +162,11 @@ final class DemoWorkload implements AutoCloseable {
         private final SplittableRandom random;
         private final String prefix;
         private final Bytes sumKey;
-        private final TreeMap<Bytes, Bytes> model = new TreeMap<>();
-        private final List<Long> counted = new ArrayList<>();
-        private long sum;
-        private long countedLast;
-        private long written;
+        private final TreeMap<Bytes, Bytes> expectedState = new TreeMap<>();
+        private final List<Long> counterResults = new ArrayList<>();
+        private long expectedSum;
+        private long lastCounterResult;
+        private long nextValueNumber;
 
         Worker(PbftClient client, int number) {
             super("demo-worker-" + number);
@@ -181,75 +181,76 @@ final class DemoWorkload implements AutoCloseable {
         public void run() {
             while (!stopping && !hasFailed()) {
                 try {
-                    step();
+                    runRandomOperation();
                     completedCount.incrementAndGet();
                 } catch (PbftException e) {
-                    recordProblem(unanswered, prefix + ": " + e.getMessage());
+                    recordProblem(failedOperations, prefix + ": " + e.getMessage());
                 } catch (RuntimeException e) {
                     recordProblem(incorrectResults, prefix + ": " + e);
                 }
             }
         }
 
-        private void step() {
+        private void runRandomOperation() {
             Bytes key = Bytes.utf8(prefix + "key-" + random.nextInt(KEYS_PER_WORKER));
-            int dice = random.nextInt(100);
-            if (dice < 30) {
-                count();
-            } else if (dice < 50) {
-                add(1 + random.nextInt(9));
-            } else if (dice < 65) {
-                swap(key, Optional.ofNullable(model.get(key)), true);
-            } else if (dice < 70) {
-                swap(key, Optional.of(Bytes.utf8("never written")), false);
-            } else if (dice < 80) {
+            int roll = random.nextInt(100);
+            if (roll < 30) {
+                incrementSharedCounter();
+            } else if (roll < 50) {
+                incrementOwnSum(1 + random.nextInt(9));
+            } else if (roll < 65) {
+                compareAndSet(key, Optional.ofNullable(expectedState.get(key)), true);
+            } else if (roll < 70) {
+                compareAndSet(key, Optional.of(Bytes.utf8("never written")), false);
+            } else if (roll < 80) {
                 put(key);
-            } else if (dice < 84) {
+            } else if (roll < 84) {
                 KvResult.Deleted found = (KvResult.Deleted) write(new KvOperation.Delete(key));
-                expect("delete " + key.toUtf8(), model.remove(key) != null, found.existed());
-            } else if (dice < 97) {
-                ReadMode mode = dice < 94 ? ReadMode.FAST : ReadMode.ORDERED;
+                expect("delete " + key.toUtf8(), expectedState.remove(key) != null, found.existed());
+            } else if (roll < 97) {
+                ReadMode mode = roll < 94 ? ReadMode.FAST : ReadMode.ORDERED;
                 KvResult.Value found = (KvResult.Value) read(new KvOperation.Get(key), mode);
-                expect("get " + key.toUtf8(), Optional.ofNullable(model.get(key)), found.value());
+                expect("get " + key.toUtf8(), Optional.ofNullable(expectedState.get(key)), found.value());
             } else {
-                expect("scan " + prefix, model, scan(ReadMode.FAST));
+                expect("scan " + prefix, expectedState, scan(ReadMode.FAST));
             }
         }
 
-        private void count() {
-            long result = ((KvResult.Incremented) write(new KvOperation.Increment(COUNTER, 1))).value();
-            counted.add(result);
-            if (result <= countedLast) {
+        private void incrementSharedCounter() {
+            long result = ((KvResult.Incremented) write(new KvOperation.Increment(COUNTER_KEY, 1))).value();
+            counterResults.add(result);
+            if (result <= lastCounterResult) {
                 recordProblem(
-                        incorrectResults, prefix + ": the shared counter went from " + countedLast + " to " + result);
+                        incorrectResults,
+                        prefix + ": the shared counter went from " + lastCounterResult + " to " + result);
             }
-            countedLast = result;
+            lastCounterResult = result;
         }
 
-        private void add(int by) {
-            sum += by;
+        private void incrementOwnSum(int by) {
+            expectedSum += by;
             KvResult.Incremented result = (KvResult.Incremented) write(new KvOperation.Increment(sumKey, by));
-            expect("incr " + sumKey.toUtf8(), sum, result.value());
-            model.put(sumKey, Bytes.utf8(Long.toString(sum)));
+            expect("incr " + sumKey.toUtf8(), expectedSum, result.value());
+            expectedState.put(sumKey, Bytes.utf8(Long.toString(expectedSum)));
         }
 
-        private void swap(Bytes key, Optional<Bytes> expected, boolean succeeds) {
+        private void compareAndSet(Bytes key, Optional<Bytes> expected, boolean succeeds) {
             Bytes value = newValue();
             KvResult.Swapped result = (KvResult.Swapped) write(new KvOperation.CompareAndSet(key, expected, value));
             expect("cas " + key.toUtf8(), succeeds, result.done());
             if (succeeds) {
-                model.put(key, value);
+                expectedState.put(key, value);
             }
         }
 
         private void put(Bytes key) {
             Bytes value = newValue();
             expect("put " + key.toUtf8(), new KvResult.Done(), write(new KvOperation.Put(key, value)));
-            model.put(key, value);
+            expectedState.put(key, value);
         }
 
         private Bytes newValue() {
-            return Bytes.utf8(prefix + written++);
+            return Bytes.utf8(prefix + nextValueNumber++);
         }
 
         private Map<Bytes, Bytes> scan(ReadMode mode) {
@@ -261,25 +262,25 @@ final class DemoWorkload implements AutoCloseable {
         }
 
         private KvResult write(KvOperation operation) {
-            KvResult result = timed(() -> client.call(operation.encode()));
-            pauses.recordReply();
+            KvResult result = callAndRecordLatency(() -> client.call(operation.encode()));
+            pauseMeter.recordReply();
             return result;
         }
 
         private KvResult read(KvOperation operation, ReadMode mode) {
-            return timed(() -> client.query(operation.encode(), mode));
+            return callAndRecordLatency(() -> client.query(operation.encode(), mode));
         }
 
-        private KvResult timed(java.util.function.Supplier<Reply> call) {
-            long begun = System.nanoTime();
+        private KvResult callAndRecordLatency(java.util.function.Supplier<Reply> call) {
+            long startNanos = System.nanoTime();
             KvResult result = KvResult.decode(call.get().result());
-            latencyMicros.recordValue(Math.min(LATENCY_MICROS_MAX, (System.nanoTime() - begun) / 1_000));
+            latencyMicros.recordValue(Math.min(LATENCY_MICROS_MAX, (System.nanoTime() - startNanos) / 1_000));
             return result;
         }
 
-        private void expect(String what, @Nullable Object predicted, @Nullable Object found) {
+        private void expect(String description, @Nullable Object predicted, @Nullable Object found) {
             if (predicted == null || !predicted.equals(found)) {
-                recordProblem(incorrectResults, what + " should give " + predicted + " and gave " + found);
+                recordProblem(incorrectResults, description + " should give " + predicted + " and gave " + found);
             }
         }
     }

@@ -77,10 +77,10 @@ public final class FailoverCommand implements Callable<Integer> {
     private int seconds;
 
     @Option(names = "--changes", description = "Measure reconfigurations instead of failovers.")
-    private boolean changes;
+    private boolean measureReconfigurations;
 
     @Option(names = "--restarts", paramLabel = "R", description = "Measure R rolling restarts instead of failovers.")
-    private int restarts;
+    private int restartRounds;
 
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
@@ -100,13 +100,13 @@ public final class FailoverCommand implements Callable<Integer> {
         if (clients < 1 || kills < 1 || seconds < 1) {
             throw CliException.usage("--clients, --kills and --seconds: expected at least 1");
         }
-        if (restarts < 0 || (restarts > 0 && changes)) {
+        if (restartRounds < 0 || (restartRounds > 0 && measureReconfigurations)) {
             throw CliException.usage("--restarts: expected at least 1, and not together with --changes");
         }
-        if (restarts > 0) {
-            return restart();
+        if (restartRounds > 0) {
+            return runRollingRestarts();
         }
-        return changes ? change() : kill();
+        return measureReconfigurations ? runReconfigurations() : runFailovers();
     }
 
     private void printProgress(String line) {
@@ -115,20 +115,20 @@ public final class FailoverCommand implements Callable<Integer> {
         err.flush();
     }
 
-    private int change() throws InterruptedException {
+    private int runReconfigurations() throws InterruptedException {
         CommandRunner commands = (CommandRunner) spec.root().userObject();
         List<ReconfigurationBenchmark.Step> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
             try {
                 done = new ReconfigurationBenchmark(cluster, commands, seconds, this::printProgress).run(clients, 1);
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(this::printProgress);
+                cluster.lastLogLines().forEach(this::printProgress);
                 throw e;
             }
         }
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, ReconfigurationBenchmark.document(done));
+            Json.print(out, ReconfigurationBenchmark.toJson(done));
         } else {
             out.println(String.format(
                     Locale.ROOT,
@@ -143,42 +143,42 @@ public final class FailoverCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private int restart() throws InterruptedException {
-        List<RollingRestart.Restart> done;
+    private int runRollingRestarts() throws InterruptedException {
+        List<RollingRestartBenchmark.RestartResult> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of())) {
             try {
-                done = new RollingRestart(cluster, seconds, this::printProgress).run(clients, restarts);
+                done = new RollingRestartBenchmark(cluster, seconds, this::printProgress).run(clients, restartRounds);
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(this::printProgress);
+                cluster.lastLogLines().forEach(this::printProgress);
                 throw e;
             }
         }
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, RollingRestart.document(done));
+            Json.print(out, RollingRestartBenchmark.toJson(done));
         } else {
             out.println(String.format(
                     Locale.ROOT,
                     "%d restarts; no operation took longer than %.0f ms, and none was lost or executed twice",
                     done.size(),
-                    RollingRestart.slowestMillis(done)));
+                    RollingRestartBenchmark.slowestMillis(done)));
         }
         out.flush();
         return Exit.OK;
     }
 
-    private int kill() throws InterruptedException {
-        List<Failover.Kill> done;
+    private int runFailovers() throws InterruptedException {
+        List<FailoverBenchmark.KillResult> done;
         try (DemoCluster cluster = DemoCluster.temporary(replicas, clients, List.of());
-                Failover failover = new Failover(cluster, seconds, this::printProgress)) {
+                FailoverBenchmark failover = new FailoverBenchmark(cluster, seconds, this::printProgress)) {
             try {
                 done = failover.run(clients, kills, simultaneousKills);
             } catch (RuntimeException e) {
-                cluster.lastLines().forEach(this::printProgress);
+                cluster.lastLogLines().forEach(this::printProgress);
                 throw e;
             }
         }
-        ObjectNode document = Failover.document(done);
+        ObjectNode document = FailoverBenchmark.toJson(done);
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
             Json.print(out, document);

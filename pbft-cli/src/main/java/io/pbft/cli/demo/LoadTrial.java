@@ -42,7 +42,7 @@ final class LoadTrial {
             identities.add(ClientConfig.of(
                             cluster.config(),
                             i,
-                            cluster.clusterDirectory().client(i).resolve("key.pem"))
+                            cluster.clusterDirectory().clientDirectory(i).resolve("key.pem"))
                     .withDeadline(OPERATION_DEADLINE));
         }
         try (DemoWorkload load = new DemoWorkload(identities, workersPerClient)) {
@@ -52,30 +52,30 @@ final class LoadTrial {
             events.perform(load);
             load.stop();
             requireCorrectResults(load);
-            require(load.checkCounter().stream().toList());
-            require(load.checkState().stream().toList());
+            requireNoProblems(load.checkCounter().stream().toList());
+            requireNoProblems(load.checkState().stream().toList());
             progress.accept(load.completedCount() + " operations, each executed once");
         }
     }
 
     /** @throws CliException if an operation received no reply or an incorrect result */
     static void requireCorrectResults(DemoWorkload load) {
-        require(load.unanswered());
-        require(load.incorrectResults());
+        requireNoProblems(load.failedOperations());
+        requireNoProblems(load.incorrectResults());
     }
 
-    private static void require(List<String> problems) {
+    private static void requireNoProblems(List<String> problems) {
         if (!problems.isEmpty()) {
             throw CliException.failed(String.join("; ", problems));
         }
     }
 
-    /** @param standings describes the replicas' states for the timeout message */
-    static void await(String what, BooleanSupplier condition, Supplier<String> standings) {
+    /** @param statusText describes the replicas' states for the timeout message */
+    static void await(String description, BooleanSupplier condition, Supplier<String> statusText) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(STEP_SECONDS_MAX);
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw CliException.unreachable("timed out waiting for " + what + ": " + standings.get());
+                throw CliException.unreachable("timed out waiting for " + description + ": " + statusText.get());
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

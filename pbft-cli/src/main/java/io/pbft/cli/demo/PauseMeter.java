@@ -8,25 +8,25 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
  */
 final class PauseMeter {
     @GuardedBy("this")
-    private long lastNanos;
+    private long lastReplyNanos;
 
     @GuardedBy("this")
     private long longestNanos;
 
     /** Starts a new measurement. */
     synchronized void reset() {
-        lastNanos = System.nanoTime();
+        lastReplyNanos = System.nanoTime();
         longestNanos = 0;
     }
 
     synchronized void recordReply() {
         long now = System.nanoTime();
-        longestNanos = Math.max(longestNanos, now - lastNanos);
-        lastNanos = now;
+        longestNanos = Math.max(longestNanos, now - lastReplyNanos);
+        lastReplyNanos = now;
     }
 
     /** Returns the longest pause since the last reset, including a pause that is still in progress. */
     synchronized double longestMillis() {
-        return Math.max(longestNanos, System.nanoTime() - lastNanos) / 1e6;
+        return Math.max(longestNanos, System.nanoTime() - lastReplyNanos) / 1e6;
     }
 }

@@ -33,15 +33,15 @@ final class ReconfigurationBenchmark {
 
     private final DemoCluster cluster;
     private final CommandRunner commands;
-    private final int secondsBetween;
+    private final int secondsBetweenSteps;
     private final Consumer<String> progress;
     private final List<Step> steps = new ArrayList<>();
 
     ReconfigurationBenchmark(
-            DemoCluster cluster, CommandRunner commands, int secondsBetween, Consumer<String> progress) {
+            DemoCluster cluster, CommandRunner commands, int secondsBetweenSteps, Consumer<String> progress) {
         this.cluster = cluster;
         this.commands = commands;
-        this.secondsBetween = secondsBetween;
+        this.secondsBetweenSteps = secondsBetweenSteps;
         this.progress = progress;
     }
 
@@ -50,64 +50,64 @@ final class ReconfigurationBenchmark {
         ClusterConfig first = cluster.config();
         first.replicas().forEach(replica -> cluster.start(replica.id()));
         await("all replicas to be up", () -> cluster.queryStatus().stream().allMatch(StatusResult::isServing));
-        LoadTrial.run(cluster, clients, workersPerClient, 3 * secondsBetween, this::changeAll, progress);
+        LoadTrial.run(cluster, clients, workersPerClient, 3 * secondsBetweenSteps, this::runAllChanges, progress);
         return steps;
     }
 
-    private void changeAll(DemoWorkload load) throws InterruptedException {
+    private void runAllChanges(DemoWorkload load) throws InterruptedException {
         List<Integer> joined = new ArrayList<>();
-        while (members().replicas().size() < GROWN_REPLICA_COUNT) {
-            joined.add(addReplica(load, "member", "add", "--host", "127.0.0.1", "--port", port()));
+        while (currentConfig().replicas().size() < GROWN_REPLICA_COUNT) {
+            joined.add(addReplica(load, "member", "add", "--host", "127.0.0.1", "--port", reservePort()));
         }
         int replaced = joined.remove(0);
-        joined.add(addReplica(load, "member", "replace", Integer.toString(replaced), "--port", port()));
+        joined.add(addReplica(load, "member", "replace", Integer.toString(replaced), "--port", reservePort()));
         cluster.kill(replaced);
-        change(load, "key", "rotate", "replica-1");
-        change(load, "params", "set", "checkpointInterval=32", "window=128");
+        runChange(load, "key", "rotate", "replica-1");
+        runChange(load, "params", "set", "checkpointInterval=32", "window=128");
         for (int leaving : joined) {
-            change(load, "member", "remove", Integer.toString(leaving));
+            runChange(load, "member", "remove", Integer.toString(leaving));
             cluster.kill(leaving);
         }
     }
 
-    private static String port() {
+    private static String reservePort() {
         return Integer.toString(FreePorts.reserveOn("127.0.0.1", 1).get(0));
     }
 
-    private ClusterConfig members() {
-        return cluster.clusterDirectory().read();
+    private ClusterConfig currentConfig() {
+        return cluster.clusterDirectory().readNewestConfig();
     }
 
     /** Runs a command that prints the ID of a new replica, and starts that replica. */
     private int addReplica(DemoWorkload load, String... command) throws InterruptedException {
-        return step(load, true, command);
+        return measureStep(load, true, command);
     }
 
-    private void change(DemoWorkload load, String... command) throws InterruptedException {
-        step(load, false, command);
+    private void runChange(DemoWorkload load, String... command) throws InterruptedException {
+        measureStep(load, false, command);
     }
 
-    private int step(DemoWorkload load, boolean joins, String... command) throws InterruptedException {
-        load.pauses().reset();
-        long begun = System.nanoTime();
+    private int measureStep(DemoWorkload load, boolean joins, String... command) throws InterruptedException {
+        load.pauseMeter().reset();
+        long startNanos = System.nanoTime();
         String printed = runCommand(command);
-        int made = joins ? Integer.parseInt(printed.strip()) : -1;
+        int newId = joins ? Integer.parseInt(printed.strip()) : -1;
         if (joins) {
-            cluster.start(made);
-            await("replica " + made + " to join", () -> {
+            cluster.start(newId);
+            await("replica " + newId + " to join", () -> {
                 LoadTrial.requireCorrectResults(load);
-                return members().replica(made).isPresent();
+                return currentConfig().replica(newId).isPresent();
             });
         }
-        ClusterConfig now = members();
+        ClusterConfig now = currentConfig();
         await("all replicas to be in era " + now.era().number(), () -> {
             LoadTrial.requireCorrectResults(load);
             return StatusResult.queryLocal(cluster.clusterDirectory(), now).stream()
                     .allMatch(row -> isActiveMember(row, now));
         });
-        double seconds = (System.nanoTime() - begun) / 1e9;
-        TimeUnit.SECONDS.sleep(secondsBetween);
-        Step done = new Step(String.join(" ", command), load.pauses().longestMillis(), seconds);
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
+        TimeUnit.SECONDS.sleep(secondsBetweenSteps);
+        Step done = new Step(String.join(" ", command), load.pauseMeter().longestMillis(), seconds);
         steps.add(done);
         progress.accept(String.format(
                 Locale.ROOT,
@@ -115,7 +115,7 @@ final class ReconfigurationBenchmark {
                 done.command(),
                 done.pauseMillis(),
                 done.seconds()));
-        return made;
+        return newId;
     }
 
     private static boolean isActiveMember(StatusResult row, ClusterConfig now) {
@@ -138,12 +138,12 @@ final class ReconfigurationBenchmark {
         return out.toString();
     }
 
-    private void await(String what, BooleanSupplier condition) {
-        LoadTrial.await(what, condition, () -> describeReplicas().toString());
+    private void await(String description, BooleanSupplier condition) {
+        LoadTrial.await(description, condition, () -> describeReplicas().toString());
     }
 
     private List<String> describeReplicas() {
-        return StatusResult.queryLocal(cluster.clusterDirectory(), members()).stream()
+        return StatusResult.queryLocal(cluster.clusterDirectory(), currentConfig()).stream()
                 .map(row -> "replica " + row.id() + " "
                         + Optional.ofNullable(row.status())
                                 .map(ReconfigurationBenchmark::describeReplica)
@@ -155,7 +155,7 @@ final class ReconfigurationBenchmark {
         return status.state() + " in era " + status.era() + " at " + status.lastExecuted();
     }
 
-    static ObjectNode document(List<Step> steps) {
+    static ObjectNode toJson(List<Step> steps) {
         ObjectNode document = Json.object();
         ArrayNode rows = document.putArray("changes");
         for (Step step : steps) {

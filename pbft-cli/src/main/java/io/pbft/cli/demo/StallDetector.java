@@ -10,23 +10,23 @@ import java.util.function.LongSupplier;
 final class StallDetector {
     private final long timeoutNanos;
     private final LongSupplier nanoClock;
-    private long highest = Long.MIN_VALUE;
-    private long advancedNanos;
+    private long highestProgress = Long.MIN_VALUE;
+    private long lastProgressNanos;
 
     /** Starts the timeout. The clock is a monotonic source such as {@link System#nanoTime}. */
     StallDetector(Duration timeout, LongSupplier nanoClock) {
         this.timeoutNanos = timeout.toNanos();
         this.nanoClock = nanoClock;
-        this.advancedNanos = nanoClock.getAsLong();
+        this.lastProgressNanos = nanoClock.getAsLong();
     }
 
     /** Records the current value of the progress counter and returns whether the work is stalled. */
     boolean isStalled(long progress) {
         long now = nanoClock.getAsLong();
-        if (progress > highest) {
-            highest = progress;
-            advancedNanos = now;
+        if (progress > highestProgress) {
+            highestProgress = progress;
+            lastProgressNanos = now;
         }
-        return now - advancedNanos > timeoutNanos;
+        return now - lastProgressNanos > timeoutNanos;
     }
 }

@@ -58,56 +58,56 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = folder.read();
-        ClusterHealth picture = collectStatus(folder, cluster);
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterConfig cluster = directory.readNewestConfig();
+        ClusterHealth health = collectStatus(directory, cluster);
         long era = cluster.era().number();
-        if (picture.replicas().stream().anyMatch(seen -> seen.isOfLaterEra(era))) {
-            cluster = StatusCollector.discoverConfig(folder, cluster);
-            picture = StatusCollector.collect(folder, cluster);
+        if (health.replicas().stream().anyMatch(seen -> seen.isOfLaterEra(era))) {
+            cluster = StatusCollector.discoverConfig(directory, cluster);
+            health = StatusCollector.collect(directory, cluster);
         }
-        List<Finding> findings = new ArrayList<>(picture.findings());
-        List<Integer> amnesiac = new ArrayList<>();
-        for (ProbeResult seen : picture.replicas()) {
+        List<Finding> findings = new ArrayList<>(health.findings());
+        List<Integer> lostPromises = new ArrayList<>();
+        for (ProbeResult seen : health.replicas()) {
             if (seen.news() == null && !seen.silent()) {
-                Diagnosis.checkDiskSpace(seen.id(), freeBytes(ReplicaFolder.of(folder.path(), seen.id())))
+                Diagnosis.checkDiskSpace(seen.id(), freeBytes(ReplicaFolder.of(directory.path(), seen.id())))
                         .ifPresent(findings::add);
-                findings.addAll(directoryOf(folder, cluster, seen.id(), amnesiac));
+                findings.addAll(checkDataDirectory(directory, cluster, seen.id(), lostPromises));
             }
         }
-        if (!amnesiac.isEmpty()) {
-            findings.add(promisesLost(folder, cluster, amnesiac));
+        if (!lostPromises.isEmpty()) {
+            findings.add(journalsLostFinding(directory, cluster, lostPromises));
         }
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, document(picture, findings));
+            Json.print(out, toJson(health, findings));
         } else {
-            print(out, folder, picture, findings);
+            print(out, directory, health, findings);
         }
         out.flush();
-        if (picture.replicas().stream().allMatch(seen -> seen.news() == null)) {
+        if (health.replicas().stream().allMatch(seen -> seen.news() == null)) {
             return Exit.UNREACHABLE;
         }
-        return findings.isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return findings.isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
-    private static ClusterHealth collectStatus(ClusterDirectory folder, ClusterConfig cluster) {
-        return StatusCollector.tryCollect(folder, cluster)
-                .or(() -> stoppedLocalReplicas(folder, cluster))
-                .orElseThrow(() -> StatusCollector.noQuerySourceError(folder));
+    private static ClusterHealth collectStatus(ClusterDirectory directory, ClusterConfig cluster) {
+        return StatusCollector.tryCollect(directory, cluster)
+                .or(() -> stoppedLocalReplicas(directory, cluster))
+                .orElseThrow(() -> StatusCollector.noQuerySourceError(directory));
     }
 
     /**
      * Reports the stopped local replicas. This is the fallback if there is no key or running replica to query the
      * cluster with.
      */
-    private static Optional<ClusterHealth> stoppedLocalReplicas(ClusterDirectory folder, ClusterConfig cluster) {
-        List<ProbeResult> here = cluster.replicas().stream()
+    private static Optional<ClusterHealth> stoppedLocalReplicas(ClusterDirectory directory, ClusterConfig cluster) {
+        List<ProbeResult> localResults = cluster.replicas().stream()
                 .filter(replica -> Files.isDirectory(
-                        ReplicaFolder.of(folder.path(), replica.id()).path()))
+                        ReplicaFolder.of(directory.path(), replica.id()).path()))
                 .map(replica -> ProbeResult.unreachable(replica.id(), replica.address(), "it does not run"))
                 .toList();
-        List<Finding> findings = here.stream()
+        List<Finding> findings = localResults.stream()
                 .map(seen -> new Finding(
                         false,
                         Finding.Kind.REPLICA_UNREACHABLE.summary(seen.id()),
@@ -116,11 +116,14 @@ public final class DoctorCommand implements Callable<Integer> {
                 .toList();
         String headline =
                 "It is unknown whether the cluster serves: there is no client's key here to ask the others with.";
-        return here.isEmpty() ? Optional.empty() : Optional.of(new ClusterHealth(-1, headline, findings, here));
+        return localResults.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new ClusterHealth(-1, headline, findings, localResults));
     }
 
     /** Up to f replicas that lost their journals can rejoin from their peers. With more than f, rejoining is unsafe. */
-    private static Finding promisesLost(ClusterDirectory folder, ClusterConfig cluster, List<Integer> replicas) {
+    private static Finding journalsLostFinding(
+            ClusterDirectory directory, ClusterConfig cluster, List<Integer> replicas) {
         if (replicas.size() > cluster.quorum().faulty()) {
             return new Finding(
                     true,
@@ -136,13 +139,13 @@ public final class DoctorCommand implements Callable<Integer> {
                 "Their journals are gone or damaged.",
                 "While all others work, start them once, one after the other: "
                         + replicas.stream()
-                                .map(id -> "pbft replica --dir " + folder.path() + " --id " + id + " --rejoin")
+                                .map(id -> "pbft replica --dir " + directory.path() + " --id " + id + " --rejoin")
                                 .collect(Collectors.joining("; ")));
     }
 
-    private static long freeBytes(ReplicaFolder own) {
+    private static long freeBytes(ReplicaFolder replicaFolder) {
         try {
-            return Files.getFileStore(own.path()).getUsableSpace();
+            return Files.getFileStore(replicaFolder.path()).getUsableSpace();
         } catch (IOException e) {
             // The directory is on another machine or is unreadable.
             return -1;
@@ -152,22 +155,22 @@ public final class DoctorCommand implements Callable<Integer> {
     /**
      * Checks a local replica's directory for problems that could prevent it from starting.
      *
-     * @param amnesiac receives the replica's ID if it has lost journaled votes
+     * @param lostPromises receives the replica's ID if it has lost journaled votes
      */
-    private static List<Finding> directoryOf(
-            ClusterDirectory folder, ClusterConfig cluster, int id, List<Integer> amnesiac) {
-        ReplicaFolder own = ReplicaFolder.of(folder.path(), id);
-        if (!Files.isDirectory(own.path())) {
+    private static List<Finding> checkDataDirectory(
+            ClusterDirectory directory, ClusterConfig cluster, int id, List<Integer> lostPromises) {
+        ReplicaFolder replicaFolder = ReplicaFolder.of(directory.path(), id);
+        if (!Files.isDirectory(replicaFolder.path())) {
             return List.of();
         }
         try {
-            DirectoryInspection.requireKey(cluster, id, own);
-            DirectoryInspection found = DirectoryInspection.of(cluster, id, own);
+            DirectoryInspection.requireKey(cluster, id, replicaFolder);
+            DirectoryInspection found = DirectoryInspection.of(cluster, id, replicaFolder);
             if (found.corruptions().isEmpty()) {
                 return List.of();
             }
             if (found.promisesLost()) {
-                amnesiac.add(id);
+                lostPromises.add(id);
             }
             return List.of(new Finding(
                     false,
@@ -189,10 +192,10 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    private static ObjectNode document(ClusterHealth picture, List<Finding> findings) {
+    private static ObjectNode toJson(ClusterHealth health, List<Finding> findings) {
         ObjectNode document = Json.object();
         document.put("ok", findings.isEmpty());
-        document.put("headline", picture.headline());
+        document.put("headline", health.headline());
         ArrayNode list = document.putArray("findings");
         for (Finding finding : findings) {
             list.addObject()
@@ -205,14 +208,15 @@ public final class DoctorCommand implements Callable<Integer> {
         return document;
     }
 
-    private static void print(PrintWriter out, ClusterDirectory folder, ClusterHealth picture, List<Finding> findings) {
-        out.println(picture.headline());
+    private static void print(
+            PrintWriter out, ClusterDirectory directory, ClusterHealth health, List<Finding> findings) {
+        out.println(health.headline());
         for (Finding finding : findings) {
             out.println();
             out.println(
                     (finding.blocks() ? "BLOCKED  " : "ATTENTION  ") + finding.what() + " [" + finding.code() + "]");
             out.println("  evidence   " + finding.how());
-            out.println("  remedy     " + finding.todo().replace("--dir D", "--dir " + folder.path()));
+            out.println("  remedy     " + finding.todo().replace("--dir D", "--dir " + directory.path()));
         }
         if (findings.isEmpty()) {
             out.println("Nothing is wrong.");

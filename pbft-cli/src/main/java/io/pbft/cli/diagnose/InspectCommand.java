@@ -48,54 +48,54 @@ public final class InspectCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterDirectory clusterFolder = dir.clusterDirectory();
-        ClusterConfig cluster = clusterFolder.read();
+        ClusterDirectory clusterDirectory = dir.clusterDirectory();
+        ClusterConfig cluster = clusterDirectory.readNewestConfig();
         if (!cluster.has(NodeId.replica(id))) {
-            throw CliException.usage("--id: there is no replica " + id + " in " + clusterFolder.configFile()
+            throw CliException.usage("--id: there is no replica " + id + " in " + clusterDirectory.configFile()
                     + "; expected " + ClusterDirectory.formatReplicaIds(cluster));
         }
-        ReplicaFolder folder = ReplicaFolder.of(clusterFolder.path(), id);
+        ReplicaFolder folder = ReplicaFolder.of(clusterDirectory.path(), id);
         DirectoryInspection found = DirectoryInspection.of(cluster, id, folder);
-        long high = found.stable().seq() + cluster.parameters().window();
+        long high = found.stableCheckpoint().seq() + cluster.parameters().window();
         // The journal records no view until the first view change of an era.
         long view = Math.max(found.view(), cluster.era().firstView());
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, document(folder, found, high, view));
+            Json.print(out, toJson(folder, found, high, view));
         } else {
             print(out, folder, found, high, view);
         }
         out.flush();
-        return found.corruptions().isEmpty() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return found.corruptions().isEmpty() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
-    private static List<Integer> signers(DirectoryInspection found) {
-        return found.stable().proof().stream()
+    private static List<Integer> checkpointSigners(DirectoryInspection found) {
+        return found.stableCheckpoint().proof().stream()
                 .map(signed -> signed.statement().replica())
                 .sorted()
                 .toList();
     }
 
-    private ObjectNode document(ReplicaFolder folder, DirectoryInspection found, long high, long view) {
+    private ObjectNode toJson(ReplicaFolder folder, DirectoryInspection found, long high, long view) {
         ObjectNode document = Json.object();
         document.put("id", id).put("folder", folder.path().toString());
         document.put("neverStarted", found.neverStarted()).put("rejoining", found.rejoining());
         document.put("view", found.view()).put("viewLeftFor", found.requestedView());
         document.put("era", Era.of(view)).put("viewInEra", Era.within(view));
-        document.putObject("window").put("low", found.stable().seq()).put("high", high);
+        document.putObject("window").put("low", found.stableCheckpoint().seq()).put("high", high);
         ObjectNode stable = document.putObject("stable");
-        stable.put("seq", found.stable().seq())
-                .put("stateRoot", found.stable().state().toHex());
-        signers(found).forEach(stable.putArray("signers")::add);
+        stable.put("seq", found.stableCheckpoint().seq())
+                .put("stateRoot", found.stableCheckpoint().state().toHex());
+        checkpointSigners(found).forEach(stable.putArray("signers")::add);
         ArrayNode checkpoints = document.putArray("checkpoints");
-        for (Checkpoint own : found.checkpoints()) {
+        for (Checkpoint checkpoint : found.checkpoints()) {
             checkpoints
                     .addObject()
-                    .put("seq", own.seq())
-                    .put("stateRoot", own.state().toHex());
+                    .put("seq", checkpoint.seq())
+                    .put("stateRoot", checkpoint.state().toHex());
         }
         ObjectNode promises = document.putObject("promises");
-        found.promises()
+        found.entryRangesByKind()
                 .forEach((kind, range) -> promises.putObject(kind.name())
                         .put("entries", range.entries())
                         .put("first", range.first())
@@ -116,53 +116,59 @@ public final class InspectCommand implements Callable<Integer> {
     }
 
     private void print(PrintWriter out, ReplicaFolder folder, DirectoryInspection found, long high, long view) {
-        line(out, "replica %d in %s%s", id, folder.path(), note(found));
-        line(
+        printLine(out, "replica %d in %s%s", id, folder.path(), describeStartState(found));
+        printLine(
                 out,
                 "view      %s%s",
                 Era.text(view),
                 found.requestedView() > view ? ", left for view " + Era.text(found.requestedView()) : "");
-        line(
+        printLine(
                 out,
                 "stable    %d, state root %s, signed by replicas %s",
-                found.stable().seq(),
-                found.stable().state().toHex(),
-                signers(found));
-        line(out, "window    above %d, up to %d", found.stable().seq(), high);
-        for (Checkpoint own : found.checkpoints()) {
-            line(out, "signed    %d, state root %s", own.seq(), own.state().toHex());
+                found.stableCheckpoint().seq(),
+                found.stableCheckpoint().state().toHex(),
+                checkpointSigners(found));
+        printLine(out, "window    above %d, up to %d", found.stableCheckpoint().seq(), high);
+        for (Checkpoint checkpoint : found.checkpoints()) {
+            printLine(
+                    out,
+                    "signed    %d, state root %s",
+                    checkpoint.seq(),
+                    checkpoint.state().toHex());
         }
-        found.promises()
-                .forEach((kind, range) -> line(
+        found.entryRangesByKind()
+                .forEach((kind, range) -> printLine(
                         out,
                         "journaled %-11s %6d, sequence numbers %d to %d",
                         kind,
                         range.entries(),
                         range.first(),
                         range.last()));
-        line(
+        printLine(
                 out,
                 "journal   %,d bytes in %d segments, %d writes%s",
                 found.journal().bytes(),
                 found.journal().segments(),
                 found.journal().groups(),
                 found.journal().tornBytes() > 0 ? "; the last write is truncated and will be discarded" : "");
-        line(
+        printLine(
                 out,
                 "state     %,d bytes, at %d, root %s, %,d entries",
                 found.state().bytes(),
                 found.state().seq(),
                 found.state().root().toHex(),
                 found.state().entries());
-        found.corruptions().forEach(damage -> line(out, "DAMAGE    %s", damage));
+        found.corruptions().forEach(damage -> printLine(out, "DAMAGE    %s", damage));
         if (found.promisesLost()) {
-            line(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
+            printLine(out, "Journaled votes may be lost, so the replica starts only with --rejoin.");
         } else if (!found.corruptions().isEmpty()) {
-            line(out, "No journaled vote is lost. The replica can start and will repair its data from its" + " peers.");
+            printLine(
+                    out,
+                    "No journaled vote is lost. The replica can start and will repair its data from its" + " peers.");
         }
     }
 
-    private static String note(DirectoryInspection found) {
+    private static String describeStartState(DirectoryInspection found) {
         if (found.neverStarted()) {
             return ", which never ran";
         }
@@ -170,7 +176,7 @@ public final class InspectCommand implements Callable<Integer> {
     }
 
     @FormatMethod
-    private static void line(PrintWriter out, String format, Object... values) {
+    private static void printLine(PrintWriter out, String format, Object... values) {
         out.println(String.format(Locale.ROOT, format, values));
     }
 }

@@ -45,7 +45,7 @@ import picocli.CommandLine.Spec;
             "log       sequence numbers with messages in the replica's log"
         })
 public final class StatusCommand implements Callable<Integer> {
-    private static final String ROW = "%-8s %-8s %-12s %6s %10s %10s %6s %6s  %-16s %8s  %s";
+    private static final String ROW_FORMAT = "%-8s %-8s %-12s %6s %10s %10s %6s %6s  %-16s %8s  %s";
 
     @Spec
     private CommandSpec spec;
@@ -58,9 +58,9 @@ public final class StatusCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = folder.read();
-        List<StatusResult> rows = StatusResult.queryAll(folder, cluster);
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterConfig cluster = directory.readNewestConfig();
+        List<StatusResult> rows = StatusResult.queryAll(directory, cluster);
         long era = cluster.era().number();
         // After a round of proactive recovery, no replica has the key that an old cluster.json lists.
         boolean mayBeRenewed =
@@ -69,26 +69,26 @@ public final class StatusCommand implements Callable<Integer> {
                 || rows.stream()
                         .anyMatch(row ->
                                 row.status() != null && row.requireStatus().era() > era)) {
-            cluster = StatusCollector.discoverConfig(folder, cluster);
-            rows = StatusResult.queryAll(folder, cluster);
+            cluster = StatusCollector.discoverConfig(directory, cluster);
+            rows = StatusResult.queryAll(directory, cluster);
         }
         Quorum quorum = cluster.quorum();
         long work = rows.stream().filter(StatusResult::isServing).count();
         PrintWriter out = spec.commandLine().getOut();
         if (json) {
-            Json.print(out, document(quorum, rows));
+            Json.print(out, toJson(quorum, rows));
         } else {
-            table(cluster, rows, out);
+            printTable(cluster, rows, out);
         }
         out.flush();
         if (work >= quorum.quorum()) {
             return Exit.OK;
         }
         throw CliException.unreachable(work + " of " + quorum.replicas() + " replicas are available, but a quorum is "
-                + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + folder.path());
+                + quorum.quorum() + ". Find the cause with: pbft doctor --dir " + directory.path());
     }
 
-    private static ObjectNode document(Quorum quorum, List<StatusResult> rows) {
+    private static ObjectNode toJson(Quorum quorum, List<StatusResult> rows) {
         ObjectNode document = Json.object();
         document.put("quorum", quorum.quorum());
         document.put("f", quorum.faulty());
@@ -123,7 +123,7 @@ public final class StatusCommand implements Callable<Integer> {
             node.put("viewChanges", status.viewChanges());
             node.put("uptimeMillis", status.uptimeMillis());
             status.connectedReplicas().forEach(node.putArray("connectedReplicas")::add);
-            node.set("transfer", transfer(status.transfer()));
+            node.set("transfer", transferToJson(status.transfer()));
             ObjectNode others = node.putObject("otherConfigurations");
             status.otherConfigurations().forEach((replica, differences) -> {
                 ArrayNode list = others.putArray(Integer.toString(replica));
@@ -141,7 +141,7 @@ public final class StatusCommand implements Callable<Integer> {
         return document;
     }
 
-    private static @Nullable ObjectNode transfer(@Nullable TransferReport transfer) {
+    private static @Nullable ObjectNode transferToJson(@Nullable TransferReport transfer) {
         if (transfer == null) {
             return null;
         }
@@ -164,7 +164,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     /** Formats the progress of a state transfer for display below the replica's row. */
-    private static String text(TransferReport transfer) {
+    private static String describeTransfer(TransferReport transfer) {
         return "         " + PlainText.toLowerCaseWords(transfer.phase()) + " the state of checkpoint " + transfer.seq()
                 + ": "
                 + PlainText.formatMegabytes(transfer.bytesReceived()) + " of about "
@@ -173,10 +173,10 @@ public final class StatusCommand implements Callable<Integer> {
                 + System.lineSeparator() + "         from " + transfer.sourcesInWords();
     }
 
-    private static void table(ClusterConfig cluster, List<StatusResult> rows, PrintWriter out) {
+    private static void printTable(ClusterConfig cluster, List<StatusResult> rows, PrintWriter out) {
         out.println(String.format(
                 Locale.ROOT,
-                ROW,
+                ROW_FORMAT,
                 "replica",
                 "role",
                 "state",
@@ -198,7 +198,7 @@ public final class StatusCommand implements Callable<Integer> {
             }
             out.println(String.format(
                     Locale.ROOT,
-                    ROW,
+                    ROW_FORMAT,
                     row.id(),
                     status.role(),
                     PlainText.toLowerCaseWords(status.state()),
@@ -213,14 +213,14 @@ public final class StatusCommand implements Callable<Integer> {
                     address));
             TransferReport transfer = status.transfer();
             if (transfer != null) {
-                out.println(text(transfer));
+                out.println(describeTransfer(transfer));
             }
             status.otherConfigurations()
                     .forEach((replica, differences) -> out.println("         replica " + replica
                             + " has a different configuration: " + String.join("; ", differences)));
             status.concerns().forEach(concern -> out.println("         " + concern.text()));
             if (status.disk().damaged() > 0) {
-                out.println("         found " + Failures.count(status.disk().damaged(), "record")
+                out.println("         found " + Failures.pluralize(status.disk().damaged(), "record")
                         + " corrupt in the state, " + status.disk().repaired() + " repaired");
             }
             status.disk().journal().forEach(damage -> out.println("         corrupt journal: " + damage));

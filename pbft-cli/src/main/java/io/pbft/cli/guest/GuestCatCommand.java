@@ -26,8 +26,11 @@ final class GuestCatCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) {
-        if (!guests.readFile(checked(name), ArgumentBytes.shown(path), part -> out.print(ArgumentBytes.of(part)))) {
-            throw CliException.failed("The guest " + name + " has no regular file " + TerminalText.line(path));
+        if (!guests.readFile(
+                requireValidName(name),
+                ArgumentBytes.unescapeDash(path),
+                part -> out.print(ArgumentBytes.toEscapedString(part)))) {
+            throw CliException.failed("The guest " + name + " has no regular file " + TerminalText.escapeLine(path));
         }
         return Exit.OK;
     }

@@ -1,6 +1,6 @@
 package io.pbft.cli.guest;
 
-import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.NotSentException;
@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
 /** Base class of the commands that send requests to the guest service. */
 abstract class GuestClientCommand implements Callable<Integer> {
     /** How long a guest has to exit after SIGTERM. */
-    static final Duration GRACE = Duration.ofSeconds(10);
+    static final Duration STOP_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
@@ -27,12 +27,12 @@ abstract class GuestClientCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private ClientIdentity identity;
+    private ClientIdentityOptions identity;
 
     /** Performs the command, and returns its exit code. */
     abstract int run(GuestClient guests, PrintWriter out) throws Exception;
 
-    ClientIdentity identity() {
+    ClientIdentityOptions identity() {
         return identity;
     }
 
@@ -44,7 +44,7 @@ abstract class GuestClientCommand implements Callable<Integer> {
         return spec.commandLine().getErr();
     }
 
-    static String checked(String name) {
+    static String requireValidName(String name) {
         try {
             return GuestLimits.requireName(name);
         } catch (IllegalArgumentException e) {
@@ -77,7 +77,7 @@ abstract class GuestClientCommand implements Callable<Integer> {
             throw CliException.unreachable(
                     "The cluster did not respond in time, so the command may or may not have taken effect."
                             + identity.connectionProblem()
-                                    .map(why -> " " + why + ".")
+                                    .map(problem -> " " + problem + ".")
                                     .orElse("") + " See: pbft status --dir "
                             + identity.clusterDirectory().path(),
                     e);
@@ -88,8 +88,8 @@ abstract class GuestClientCommand implements Callable<Integer> {
 
     /** Asks the guest's process to exit, and warns if it does not. */
     void stop(GuestClient guests, String name) throws InterruptedException {
-        if (!guests.stop(name, GRACE)) {
-            err().println("pbft: " + name + " did not exit within " + GRACE.toSeconds()
+        if (!guests.stop(name, STOP_GRACE_PERIOD)) {
+            err().println("pbft: " + name + " did not exit within " + STOP_GRACE_PERIOD.toSeconds()
                     + " s after SIGTERM and is killed");
         }
     }

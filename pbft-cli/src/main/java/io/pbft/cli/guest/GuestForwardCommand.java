@@ -49,20 +49,20 @@ final class GuestForwardCommand extends GuestClientCommand {
     public Integer call() throws Exception {
         NativeProvider.register();
         CliException.checkRange("PORT", port, 1, 0xFFFF);
-        InetSocketAddress asked = HostPort.parse("--listen", listen, port);
-        InetSocketAddress address = new InetSocketAddress(asked.getHostString(), asked.getPort());
+        InetSocketAddress listenAddress = HostPort.parse("--listen", listen, port);
+        InetSocketAddress address = new InetSocketAddress(listenAddress.getHostString(), listenAddress.getPort());
         if (address.isUnresolved()) {
-            throw CliException.usage("--listen: cannot resolve the host " + asked.getHostString());
+            throw CliException.usage("--listen: cannot resolve the host " + listenAddress.getHostString());
         }
         // The client that checks the guest is closed first, because replicas send each reply to all of a client's
         // connections.
         super.call();
-        return forward(asked.getHostString(), address);
+        return forward(listenAddress.getHostString(), address);
     }
 
     @Override
     int run(GuestClient guests, PrintWriter out) throws Exception {
-        List<Integer> ports = guests.status(checked(name)).ports();
+        List<Integer> ports = guests.status(requireValidName(name)).ports();
         if (!ports.contains(port)) {
             err().println("pbft: " + name + " does not listen on port " + port + " at the moment. Its ports are "
                     + ports);
@@ -72,7 +72,7 @@ final class GuestForwardCommand extends GuestClientCommand {
 
     private int forward(String host, InetSocketAddress address) throws Exception {
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return ShutdownSignal.during(
+        return ShutdownSignal.runWithStopHook(
                 () -> {
                     try (Forwarder forwarder = start(address)) {
                         out().println("forwarding "
@@ -81,7 +81,8 @@ final class GuestForwardCommand extends GuestClientCommand {
                         out().flush();
                         var unused = forwarder
                                 .ended()
-                                .whenComplete((done, why) -> end.complete(why == null ? Exit.OK : Exit.DOES_NOT_HOLD));
+                                .whenComplete(
+                                        (done, cause) -> end.complete(cause == null ? Exit.OK : Exit.NEGATIVE_RESULT));
                         return end.join();
                     }
                 },

@@ -85,16 +85,16 @@ final class GuestImageCommand implements Callable<Integer> {
         require(
                 !Files.isDirectory(file) && parent != null && Files.isWritable(parent),
                 "Cannot write " + file + ". Choose a file in a writable directory with --output");
-        try (DebianImage image = new DebianImage()) {
+        try (DebianImageBuilder image = new DebianImageBuilder()) {
             int count = image.download(mirror, suite, keyring, packages);
             image.write(additions, file);
             PrintWriter out = spec.commandLine().getOut();
-            out.println("Wrote " + file + " with " + Failures.count(count, "package") + " (" + (Files.size(file) >> 20)
-                    + " MiB).");
+            out.println("Wrote " + file + " with " + Failures.pluralize(count, "package") + " ("
+                    + (Files.size(file) >> 20) + " MiB).");
             out.flush();
             return Exit.OK;
         } catch (IOException e) {
-            throw CliException.failed("Cannot build the image: " + Failures.reason(e));
+            throw CliException.failed("Cannot build the image: " + Failures.describeFileError(e));
         }
     }
 

@@ -18,7 +18,7 @@ final class GuestLogCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) {
-        out.print(ArgumentBytes.of(guests.log(checked(name))));
+        out.print(ArgumentBytes.toEscapedString(guests.readLog(requireValidName(name))));
         return Exit.OK;
     }
 }

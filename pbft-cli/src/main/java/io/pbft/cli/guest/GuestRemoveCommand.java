@@ -24,7 +24,7 @@ final class GuestRemoveCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) throws InterruptedException {
-        checked(name);
+        requireValidName(name);
         if (!force) {
             stop(guests, name);
         }

@@ -31,13 +31,14 @@ final class GuestRestartCommand extends GuestClientCommand {
     @Override
     int run(GuestClient guests, PrintWriter out) throws InterruptedException {
         String name = options.name();
-        LaunchSpec changes = options.upload(guests, guests.status(name).launch().argv());
+        LaunchSpec changes =
+                options.uploadAndBuildSpec(guests, guests.status(name).launch().argv());
         if (!force) {
             stop(guests, name);
         }
         List<GuestStatus.CallCount> earlier = guests.status(name).unsupportedCalls();
         guests.restart(name, changes);
-        Optional<String> failure = options.await(guests, earlier, out, err());
+        Optional<String> failure = options.awaitListening(guests, earlier, out, err());
         if (failure.isPresent()) {
             throw CliException.failed(
                     failure.get() + " The guest's files are retained. Restart it with a working image and command");

@@ -33,12 +33,12 @@ final class GuestStartCommand extends GuestClientCommand {
         if (!options.hasImageAndCommand()) {
             throw CliException.usage("A new guest needs an image and a command: --image FILE -- /path/to/program");
         }
-        if (guests.names().contains(name)) {
+        if (guests.guestNames().contains(name)) {
             throw CliException.failed(
                     "A guest named " + name + " already exists. Use pbft guest restart, or a different name");
         }
-        guests.start(name, options.upload(guests, List.of()));
-        Optional<String> failure = options.await(guests, List.of(), out, err());
+        guests.start(name, options.uploadAndBuildSpec(guests, List.of()));
+        Optional<String> failure = options.awaitListening(guests, List.of(), out, err());
         if (failure.isPresent()) {
             guests.remove(name);
             throw CliException.failed(failure.get() + " The guest was removed");

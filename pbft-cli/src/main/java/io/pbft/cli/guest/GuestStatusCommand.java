@@ -31,21 +31,23 @@ final class GuestStatusCommand extends GuestClientCommand {
 
     @Override
     int run(GuestClient guests, PrintWriter out) {
-        List<String> names = name.map(one -> List.of(checked(one))).orElseGet(guests::names);
+        List<String> names =
+                name.map(guestName -> List.of(requireValidName(guestName))).orElseGet(guests::guestNames);
         if (json) {
             ObjectNode document = Json.object();
             ArrayNode rows = document.putArray("guests");
-            names.forEach(one -> put(rows.addObject().put("name", one), guests.status(one)));
+            names.forEach(
+                    guestName -> addStatusToJson(rows.addObject().put("name", guestName), guests.status(guestName)));
             Json.print(out, document);
         } else if (names.isEmpty()) {
             out.println("There are no guests.");
         } else {
-            names.forEach(one -> print(one, guests.status(one), out));
+            names.forEach(guestName -> print(guestName, guests.status(guestName), out));
         }
         return Exit.OK;
     }
 
-    private static void put(ObjectNode row, GuestStatus status) {
+    private static void addStatusToJson(ObjectNode row, GuestStatus status) {
         row.put("phase", status.phase().name())
                 .put("owner", status.owner())
                 .put("image", status.launch().image().toHex())
@@ -67,27 +69,27 @@ final class GuestStatusCommand extends GuestClientCommand {
     private static void print(String name, GuestStatus status, PrintWriter out) {
         out.println(
                 name + ": " + status.phase().name().toLowerCase(Locale.ROOT) + ", owned by client " + status.owner());
-        line(out, "command", String.join(" ", status.launch().argv()));
-        line(out, "ports", status.ports().stream().map(String::valueOf).collect(Collectors.joining(", ")));
-        line(out, "forwarders", status.forwarders());
-        line(out, "connections", status.connections());
-        line(
+        printField(out, "command", String.join(" ", status.launch().argv()));
+        printField(out, "ports", status.ports().stream().map(String::valueOf).collect(Collectors.joining(", ")));
+        printField(out, "forwarders", status.forwarders());
+        printField(out, "connections", status.connections());
+        printField(
                 out,
                 "memory",
                 ((status.memoryBytes() + (1 << 20) - 1) >> 20) + " of "
                         + (status.launch().memoryBytes() >> 20) + " MiB");
-        line(out, "starts", status.starts());
-        line(out, "last exit", GuestText.exitReason(status));
-        line(out, "steps", status.steps());
-        line(out, "instructions", status.instructions());
-        line(out, "snapshots", status.snapshots());
-        line(out, "unsupported calls", GuestText.calls(status.unsupportedCalls()));
+        printField(out, "starts", status.starts());
+        printField(out, "last exit", GuestExitMessages.exitReason(status));
+        printField(out, "steps", status.steps());
+        printField(out, "instructions", status.instructions());
+        printField(out, "snapshots", status.snapshots());
+        printField(out, "unsupported calls", GuestExitMessages.formatCallCounts(status.unsupportedCalls()));
     }
 
     /** Omits an empty value. */
-    private static void line(PrintWriter out, String label, Object value) {
+    private static void printField(PrintWriter out, String label, Object value) {
         if (!value.toString().isEmpty()) {
-            out.printf(Locale.ROOT, "  %-18s %s%n", label, TerminalText.line(value.toString()));
+            out.printf(Locale.ROOT, "  %-18s %s%n", label, TerminalText.escapeLine(value.toString()));
         }
     }
 }

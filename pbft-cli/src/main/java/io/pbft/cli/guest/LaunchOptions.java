@@ -57,7 +57,7 @@ final class LaunchOptions {
     private int waitSeconds;
 
     String name() {
-        return GuestClientCommand.checked(name);
+        return GuestClientCommand.requireValidName(name);
     }
 
     boolean hasImageAndCommand() {
@@ -69,7 +69,7 @@ final class LaunchOptions {
      *
      * @param previous the command that stays in effect if none is given
      */
-    LaunchSpec upload(GuestClient guests, List<String> previous) {
+    LaunchSpec uploadAndBuildSpec(GuestClient guests, List<String> previous) {
         CliException.checkRange("--wait", waitSeconds, 0, WAIT_SECONDS_MAX);
         memory.ifPresent(
                 size -> CliException.checkRange("--memory", size, 1, (int) (GuestLimits.MEMORY_BYTES_MAX >> 20)));
@@ -78,7 +78,8 @@ final class LaunchOptions {
         }
         LaunchSpec launch;
         try {
-            launch = new LaunchSpec(Digest.ZERO, words(command), words(env), (long) memory.orElse(0) << 20);
+            launch = new LaunchSpec(
+                    Digest.ZERO, validateArguments(command), validateArguments(env), (long) memory.orElse(0) << 20);
         } catch (IllegalArgumentException e) {
             throw CliException.usage(String.valueOf(e.getMessage()), e);
         }
@@ -91,20 +92,20 @@ final class LaunchOptions {
             files.requireExecutable((command.isEmpty() ? previous : launch.argv()).get(0));
             return new LaunchSpec(guests.upload(files), launch.argv(), launch.env(), launch.memoryBytes());
         } catch (IOException e) {
-            throw file.unreadable(e);
+            throw file.readError(e);
         } catch (IllegalArgumentException e) {
             throw CliException.usage("Cannot use " + file + ": " + e.getMessage(), e);
         }
     }
 
-    private static List<String> words(List<String> typed) {
-        List<String> words = typed.stream().map(ArgumentBytes::shown).toList();
+    private static List<String> validateArguments(List<String> typed) {
+        List<String> words = typed.stream().map(ArgumentBytes::unescapeDash).toList();
         for (String word : words) {
             if (!StandardCharsets.UTF_8.newEncoder().canEncode(word)
-                    || ArgumentBytes.bytes(word).size() > GuestLimits.WORD_BYTES_MAX) {
+                    || ArgumentBytes.toBytes(word).size() > GuestLimits.STRING_BYTES_MAX) {
                 throw new IllegalArgumentException(
                         "Each argument and variable of a guest must be UTF-8 text of at most "
-                                + GuestLimits.WORD_BYTES_MAX + " bytes");
+                                + GuestLimits.STRING_BYTES_MAX + " bytes");
             }
         }
         return words;
@@ -115,16 +116,18 @@ final class LaunchOptions {
      *
      * @param earlier the unsupported calls of the guest's previous programs
      */
-    Optional<String> await(GuestClient guests, List<GuestStatus.CallCount> earlier, PrintWriter out, PrintWriter err)
+    Optional<String> awaitListening(
+            GuestClient guests, List<GuestStatus.CallCount> earlier, PrintWriter out, PrintWriter err)
             throws InterruptedException {
         GuestStatus status = guests.awaitListening(name, Duration.ofSeconds(waitSeconds));
         if (!status.lastExit().isEmpty()) {
-            String reason = GuestText.exitReason(status);
-            String log = ArgumentBytes.of(guests.log(name));
+            String reason = GuestExitMessages.exitReason(status);
+            String log = ArgumentBytes.toEscapedString(guests.readLog(name));
             // The kernel also logs why it cannot load a program.
             err.print(log.endsWith(reason + "\n") ? log.substring(0, log.length() - reason.length() - 1) : log);
             err.flush();
-            return Optional.of("Cannot start " + name + ". " + reason + GuestText.callsSince(earlier, status));
+            return Optional.of("Cannot start " + name + ". " + reason
+                    + GuestExitMessages.describeNewUnsupportedCalls(earlier, status));
         }
         if (status.ports().isEmpty()) {
             out.println(name + " is running, but does not listen on a port yet. See: pbft guest log");

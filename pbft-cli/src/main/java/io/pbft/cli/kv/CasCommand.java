@@ -26,45 +26,48 @@ import picocli.CommandLine.Parameters;
         })
 public final class CasCommand extends KvCommand {
     @Option(names = "--absent", description = "Require that the key does not exist. Omit OLD.")
-    private boolean absent;
+    private boolean requireAbsent;
 
     @Parameters(
             arity = "2..3",
             paramLabel = "KEY [OLD] NEW",
             hideParamSyntax = true,
             description = "The key and values, in the format set by --encoding.")
-    private List<String> words;
+    private List<String> keyAndValues;
 
     @Override
     KvOperation operation() {
-        int expected = absent ? 2 : 3;
-        if (words.size() != expected) {
+        int expected = requireAbsent ? 2 : 3;
+        if (keyAndValues.size() != expected) {
             throw new ParameterException(
                     spec().commandLine(),
-                    "expected " + (absent ? "KEY NEW after --absent" : "KEY OLD NEW") + ", found "
-                            + Failures.count(words.size(), "argument"));
+                    "expected " + (requireAbsent ? "KEY NEW after --absent" : "KEY OLD NEW") + ", found "
+                            + Failures.pluralize(keyAndValues.size(), "argument"));
         }
-        Optional<Bytes> old = absent ? Optional.empty() : Optional.of(data().read("OLD", words.get(1)));
-        return new KvOperation.CompareAndSet(key(), old, data().read("NEW", words.get(expected - 1)));
+        Optional<Bytes> old = requireAbsent
+                ? Optional.empty()
+                : Optional.of(encodingOptions().decodeArgument("OLD", keyAndValues.get(1)));
+        return new KvOperation.CompareAndSet(
+                key(), old, encodingOptions().decodeArgument("NEW", keyAndValues.get(expected - 1)));
     }
 
     private Bytes key() {
-        return data().read("KEY", words.get(0));
+        return encodingOptions().decodeArgument("KEY", keyAndValues.get(0));
     }
 
     @Override
-    int show(KvResult result, PrintWriter out, ObjectNode document) {
+    int printResult(KvResult result, PrintWriter out, ObjectNode document) {
         if (!(result instanceof KvResult.Swapped swapped)) {
-            throw unexpected(result);
+            throw unexpectedResultError(result);
         }
-        data().put(document, "key", key());
+        encodingOptions().putEncoded(document, "key", key());
         document.put("swapped", swapped.done());
         if (!swapped.done()) {
             spec().commandLine()
                     .getErr()
-                    .println("pbft: the value of " + data().show(key())
+                    .println("pbft: the value of " + encodingOptions().formatForMessage(key())
                             + " does not match the expected value. Nothing was changed");
-            return Exit.DOES_NOT_HOLD;
+            return Exit.NEGATIVE_RESULT;
         }
         out.println("ok");
         return Exit.OK;

@@ -1,6 +1,6 @@
 package io.pbft.cli.kv;
 
-import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.client.ClientConfig;
 import java.math.BigDecimal;
@@ -13,10 +13,10 @@ import picocli.CommandLine.Option;
 
 /** Options shared by the key-value commands. */
 final class ClientOptions {
-    private static final BigDecimal SECONDS_MAX = BigDecimal.valueOf(1_000_000);
+    private static final BigDecimal TIMEOUT_SECONDS_MAX = BigDecimal.valueOf(1_000_000);
 
     @Mixin
-    private ClientIdentity identity;
+    private ClientIdentityOptions identity;
 
     @Option(
             names = "--timeout",
@@ -29,7 +29,7 @@ final class ClientOptions {
             names = "--receipt",
             paramLabel = "FILE",
             description = "Write the replicas' proof of the result to FILE, for pbft verify.")
-    private @Nullable Path receipt;
+    private @Nullable Path receiptFile;
 
     @Option(
             names = "--receipt-from-era",
@@ -41,7 +41,7 @@ final class ClientOptions {
     @Option(names = "--json", description = "Print one JSON document.")
     private boolean json;
 
-    ClientIdentity identity() {
+    ClientIdentityOptions identity() {
         return identity;
     }
 
@@ -49,12 +49,12 @@ final class ClientOptions {
         return json;
     }
 
-    Optional<Path> receipt() {
-        return Optional.ofNullable(receipt);
+    Optional<Path> receiptFile() {
+        return Optional.ofNullable(receiptFile);
     }
 
     Optional<Long> receiptFromEra() {
-        if (receiptFromEra.isPresent() && (receipt == null || receiptFromEra.get() < 0)) {
+        if (receiptFromEra.isPresent() && (receiptFile == null || receiptFromEra.get() < 0)) {
             throw CliException.usage("--receipt-from-era requires --receipt and an era of 0 or more");
         }
         return receiptFromEra;
@@ -65,9 +65,9 @@ final class ClientOptions {
     }
 
     Duration timeout() {
-        if (timeoutSeconds.signum() <= 0 || timeoutSeconds.compareTo(SECONDS_MAX) > 0) {
-            throw CliException.usage(
-                    "--timeout: expected seconds above 0 and up to " + SECONDS_MAX + ", found " + timeoutSeconds);
+        if (timeoutSeconds.signum() <= 0 || timeoutSeconds.compareTo(TIMEOUT_SECONDS_MAX) > 0) {
+            throw CliException.usage("--timeout: expected seconds above 0 and up to " + TIMEOUT_SECONDS_MAX + ", found "
+                    + timeoutSeconds);
         }
         return Duration.ofMillis(Math.max(1, timeoutSeconds.movePointRight(3).longValue()));
     }

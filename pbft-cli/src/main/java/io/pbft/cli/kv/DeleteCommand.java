@@ -19,15 +19,15 @@ public final class DeleteCommand extends KvCommand {
 
     @Override
     KvOperation operation() {
-        return new KvOperation.Delete(data().read("KEY", key));
+        return new KvOperation.Delete(encodingOptions().decodeArgument("KEY", key));
     }
 
     @Override
-    int show(KvResult result, PrintWriter out, ObjectNode document) {
+    int printResult(KvResult result, PrintWriter out, ObjectNode document) {
         if (!(result instanceof KvResult.Deleted deleted)) {
-            throw unexpected(result);
+            throw unexpectedResultError(result);
         }
-        data().put(document, "key", data().read("KEY", key));
+        encodingOptions().putEncoded(document, "key", encodingOptions().decodeArgument("KEY", key));
         document.put("existed", deleted.existed());
         out.println(deleted.existed() ? "deleted" : "there was none");
         return Exit.OK;

@@ -3,7 +3,7 @@ package io.pbft.cli.kv;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.ReadOption;
+import io.pbft.cli.support.ReadModeOption;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.client.ReadMode;
 import io.pbft.crypto.Bytes;
@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class GetCommand extends KvCommand {
     @Mixin
-    private ReadOption read;
+    private ReadModeOption read;
 
     @Parameters(index = "0", paramLabel = "KEY", description = "Up to 4096 bytes.")
     private String key;
@@ -47,26 +47,28 @@ public final class GetCommand extends KvCommand {
     @Override
     KvOperation operation() {
         file.ifPresent(path -> requireWritable("--file", path));
-        return new KvOperation.Get(data().read("KEY", key));
+        return new KvOperation.Get(encodingOptions().decodeArgument("KEY", key));
     }
 
     @Override
-    ReadMode mode(boolean withReceipt) {
+    ReadMode readMode(boolean withReceipt) {
         return read.mode(withReceipt);
     }
 
     @Override
-    int show(KvResult result, PrintWriter out, ObjectNode document) {
+    int printResult(KvResult result, PrintWriter out, ObjectNode document) {
         if (!(result instanceof KvResult.Value found)) {
-            throw unexpected(result);
+            throw unexpectedResultError(result);
         }
-        Bytes name = data().read("KEY", key);
-        data().put(document, "key", name);
+        Bytes name = encodingOptions().decodeArgument("KEY", key);
+        encodingOptions().putEncoded(document, "key", name);
         document.put("found", found.value().isPresent());
         if (found.value().isEmpty()) {
             document.putNull("value");
-            spec().commandLine().getErr().println("pbft: there is no key " + data().show(name));
-            return Exit.DOES_NOT_HOLD;
+            spec().commandLine()
+                    .getErr()
+                    .println("pbft: there is no key " + encodingOptions().formatForMessage(name));
+            return Exit.NEGATIVE_RESULT;
         }
         Bytes value = found.value().get();
         if (file.isPresent()) {
@@ -74,9 +76,9 @@ public final class GetCommand extends KvCommand {
             document.put("file", file.get().toString());
             return Exit.OK;
         }
-        data().put(document, "value", value);
-        String words = data().encoding().write(value);
-        out.println(TerminalText.isTerminal() ? TerminalText.text(words) : words);
+        encodingOptions().putEncoded(document, "value", value);
+        String words = encodingOptions().encoding().encode(value);
+        out.println(TerminalText.isTerminal() ? TerminalText.escapeMultiline(words) : words);
         return Exit.OK;
     }
 

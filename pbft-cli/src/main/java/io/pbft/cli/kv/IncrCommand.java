@@ -25,24 +25,26 @@ public final class IncrCommand extends KvCommand {
             arity = "0..1",
             defaultValue = "1",
             description = "The amount to add, a signed 64-bit integer (${DEFAULT-VALUE}).")
-    private String by;
+    private String amount;
 
     @Override
     KvOperation operation() {
         try {
-            return new KvOperation.Increment(data().read("KEY", key), Long.parseLong(by));
+            return new KvOperation.Increment(encodingOptions().decodeArgument("KEY", key), Long.parseLong(amount));
         } catch (NumberFormatException e) {
             throw new ParameterException(
-                    spec().commandLine(), "BY: expected a 64-bit integer, found '" + ArgumentBytes.shown(by) + "'", e);
+                    spec().commandLine(),
+                    "BY: expected a 64-bit integer, found '" + ArgumentBytes.unescapeDash(amount) + "'",
+                    e);
         }
     }
 
     @Override
-    int show(KvResult result, PrintWriter out, ObjectNode document) {
+    int printResult(KvResult result, PrintWriter out, ObjectNode document) {
         if (!(result instanceof KvResult.Incremented sum)) {
-            throw unexpected(result);
+            throw unexpectedResultError(result);
         }
-        data().put(document, "key", data().read("KEY", key));
+        encodingOptions().putEncoded(document, "key", encodingOptions().decodeArgument("KEY", key));
         document.put("value", sum.value());
         out.println(sum.value());
         return Exit.OK;

@@ -1,7 +1,7 @@
 package io.pbft.cli.kv;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.cluster.ReceiptHistory;
+import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
@@ -44,21 +44,21 @@ public abstract class KvCommand implements Callable<Integer> {
     private ClientOptions options;
 
     @Mixin
-    private DataOptions data;
+    private EncodingOptions encodingOptions;
 
     /** @throws IllegalArgumentException if the arguments do not form a valid operation */
     abstract KvOperation operation();
 
     /** Returns how to submit the operation. Writes must use {@link ReadMode#ORDERED}. */
-    ReadMode mode(boolean withReceipt) {
+    ReadMode readMode(boolean withReceipt) {
         return ReadMode.ORDERED;
     }
 
     /** Prints the result to {@code out}, adds it to {@code document}, and returns the exit code. */
-    abstract int show(KvResult result, PrintWriter out, ObjectNode document);
+    abstract int printResult(KvResult result, PrintWriter out, ObjectNode document);
 
-    DataOptions data() {
-        return data;
+    EncodingOptions encodingOptions() {
+        return encodingOptions;
     }
 
     CommandSpec spec() {
@@ -73,8 +73,8 @@ public abstract class KvCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             throw CliException.usage(e.getMessage() + "; nothing was sent", e);
         }
-        options.receipt().ifPresent(file -> requireWritable("--receipt", file));
-        ReadMode mode = mode(options.receipt().isPresent());
+        options.receiptFile().ifPresent(file -> requireWritable("--receipt", file));
+        ReadMode mode = readMode(options.receiptFile().isPresent());
         ClientConfig config = options.config().withCloseTimeout(CLOSE_TIMEOUT);
         long fromEra = options.receiptFromEra().orElse(config.cluster().era().number());
         Reply reply;
@@ -82,13 +82,14 @@ public abstract class KvCommand implements Callable<Integer> {
             Bytes payload = operation.encode();
             reply = mode == ReadMode.FAST ? client.query(payload, mode) : client.call(payload);
         } catch (OperationFailedException e) {
-            write(e.receipt(), config, fromEra);
+            saveReceipt(e.receipt(), config, fromEra);
             throw CliException.failed("the service rejected the operation: " + e.getMessage());
         } catch (RejectedException e) {
-            write(e.receipt(), config, fromEra);
+            saveReceipt(e.receipt(), config, fromEra);
             if (e.reason() == RejectedException.Reason.SESSION_IN_FUTURE
                     && e.receipt().isPresent()) {
-                throw CliException.usage(clockAhead(e.receipt().get().leaf().timeMillis()), e);
+                throw CliException.usage(
+                        clockAheadMessage(e.receipt().get().leaf().timeMillis()), e);
             }
             throw e;
         } catch (NotSentException e) {
@@ -101,11 +102,11 @@ public abstract class KvCommand implements Callable<Integer> {
                             + " executed, at most once"),
                     e);
         }
-        write(reply.receipt(), config, fromEra);
+        saveReceipt(reply.receipt(), config, fromEra);
         ObjectNode document = Json.object();
         PrintWriter out = spec.commandLine().getOut();
         document.put("ok", true);
-        int exit = show(
+        int exit = printResult(
                 KvResult.decode(reply.result()),
                 options.json() ? new PrintWriter(PrintWriter.nullWriter()) : out,
                 document);
@@ -113,18 +114,18 @@ public abstract class KvCommand implements Callable<Integer> {
             document.put("ok", exit == Exit.OK);
             document.put("seq", reply.seq());
             document.put("timeMillis", reply.timeMillis());
-            options.receipt().ifPresent(file -> document.put("receipt", file.toString()));
+            options.receiptFile().ifPresent(file -> document.put("receipt", file.toString()));
             Json.print(out, document);
         }
         out.flush();
         return exit;
     }
 
-    private static String clockAhead(long agreedMillis) {
-        Instant here = Instant.now().truncatedTo(ChronoUnit.SECONDS);
+    private static String clockAheadMessage(long agreedMillis) {
+        Instant localTime = Instant.now().truncatedTo(ChronoUnit.SECONDS);
         Instant agreed = Instant.ofEpochMilli(agreedMillis).truncatedTo(ChronoUnit.SECONDS);
-        return "the replicas rejected the request, because this machine's clock reads " + here + ", which is "
-                + Duration.between(agreed, here).toSeconds() + " s ahead of the cluster's agreed time, " + agreed
+        return "the replicas rejected the request, because this machine's clock reads " + localTime + ", which is "
+                + Duration.between(agreed, localTime).toSeconds() + " s ahead of the cluster's agreed time, " + agreed
                 + ". Nothing was changed. Synchronize the clock (check with timedatectl) and retry";
     }
 
@@ -134,7 +135,7 @@ public abstract class KvCommand implements Callable<Integer> {
                 + " s. " + certain + "."
                 + options.identity()
                         .connectionProblem()
-                        .map(why -> " " + why + ".")
+                        .map(problem -> " " + problem + ".")
                         .orElse("") + " See: pbft status --dir "
                 + options.directory();
     }
@@ -150,8 +151,8 @@ public abstract class KvCommand implements Callable<Integer> {
     /**
      * Saves the receipt. If the file cannot be written, the error message includes the receipt so that it is not lost.
      */
-    private void write(Optional<Receipt> receipt, ClientConfig config, long fromEra) {
-        Optional<Path> file = options.receipt();
+    private void saveReceipt(Optional<Receipt> receipt, ClientConfig config, long fromEra) {
+        Optional<Path> file = options.receiptFile();
         if (file.isEmpty()) {
             return;
         }
@@ -165,7 +166,7 @@ public abstract class KvCommand implements Callable<Integer> {
                     + ": " + e + ". The receipt, in hexadecimal: "
                     + receipt.get().encode().toHex());
         }
-        ReceiptHistory.save(
+        ReceiptProofFile.fetchAndSave(
                 file.get(),
                 config,
                 fromEra,
@@ -174,12 +175,12 @@ public abstract class KvCommand implements Callable<Integer> {
     }
 
     /** Returns a notice for an empty result, which helps the user spot a mistyped {@code prefix}. */
-    public static String noKeys(Bytes prefix, Function<Bytes, String> show) {
+    public static String noKeysMessage(Bytes prefix, Function<Bytes, String> show) {
         return "pbft: there is no key" + (prefix.isEmpty() ? "" : " that begins with " + show.apply(prefix));
     }
 
     /** Reports a result of the wrong type, which cannot occur while at most f replicas are faulty. */
-    public static IllegalStateException unexpected(KvResult result) {
+    public static IllegalStateException unexpectedResultError(KvResult result) {
         return new IllegalStateException(
                 "the service answered with " + result.getClass().getSimpleName());
     }

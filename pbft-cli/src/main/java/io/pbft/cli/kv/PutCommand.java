@@ -55,13 +55,13 @@ public final class PutCommand extends KvCommand {
             throw new ParameterException(
                     spec().commandLine(), "expected VALUE or --file, found both; nothing was sent");
         }
-        Bytes name = data().read("KEY", key);
-        return new KvOperation.Put(name, value());
+        Bytes name = encodingOptions().decodeArgument("KEY", key);
+        return new KvOperation.Put(name, readValue());
     }
 
-    private Bytes value() {
+    private Bytes readValue() {
         if (value != null && !value.equals("-")) {
-            return data().read("VALUE", value);
+            return encodingOptions().decodeArgument("VALUE", value);
         }
         try (InputStream in = file.isPresent() ? Files.newInputStream(file.get()) : System.in) {
             // Read one extra byte to detect an oversized value.
@@ -78,11 +78,11 @@ public final class PutCommand extends KvCommand {
     }
 
     @Override
-    int show(KvResult result, PrintWriter out, ObjectNode document) {
+    int printResult(KvResult result, PrintWriter out, ObjectNode document) {
         if (!(result instanceof KvResult.Done)) {
-            throw unexpected(result);
+            throw unexpectedResultError(result);
         }
-        data().put(document, "key", data().read("KEY", key));
+        encodingOptions().putEncoded(document, "key", encodingOptions().decodeArgument("KEY", key));
         out.println("ok");
         return Exit.OK;
     }

@@ -3,7 +3,7 @@ package io.pbft.cli.kv;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.Exit;
-import io.pbft.cli.support.ReadOption;
+import io.pbft.cli.support.ReadModeOption;
 import io.pbft.cli.text.Encoding;
 import io.pbft.cli.text.TerminalText;
 import io.pbft.client.ReadMode;
@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class ScanCommand extends KvCommand {
     @Mixin
-    private ReadOption read;
+    private ReadModeOption read;
 
     @Parameters(
             index = "0",
@@ -65,50 +65,53 @@ public final class ScanCommand extends KvCommand {
             throw new ParameterException(spec().commandLine(), "expected --after or --after-hex, found both");
         }
         Optional<Bytes> last = afterHex == null
-                ? Optional.ofNullable(after).map(word -> data().read("--after", word))
-                : Optional.of(Encoding.HEX.read(afterHex));
-        return new KvOperation.Scan(data().read("PREFIX", prefix), last, limit);
+                ? Optional.ofNullable(after).map(word -> encodingOptions().decodeArgument("--after", word))
+                : Optional.of(Encoding.HEX.decode(afterHex));
+        return new KvOperation.Scan(encodingOptions().decodeArgument("PREFIX", prefix), last, limit);
     }
 
     @Override
-    ReadMode mode(boolean withReceipt) {
+    ReadMode readMode(boolean withReceipt) {
         return read.mode(withReceipt);
     }
 
     @Override
-    int show(KvResult result, PrintWriter out, ObjectNode document) {
+    int printResult(KvResult result, PrintWriter out, ObjectNode document) {
         if (!(result instanceof KvResult.Entries found)) {
-            throw unexpected(result);
+            throw unexpectedResultError(result);
         }
         ArrayNode entries = document.putArray("entries");
         for (KvResult.Entry entry : found.entries()) {
             ObjectNode row = entries.addObject();
-            data().put(row, "key", entry.key());
-            data().put(row, "value", entry.value());
-            out.println(line(entry.key()) + "\t" + line(entry.value()));
+            encodingOptions().putEncoded(row, "key", entry.key());
+            encodingOptions().putEncoded(row, "value", entry.value());
+            out.println(escapeForLine(entry.key()) + "\t" + escapeForLine(entry.value()));
         }
         document.put("more", found.more());
         if (found.more() && !found.entries().isEmpty()) {
             Bytes last = found.entries().get(found.entries().size() - 1).key();
-            spec().commandLine().getErr().println("pbft: more keys remain. Continue with " + optionFor(last));
+            spec().commandLine().getErr().println("pbft: more keys remain. Continue with " + continuationOption(last));
         }
         if (found.entries().isEmpty() && !found.more()) {
-            KvOperation.Scan asked = operation();
-            String behind =
-                    asked.after().map(key -> " after " + data().show(key)).orElse("");
-            spec().commandLine().getErr().println(noKeys(asked.prefix(), data()::show) + behind);
+            KvOperation.Scan scan = operation();
+            String behind = scan.after()
+                    .map(key -> " after " + encodingOptions().formatForMessage(key))
+                    .orElse("");
+            spec().commandLine()
+                    .getErr()
+                    .println(noKeysMessage(scan.prefix(), encodingOptions()::formatForMessage) + behind);
         }
         return Exit.OK;
     }
 
-    private String line(Bytes bytes) {
-        return TerminalText.line(data().encoding().write(bytes));
+    private String escapeForLine(Bytes bytes) {
+        return TerminalText.escapeLine(encodingOptions().encoding().encode(bytes));
     }
 
     /** Returns the shell-quoted option that continues the scan after {@code last}. */
-    private String optionFor(Bytes last) {
-        String words = data().encoding().write(last);
-        boolean plain = !words.startsWith("-") && words.equals(TerminalText.line(words));
+    private String continuationOption(Bytes last) {
+        String words = encodingOptions().encoding().encode(last);
+        boolean plain = !words.startsWith("-") && words.equals(TerminalText.escapeLine(words));
         return plain ? "--after '" + words.replace("'", "'\\''") + "'" : "--after-hex " + last.toHex();
     }
 }

@@ -56,7 +56,7 @@ public final class WatchCommand implements Callable<Integer> {
     private ClientOptions options;
 
     @Mixin
-    private DataOptions data;
+    private EncodingOptions data;
 
     @Parameters(
             index = "0",
@@ -71,27 +71,27 @@ public final class WatchCommand implements Callable<Integer> {
             paramLabel = "POSITION",
             defaultValue = "now",
             description = "Start after this position. Use 0 for all retained changes (${DEFAULT-VALUE}).")
-    private String after;
+    private String afterPosition;
 
     @Option(names = "--limit", paramLabel = "N", description = "Exit after N changes.")
     private Optional<Long> limit = Optional.empty();
 
     @Override
     public Integer call() throws Exception {
-        if (options.receipt().isPresent()) {
+        if (options.receiptFile().isPresent()) {
             throw CliException.usage("--receipt does not apply to watch. Request the receipt with the command that"
                     + " makes the change");
         }
         if (limit.orElse(1L) < 1) {
             throw CliException.usage("--limit: expected at least 1, found " + limit.get());
         }
-        Bytes watched = usage("", () -> data.read("PREFIX", prefix));
-        Place from = usage("--after: ", () -> Place.parse(after));
+        Bytes watched = parseArgument("", () -> data.decodeArgument("PREFIX", prefix));
+        Place from = parseArgument("--after: ", () -> Place.parse(afterPosition));
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return ShutdownSignal.during(() -> watch(watched, from, end), () -> end.complete(Exit.OK));
+        return ShutdownSignal.runWithStopHook(() -> watch(watched, from, end), () -> end.complete(Exit.OK));
     }
 
-    private static <T> T usage(String option, Supplier<T> reading) {
+    private static <T> T parseArgument(String option, Supplier<T> reading) {
         try {
             return reading.get();
         } catch (IllegalArgumentException e) {
@@ -102,14 +102,14 @@ public final class WatchCommand implements Callable<Integer> {
     private int watch(Bytes watched, Place from, CompletableFuture<Integer> end) throws InterruptedException {
         try (PbftClient client = PbftClient.connect(options.config())) {
             Printer printer = new Printer(new KvClient(client), watched, from, end);
-            printer.follow(from);
-            CompletableFuture<Place> begun = printer.startPosition;
-            CompletableFuture.anyOf(begun, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
+            printer.subscribe(from);
+            CompletableFuture<Place> started = printer.startPosition;
+            CompletableFuture.anyOf(started, end).get(options.timeout().toMillis(), TimeUnit.MILLISECONDS);
             if (!end.isDone()) {
-                String keys = watched.isEmpty() ? "" : " keys that begin with " + data.show(watched);
+                String keys = watched.isEmpty() ? "" : " keys that begin with " + data.formatForMessage(watched);
                 spec.commandLine()
                         .getErr()
-                        .println("pbft: watching" + keys + ", starting after " + begun.join()
+                        .println("pbft: watching" + keys + ", starting after " + started.join()
                                 + ". Press Ctrl-C to stop");
             }
             return end.get();
@@ -120,11 +120,11 @@ public final class WatchCommand implements Callable<Integer> {
                             + options.directory(),
                     e);
         } catch (ExecutionException e) {
-            throw failure(e, from);
+            throw toCommandError(e, from);
         }
     }
 
-    private static RuntimeException failure(ExecutionException e, Place from) {
+    private static RuntimeException toCommandError(ExecutionException e, Place from) {
         if (e.getCause() instanceof EventsEndedException ended) {
             return switch (ended.reason()) {
                 case GONE -> CliException.failed(eventsGoneMessage(ended, from));
@@ -132,7 +132,9 @@ public final class WatchCommand implements Callable<Integer> {
                 case NOT_ALLOWED -> CliException.failed(String.valueOf(ended.getMessage()));
             };
         }
-        return e.getCause() instanceof RuntimeException why ? why : new IllegalStateException("the watch failed", e);
+        return e.getCause() instanceof RuntimeException cause
+                ? cause
+                : new IllegalStateException("the watch failed", e);
     }
 
     private static String eventsGoneMessage(EventsEndedException ended, Place from) {
@@ -147,44 +149,44 @@ public final class WatchCommand implements Callable<Integer> {
 
     private final class Printer implements Follower<KvEvent> {
         private final PrintWriter out = spec.commandLine().getOut();
-        private final CompletableFuture<Integer> end;
+        private final CompletableFuture<Integer> exitCode;
         private final KvClient client;
-        private final Bytes watched;
+        private final Bytes keyPrefix;
 
         /** Whether the watch starts at the oldest retained change, wherever that is. */
         private final boolean fromOldest;
 
         private final CompletableFuture<Place> startPosition = new CompletableFuture<>();
-        private long printed;
+        private long printedCount;
 
-        Printer(KvClient client, Bytes watched, Place from, CompletableFuture<Integer> end) {
+        Printer(KvClient client, Bytes keyPrefix, Place from, CompletableFuture<Integer> exitCode) {
             this.client = client;
-            this.watched = watched;
+            this.keyPrefix = keyPrefix;
             this.fromOldest = from.equals(Place.START);
-            this.end = end;
+            this.exitCode = exitCode;
         }
 
-        void follow(Place from) {
+        void subscribe(Place from) {
             // If the subscription fails, onEnd reports the cause.
-            var unused = client.watch(watched, from, this).sync().thenAccept(startPosition::complete);
+            var unused = client.watch(keyPrefix, from, this).sync().thenAccept(startPosition::complete);
         }
 
         @Override
         public void onEvents(List<KvEvent> events) {
             for (KvEvent event : events) {
-                if (end.isDone()) {
+                if (exitCode.isDone()) {
                     return;
                 }
                 print(event);
-                printed++;
-                if (limit.isPresent() && printed == limit.get()) {
+                printedCount++;
+                if (limit.isPresent() && printedCount == limit.get()) {
                     out.flush();
-                    end.complete(Exit.OK);
+                    exitCode.complete(Exit.OK);
                 }
             }
             // This also flushes. Main turns the error into an exit code, unless the reader merely closed the pipe.
             if (out.checkError()) {
-                end.complete(Exit.OK);
+                exitCode.complete(Exit.OK);
             }
         }
 
@@ -192,35 +194,35 @@ public final class WatchCommand implements Callable<Integer> {
             Optional<Bytes> value = event.value();
             if (!options.json()) {
                 String done = value.isPresent() ? "put" : "delete";
-                String last = value.map(bytes -> "\t" + line(bytes)).orElse("");
-                out.println(event.place() + "\t" + done + "\t" + line(event.key()) + last);
+                String last = value.map(bytes -> "\t" + escapeForLine(bytes)).orElse("");
+                out.println(event.place() + "\t" + done + "\t" + escapeForLine(event.key()) + last);
                 return;
             }
             ObjectNode document = Json.object();
             document.put("place", event.place().toString());
             document.put("timeMillis", event.timeMillis());
             document.put("client", event.client());
-            data.put(document, "key", event.key());
+            data.putEncoded(document, "key", event.key());
             document.put("deleted", value.isEmpty());
-            value.ifPresent(bytes -> data.put(document, "value", bytes));
+            value.ifPresent(bytes -> data.putEncoded(document, "value", bytes));
             Json.print(out, document);
         }
 
         @Override
-        public void onEnd(PbftException why) {
+        public void onEnd(PbftException cause) {
             if (fromOldest
-                    && printed == 0
+                    && printedCount == 0
                     && !startPosition.isDone()
-                    && why instanceof EventsEndedException ended
+                    && cause instanceof EventsEndedException ended
                     && ended.reason() == EventsEndedException.Reason.GONE) {
-                follow(ended.place());
+                subscribe(ended.place());
             } else {
-                end.completeExceptionally(why);
+                exitCode.completeExceptionally(cause);
             }
         }
     }
 
-    private String line(Bytes bytes) {
-        return TerminalText.line(data.encoding().write(bytes));
+    private String escapeForLine(Bytes bytes) {
+        return TerminalText.escapeLine(data.encoding().encode(bytes));
     }
 }

@@ -18,7 +18,7 @@ public record KeySpace(int keys, Distribution distribution) {
     private static final double ZIPF_EXPONENT = 0.99;
 
     /** An odd multiplier, so that distinct indexes have distinct keys. */
-    private static final long SCRAMBLE = 0x9E3779B97F4A7C15L;
+    private static final long INDEX_MULTIPLIER = 0x9E3779B97F4A7C15L;
 
     /** How often each key is chosen. */
     public enum Distribution {
@@ -35,20 +35,20 @@ public record KeySpace(int keys, Distribution distribution) {
 
     /** Returns the key with the given index. Consecutive indexes are far apart in key order. */
     public static Bytes key(int index) {
-        return named(index * SCRAMBLE);
+        return formatKey(index * INDEX_MULTIPLIER);
     }
 
-    private static Bytes named(long number) {
+    private static Bytes formatKey(long number) {
         return Bytes.utf8("bench/" + HexFormat.of().toHexDigits(number));
     }
 
     /** Returns a function that reorders the keys with indexes from {@code from} up to {@code to} so that they ascend. */
-    public static IntFunction<Bytes> ascending(int from, int to) {
+    public static IntFunction<Bytes> keysInAscendingOrder(int from, int to) {
         // Flipping the sign bit makes the signed order equal the order of the hexadecimal digits.
         long[] numbers = new long[to - from];
-        Arrays.setAll(numbers, i -> ((from + i) * SCRAMBLE) ^ Long.MIN_VALUE);
+        Arrays.setAll(numbers, i -> ((from + i) * INDEX_MULTIPLIER) ^ Long.MIN_VALUE);
         Arrays.sort(numbers);
-        return index -> named(numbers[index - from] ^ Long.MIN_VALUE);
+        return index -> formatKey(numbers[index - from] ^ Long.MIN_VALUE);
     }
 
     /** Returns a new random value, so that a store can neither compress it nor skip an unchanged entry. */
@@ -76,17 +76,17 @@ public record KeySpace(int keys, Distribution distribution) {
      */
     private int zipfianRank(RandomGenerator random) {
         while (true) {
-            double point = random.nextDouble(area(0.5), area(keys + 0.5));
+            double point = random.nextDouble(weightIntegral(0.5), weightIntegral(keys + 0.5));
             double position = Math.pow(point * (1 - ZIPF_EXPONENT), 1 / (1 - ZIPF_EXPONENT));
             int rank = (int) Math.max(1, Math.min(keys, Math.round(position)));
-            if (point >= area(rank + 0.5) - Math.pow(rank, -ZIPF_EXPONENT)) {
+            if (point >= weightIntegral(rank + 0.5) - Math.pow(rank, -ZIPF_EXPONENT)) {
                 return rank;
             }
         }
     }
 
     /** The antiderivative of the weight function. */
-    private static double area(double position) {
+    private static double weightIntegral(double position) {
         return Math.pow(position, 1 - ZIPF_EXPONENT) / (1 - ZIPF_EXPONENT);
     }
 }

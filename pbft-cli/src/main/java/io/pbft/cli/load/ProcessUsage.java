@@ -14,11 +14,12 @@ import java.util.List;
  *
  * @param cpuSeconds user and kernel time of all threads, with a resolution of about 10 ms
  * @param residentBytes current resident memory
- * @param waits voluntary context switches
- * @param preemptions involuntary context switches
+ * @param voluntarySwitches voluntary context switches
+ * @param involuntarySwitches involuntary context switches
  * @param writtenBytes bytes written to storage
  */
-public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, long preemptions, long writtenBytes) {
+public record ProcessUsage(
+        double cpuSeconds, long residentBytes, long voluntarySwitches, long involuntarySwitches, long writtenBytes) {
     private static final ProcessUsage NONE = new ProcessUsage(0, 0, 0, 0, 0);
 
     /** Returns the usage of a process. All values are 0 if it has exited. */
@@ -28,16 +29,16 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
                         .orElse(Duration.ZERO)
                         .toNanos()
                 / 1e9;
-        Path folder = Path.of("/proc", Long.toString(pid));
-        long resident = 1_024 * number(lines(folder.resolve("status")), "VmRSS:");
-        long written = number(lines(folder.resolve("io")), "write_bytes:");
+        Path directory = Path.of("/proc", Long.toString(pid));
+        long resident = 1_024 * parseProcField(readLinesOrEmpty(directory.resolve("status")), "VmRSS:");
+        long written = parseProcField(readLinesOrEmpty(directory.resolve("io")), "write_bytes:");
         long waits = 0;
         long preemptions = 0;
-        try (DirectoryStream<Path> threads = Files.newDirectoryStream(folder.resolve("task"))) {
+        try (DirectoryStream<Path> threads = Files.newDirectoryStream(directory.resolve("task"))) {
             for (Path thread : threads) {
-                List<String> status = lines(thread.resolve("status"));
-                waits += number(status, "voluntary_ctxt_switches:");
-                preemptions += number(status, "nonvoluntary_ctxt_switches:");
+                List<String> status = readLinesOrEmpty(thread.resolve("status"));
+                waits += parseProcField(status, "voluntary_ctxt_switches:");
+                preemptions += parseProcField(status, "nonvoluntary_ctxt_switches:");
             }
         } catch (IOException e) {
             return new ProcessUsage(cpu, resident, 0, 0, written);
@@ -47,7 +48,7 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
 
     /** Returns the resident anonymous memory of a process, which excludes mapped files. */
     public static long anonymousBytes(long pid) {
-        return 1_024 * number(lines(Path.of("/proc", Long.toString(pid), "status")), "RssAnon:");
+        return 1_024 * parseProcField(readLinesOrEmpty(Path.of("/proc", Long.toString(pid), "status")), "RssAnon:");
     }
 
     /** Returns the usage since {@code earlier}, with the resident memory of this sample. */
@@ -56,8 +57,8 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
                 cpuSeconds - earlier.cpuSeconds,
                 residentBytes,
                 // The totals can decrease, because they omit threads that have exited.
-                Math.max(0, waits - earlier.waits),
-                Math.max(0, preemptions - earlier.preemptions),
+                Math.max(0, voluntarySwitches - earlier.voluntarySwitches),
+                Math.max(0, involuntarySwitches - earlier.involuntarySwitches),
                 writtenBytes - earlier.writtenBytes);
     }
 
@@ -66,8 +67,8 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
         return new ProcessUsage(
                 cpuSeconds + other.cpuSeconds,
                 residentBytes + other.residentBytes,
-                waits + other.waits,
-                preemptions + other.preemptions,
+                voluntarySwitches + other.voluntarySwitches,
+                involuntarySwitches + other.involuntarySwitches,
                 writtenBytes + other.writtenBytes);
     }
 
@@ -76,7 +77,7 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
         return pids.stream().map(ProcessUsage::of).reduce(NONE, ProcessUsage::plus);
     }
 
-    private static List<String> lines(Path file) {
+    private static List<String> readLinesOrEmpty(Path file) {
         try {
             return Files.readAllLines(file);
         } catch (IOException | UncheckedIOException e) {
@@ -85,7 +86,7 @@ public record ProcessUsage(double cpuSeconds, long residentBytes, long waits, lo
         }
     }
 
-    private static long number(List<String> lines, String name) {
+    private static long parseProcField(List<String> lines, String name) {
         for (String line : lines) {
             if (line.startsWith(name)) {
                 return Long.parseLong(

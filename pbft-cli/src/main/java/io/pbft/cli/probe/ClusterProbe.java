@@ -19,68 +19,69 @@ public final class ClusterProbe {
     private ClusterProbe() {}
 
     /** Returns each replica's status or the reason for its absence, ordered by ID. */
-    public static List<ProbeResult> queryAll(ClientKey client, ClusterConfig cluster, Duration patience) {
-        List<ReplicaQuery> questions = new ArrayList<>();
+    public static List<ProbeResult> queryAll(ClientKey client, ClusterConfig cluster, Duration timeout) {
+        List<ReplicaQuery> queries = new ArrayList<>();
         try (TransportThreads threads = new TransportThreads("status", 1)) {
             try {
                 for (ClusterConfig.ReplicaInfo replica : cluster.replicas()) {
-                    questions.add(new ReplicaQuery(cluster, client, replica.id(), threads));
+                    queries.add(new ReplicaQuery(cluster, client, replica.id(), threads));
                 }
-                questions.forEach(ReplicaQuery::sendQuery);
-                List<ProbeResult> seen = await(questions, patience);
+                queries.forEach(ReplicaQuery::start);
+                List<ProbeResult> seen = awaitResults(queries, timeout);
                 // If every replica seems slow, this machine may be the cause, so wait longer.
-                return seen.stream().noneMatch(one -> one.news() != null)
+                return seen.stream().noneMatch(result -> result.news() != null)
                                 && seen.stream()
-                                        .anyMatch(one -> one.problem().equals(ProbeResult.UNRESPONSIVE) || one.silent())
-                        ? await(questions, patience.multipliedBy(TIMEOUT_EXTENSION_FACTOR))
+                                        .anyMatch(result ->
+                                                result.problem().equals(ProbeResult.UNRESPONSIVE) || result.silent())
+                        ? awaitResults(queries, timeout.multipliedBy(TIMEOUT_EXTENSION_FACTOR))
                         : seen;
             } finally {
-                questions.parallelStream().forEach(ReplicaQuery::close);
+                queries.parallelStream().forEach(ReplicaQuery::close);
             }
         }
     }
 
     /** Returns the newest configuration that the replicas can prove, or {@code known} if none proves a change. */
-    public static ClusterConfig discoverConfig(ClientKey client, ClusterConfig known, Duration patience) {
+    public static ClusterConfig discoverConfig(ClientKey client, ClusterConfig known, Duration timeout) {
         if (known.era().recovery().isEnabled()) {
             return EraDiscovery.newestConfig(known, client.id(), client.privateKey());
         }
-        List<ReplicaQuery> questions = new ArrayList<>();
-        long deadline = System.nanoTime() + patience.toNanos();
+        List<ReplicaQuery> queries = new ArrayList<>();
+        long deadline = System.nanoTime() + timeout.toNanos();
         try (TransportThreads threads = new TransportThreads("status", 1)) {
             try {
                 for (ClusterConfig.ReplicaInfo replica : known.replicas()) {
-                    questions.add(new ReplicaQuery(known, client, replica.id(), threads));
+                    queries.add(new ReplicaQuery(known, client, replica.id(), threads));
                 }
-                questions.forEach(ReplicaQuery::sendQuery);
-                ClusterConfig newest = runConcurrently(questions, question -> question.follow(deadline)).stream()
+                queries.forEach(ReplicaQuery::start);
+                ClusterConfig newest = runConcurrently(queries, query -> query.followProofs(deadline)).stream()
                         .max(Comparator.comparingLong(found -> found.era().number()))
                         .orElse(known);
                 // Recovery may have been enabled since, and a long history outlasts the deadline.
-                return newest.era().recovery().isEnabled() || questions.stream().anyMatch(ReplicaQuery::hasOtherKey)
+                return newest.era().recovery().isEnabled() || queries.stream().anyMatch(ReplicaQuery::hasKeyMismatch)
                         ? EraDiscovery.newestConfig(
                                 newest.with(known.administrators()), client.id(), client.privateKey())
                         : newest;
             } finally {
-                questions.parallelStream().forEach(ReplicaQuery::close);
+                queries.parallelStream().forEach(ReplicaQuery::close);
             }
         }
     }
 
-    private static List<ProbeResult> await(List<ReplicaQuery> questions, Duration patience) {
-        long deadline = System.nanoTime() + patience.toNanos();
-        return runConcurrently(questions, question -> question.await(deadline));
+    private static List<ProbeResult> awaitResults(List<ReplicaQuery> queries, Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        return runConcurrently(queries, query -> query.await(deadline));
     }
 
     /** Runs each query on a dedicated thread, so that a slow replica cannot delay other queries even with few CPUs. */
-    static <Q, T> List<T> runConcurrently(List<Q> questions, Function<Q, T> asks) {
-        List<CompletableFuture<T>> results = questions.stream()
-                .map(question -> CompletableFuture.supplyAsync(() -> asks.apply(question), ClusterProbe::start))
+    static <Q, T> List<T> runConcurrently(List<Q> queries, Function<Q, T> action) {
+        List<CompletableFuture<T>> results = queries.stream()
+                .map(query -> CompletableFuture.supplyAsync(() -> action.apply(query), ClusterProbe::startDaemonThread))
                 .toList();
         return results.stream().map(CompletableFuture::join).toList();
     }
 
-    private static void start(Runnable task) {
+    private static void startDaemonThread(Runnable task) {
         Thread thread = new Thread(task, "status");
         thread.setDaemon(true);
         thread.start();

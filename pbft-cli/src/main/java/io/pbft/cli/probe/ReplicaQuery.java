@@ -10,7 +10,7 @@ import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.replica.server.status.ProbeResult;
 import io.pbft.replica.server.status.StatusCodec;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
@@ -35,7 +35,7 @@ import java.util.concurrent.TimeoutException;
 
 /** Queries one replica over a dedicated connection, so that connection errors can be attributed to it. Thread-safe. */
 final class ReplicaQuery implements FrameHandler, AutoCloseable {
-    private static final int CONNECT_MILLIS = 1_000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
 
     /** A healthy replica responds within this time. Afterwards, the connection is checked for a permanent failure. */
     private static final long HEALTHY_RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -46,18 +46,18 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
 
     private final ClusterConfig.ReplicaInfo replica;
     private final Transport transport;
-    private final CompletableFuture<ProbeResult> pendingResponse = new CompletableFuture<>();
+    private final CompletableFuture<ProbeResult> pendingStatus = new CompletableFuture<>();
 
     /** The unread response. Additional, unsolicited responses are dropped. */
-    private final BlockingQueue<EraProofChain.ProofResponse> chain = new ArrayBlockingQueue<>(1);
+    private final BlockingQueue<EraProofChain.ProofResponse> proofResponses = new ArrayBlockingQueue<>(1);
 
-    private final ClusterConfig known;
+    private final ClusterConfig knownConfig;
     private volatile boolean connected;
     private volatile long sentNanos;
 
     ReplicaQuery(ClusterConfig cluster, ClientKey client, int id, TransportThreads threads) {
         this.replica = cluster.replica(id).orElseThrow();
-        this.known = cluster;
+        this.knownConfig = cluster;
         NodeId self = NodeId.client(client.id());
         NodeId peer = NodeId.replica(id);
         Map<NodeId, PublicKey> keys =
@@ -67,7 +67,7 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         this.transport = new Transport(TransportConfig.client(self, client.privateKey(), address, keys), this, threads);
     }
 
-    void sendQuery() {
+    void start() {
         transport.start();
     }
 
@@ -75,9 +75,9 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     ProbeResult await(long deadlineNanos) {
         try {
             long left = deadlineNanos - System.nanoTime();
-            return pendingResponse.get(Math.max(1, Math.min(left, HEALTHY_RESPONSE_NANOS)), TimeUnit.NANOSECONDS);
+            return pendingStatus.get(Math.max(1, Math.min(left, HEALTHY_RESPONSE_NANOS)), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            String problem = connected ? "" : problem();
+            String problem = connected ? "" : diagnoseFailure();
             if (System.nanoTime() < deadlineNanos && !PERMANENT_FAILURES.contains(problem)) {
                 return await(deadlineNanos);
             }
@@ -96,16 +96,16 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
      * Follows this replica's era transition proofs until {@code deadlineNanos}, and returns the newest proven
      * configuration.
      */
-    ClusterConfig follow(long deadlineNanos) {
+    ClusterConfig followProofs(long deadlineNanos) {
         ProbeResult seen = await(deadlineNanos);
-        ClusterConfig newest = known;
-        ClusterConfig from = known;
-        boolean more = seen.isOfLaterEra(known.era().number());
+        ClusterConfig newest = knownConfig;
+        ClusterConfig from = knownConfig;
+        boolean more = seen.isOfLaterEra(knownConfig.era().number());
         while (more) {
             EraProofChain.ChainProgress reached =
-                    EraProofChain.verifyChain(from, nextResponse(deadlineNanos), new Ed25519());
-            if (reached.proven().era().number() > newest.era().number()) {
-                newest = reached.proven();
+                    EraProofChain.verifyChain(from, nextProofResponse(deadlineNanos), new Ed25519());
+            if (reached.provenConfig().era().number() > newest.era().number()) {
+                newest = reached.provenConfig();
             }
             more = reached.isAheadOf(from) && seen.isOfLaterEra(newest.era().number());
             from = reached.cursor();
@@ -116,10 +116,10 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         return newest;
     }
 
-    private EraProofChain.ProofResponse nextResponse(long deadlineNanos) {
+    private EraProofChain.ProofResponse nextProofResponse(long deadlineNanos) {
         try {
             long left = deadlineNanos - System.nanoTime();
-            EraProofChain.ProofResponse next = left <= 0 ? null : chain.poll(left, TimeUnit.NANOSECONDS);
+            EraProofChain.ProofResponse next = left <= 0 ? null : proofResponses.poll(left, TimeUnit.NANOSECONDS);
             return next == null ? EraProofChain.ProofResponse.NONE : next;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -128,7 +128,7 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     }
 
     @Override
-    public void onPeer(NodeId peer, boolean up) {
+    public void onPeerConnection(NodeId peer, boolean up) {
         if (up) {
             connected = true;
             sentNanos = System.nanoTime();
@@ -137,13 +137,13 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
     }
 
     @Override
-    public void onFrame(Inbound from, Bytes frame) {
+    public void onFrame(InboundConnection from, Bytes frame) {
         long now = System.nanoTime();
         if (EraProofChain.isResponse(frame)) {
             try {
-                chain.offer(EraProofChain.decodeResponse(frame));
+                proofResponses.offer(EraProofChain.decodeResponse(frame));
             } catch (MalformedMessage e) {
-                chain.offer(EraProofChain.ProofResponse.NONE);
+                proofResponses.offer(EraProofChain.ProofResponse.NONE);
             }
             return;
         }
@@ -153,21 +153,21 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
                     long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - sentNanos);
                     long ahead = read.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
                     ProbeResult seen = ProbeResult.of(replica.id(), replica.address(), read.report(), ahead, roundTrip);
-                    if (seen.isOfLaterEra(known.era().number())) {
-                        transport.send(from.peer(), Lane.BULK, EraProofChain.encodeRequest(known));
+                    if (seen.isOfLaterEra(knownConfig.era().number())) {
+                        transport.send(from.peer(), Lane.BULK, EraProofChain.encodeRequest(knownConfig));
                     }
-                    pendingResponse.complete(seen);
+                    pendingStatus.complete(seen);
                 });
     }
 
     /** Returns whether the replica presented a different key than the known one. */
-    boolean hasOtherKey() {
+    boolean hasKeyMismatch() {
         return transport.stats().count(Incident.REFUSED_KEY) > 0;
     }
 
-    private String problem() {
+    private String diagnoseFailure() {
         TransportStats stats = transport.stats();
-        if (hasOtherKey()) {
+        if (hasKeyMismatch()) {
             return ProbeResult.KEY_MISMATCH;
         }
         if (stats.count(Incident.CLOSED_BEFORE_ACCEPTED) > 0) {
@@ -176,13 +176,13 @@ final class ReplicaQuery implements FrameHandler, AutoCloseable {
         if (stats.count(Incident.HANDSHAKE_FAILED) > 0) {
             return ProbeResult.HANDSHAKE_ABORTED;
         }
-        return dial();
+        return diagnoseTcpConnect();
     }
 
     /** Opens a plain connection to find the cause of the failure, because the transport only counts failures. */
-    private String dial() {
+    private String diagnoseTcpConnect() {
         try (Socket socket = new Socket()) {
-            socket.connect(new InetSocketAddress(replica.host(), replica.port()), CONNECT_MILLIS);
+            socket.connect(new InetSocketAddress(replica.host(), replica.port()), CONNECT_TIMEOUT_MILLIS);
             return ProbeResult.UNRESPONSIVE;
         } catch (UnknownHostException e) {
             return ProbeResult.NO_SUCH_HOST;

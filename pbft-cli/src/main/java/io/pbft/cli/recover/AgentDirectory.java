@@ -50,7 +50,7 @@ record AgentDirectory(Path path) {
             // Decode the files instead of copying them, because the agent can read more than the replica's user.
             ProofFiles stored = new ProofFiles(replica.path());
             long era = cluster.era().number();
-            EraHistory.pages(stored.proofsAfter(stored.earliestEra(era), era), List.of())
+            EraHistory.splitIntoPages(stored.proofsAfter(stored.earliestEra(era), era), List.of())
                     .forEach(page -> proofs().add(page.proofs()));
             write("cluster.json", cluster);
             KeyFiles.writePrivate(keyFile(), Ed25519.newPrivateKey(new SecureRandom()));
@@ -81,7 +81,7 @@ record AgentDirectory(Path path) {
         return KeyFiles.readPrivate(keyFile());
     }
 
-    Path digests() {
+    Path programDigestsFile() {
         return path.resolve("program.sha256");
     }
 
@@ -94,10 +94,10 @@ record AgentDirectory(Path path) {
     }
 
     /** Stores a verified configuration after the proofs that lead to it, so that a crash leaves no gap. */
-    void advance(ClusterConfig next, List<Link> links) {
-        proofs().add(links);
+    void storeVerifiedEra(ClusterConfig next, List<Link> proofs) {
+        proofs().add(proofs);
         // Release 0.3.0 wrote a file for each proof.
-        proofs().merge(next.era().number());
+        proofs().mergeIntoSegments(next.era().number());
         write("cluster.json", next);
     }
 
@@ -128,20 +128,20 @@ record AgentDirectory(Path path) {
         DurableFile.delete(nextKeyFile());
     }
 
-    boolean isPreparedFor(PublicKey key) throws IOException {
+    boolean isRebuiltFor(PublicKey key) throws IOException {
         Path file = path.resolve("prepared");
         return Files.exists(file) && Files.readString(file).equals(key.toString());
     }
 
-    void setPreparedFor(PublicKey key) {
+    void setRebuiltFor(PublicKey key) {
         DurableFile.write(path.resolve("prepared"), key.toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    boolean isStopped() {
+    boolean isReplicaStopped() {
         return Files.exists(path.resolve("stopped"));
     }
 
-    void setStopped(boolean stopped) {
+    void setReplicaStopped(boolean stopped) {
         if (stopped) {
             DurableFile.createMarker(path.resolve("stopped"));
         } else {

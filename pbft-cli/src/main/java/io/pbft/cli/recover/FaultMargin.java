@@ -18,46 +18,48 @@ import java.util.Set;
  */
 record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
     /** A replica in a view change counts, because a faulty primary can push a correct backup into one. */
-    private static final Set<String> VOTING = Set.of("NORMAL", "VIEW_CHANGE");
+    private static final Set<String> VOTING_STATES = Set.of("NORMAL", "VIEW_CHANGE");
 
     /** The failures that the peer's machine reports, and that the local replica therefore cannot cause. */
-    private static final Set<String> REJECTED = Set.of(ProbeResult.CONNECTION_REFUSED, ProbeResult.CLIENT_KEY_REJECTED);
+    private static final Set<String> REJECTION_PROBLEMS =
+            Set.of(ProbeResult.CONNECTION_REFUSED, ProbeResult.CLIENT_KEY_REJECTED);
 
-    static FaultMargin without(int replica, ClusterConfig cluster, List<ProbeResult> members) {
+    static FaultMargin excludingReplica(int replica, ClusterConfig cluster, List<ProbeResult> members) {
         return new FaultMargin(
                 cluster, members.stream().filter(seen -> seen.id() != replica).toList());
     }
 
     /** Returns the IDs of the peers that report that they are voting. */
-    List<Integer> voting() {
+    List<Integer> votingPeers() {
         return peers.stream()
-                .filter(peer -> report(peer)
-                        .filter(status -> status.era() == cluster.era().number() && VOTING.contains(status.state()))
+                .filter(peer -> usableStatus(peer)
+                        .filter(status ->
+                                status.era() == cluster.era().number() && VOTING_STATES.contains(status.state()))
                         .isPresent())
                 .map(ProbeResult::id)
                 .toList();
     }
 
     /** Requires only a quorum, because a stricter check would let faulty replicas postpone each other's recovery. */
-    boolean isPresent() {
-        return voting().size() >= cluster.quorum().quorum();
+    boolean canSpareReplica() {
+        return votingPeers().size() >= cluster.quorum().quorum();
     }
 
     /** Returns whether the margin is missing even if the replica is hiding peers from the agent. */
-    boolean isAbsent() {
-        long hidden = peers.stream().filter(this::mayBeHidden).count();
+    boolean cannotSpareReplica() {
+        long hidden = peers.stream().filter(this::mayBeBlockedByReplica).count();
         // A hidden peer may have the proof that the other ones were moved or removed.
-        return voting().size() + hidden < cluster.quorum().quorum() && (hidden == 0 || isConfigCurrent());
+        return votingPeers().size() + hidden < cluster.quorum().quorum() && (hidden == 0 || isConfigCurrent());
     }
 
     /** Returns whether a correct peer reports no later era than the known one. */
     private boolean isConfigCurrent() {
-        return peers.stream().filter(peer -> report(peer).isPresent()).count() >= witnesses();
+        return peers.stream().filter(peer -> usableStatus(peer).isPresent()).count() >= requiredWitnessCount();
     }
 
     /** Returns whether the agent may have reached no correct peer. */
-    boolean isCutOff() {
-        return peers.stream().filter(FaultMargin::hasResponded).count() < witnesses();
+    boolean mayBeIsolated() {
+        return peers.stream().filter(FaultMargin::hasResponded).count() < requiredWitnessCount();
     }
 
     /** Returns whether a connection failed because all local ports were in use. */
@@ -67,20 +69,22 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
 
     private static boolean hasResponded(ProbeResult peer) {
         return peer.news() != null
-                || REJECTED.contains(peer.problem())
+                || REJECTION_PROBLEMS.contains(peer.problem())
                 || peer.problem().equals(ProbeResult.KEY_MISMATCH);
     }
 
-    private boolean mayBeHidden(ProbeResult peer) {
+    private boolean mayBeBlockedByReplica(ProbeResult peer) {
         long disconnected = peers.stream()
-                .flatMap(witness -> report(witness).stream())
+                .flatMap(witness -> usableStatus(witness).stream())
                 .filter(status -> !status.connectedReplicas().contains(peer.id()))
                 .count();
-        return report(peer).isEmpty() && !REJECTED.contains(peer.problem()) && disconnected < witnesses();
+        return usableStatus(peer).isEmpty()
+                && !REJECTION_PROBLEMS.contains(peer.problem())
+                && disconnected < requiredWitnessCount();
     }
 
     /** If the replica is faulty, at most f - 1 of its peers are, so any f peers include a correct one. */
-    private int witnesses() {
+    private int requiredWitnessCount() {
         return Math.max(1, cluster.quorum().faulty());
     }
 
@@ -88,7 +92,7 @@ record FaultMargin(ClusterConfig cluster, List<ProbeResult> peers) {
      * Ignores a report from a later era, because the replica may have hidden the transition proofs from the agent. A removed
      * peer also implies a later era, although it stays in its last one.
      */
-    private Optional<ReplicaStatus> report(ProbeResult peer) {
+    private Optional<ReplicaStatus> usableStatus(ProbeResult peer) {
         return Optional.ofNullable(peer.news())
                 .map(HealthReport::status)
                 .filter(status -> status.era() <= cluster.era().number()

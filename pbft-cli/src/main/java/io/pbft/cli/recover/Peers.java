@@ -12,7 +12,7 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.replica.server.status.ProbeResult;
 import java.time.Duration;
 import java.util.List;
@@ -21,16 +21,16 @@ import java.util.Optional;
 /** The agent's access to the other replicas. */
 interface Peers {
     /** Returns the newest configuration that the replicas can prove. */
-    EraDiscovery.ProvenConfig discover(ClusterConfig known);
+    EraDiscovery.ProvenConfig discoverConfig(ClusterConfig known);
 
-    /** Like {@link #discover}, but waits up to {@code timeout} for the next era to begin. */
+    /** Like {@link #discoverConfig}, but waits up to {@code timeout} for the next era to begin. */
     EraDiscovery.ProvenConfig awaitNextEra(ClusterConfig known, Duration timeout);
 
     /** Returns the status of every member, or the reason for its absence. */
     List<ProbeResult> probe(ClusterConfig cluster);
 
     /** Submits a renewal and returns the verdict, or empty if the outcome is unknown. */
-    Optional<AdminResult.Verdict> renew(ClusterConfig cluster, Plan plan, Duration timeout);
+    Optional<AdminResult.Verdict> submitRenewal(ClusterConfig cluster, Plan plan, Duration timeout);
 
     /** Reaches the replicas over the network, with the recovery key of {@code replica}. */
     record OverNetwork(int replica, Bytes recoveryKey) implements Peers {
@@ -38,25 +38,25 @@ interface Peers {
         private static final Duration CLOSE_TIMEOUT = Duration.ofMillis(200);
 
         @Override
-        public EraDiscovery.ProvenConfig discover(ClusterConfig known) {
-            return EraDiscovery.find(known, RecoveryAgents.clientId(replica), recoveryKey);
+        public EraDiscovery.ProvenConfig discoverConfig(ClusterConfig known) {
+            return EraDiscovery.findWithProofs(known, RecoveryAgentIds.clientId(replica), recoveryKey);
         }
 
         @Override
         public EraDiscovery.ProvenConfig awaitNextEra(ClusterConfig known, Duration timeout) {
-            return EraDiscovery.awaitNext(known, RecoveryAgents.clientId(replica), recoveryKey, timeout);
+            return EraDiscovery.awaitNextEra(known, RecoveryAgentIds.clientId(replica), recoveryKey, timeout);
         }
 
         @Override
         public List<ProbeResult> probe(ClusterConfig cluster) {
             return ClusterProbe.queryAll(
-                    new ClientKey(RecoveryAgents.clientId(replica), recoveryKey), cluster, PROBE_TIMEOUT);
+                    new ClientKey(RecoveryAgentIds.clientId(replica), recoveryKey), cluster, PROBE_TIMEOUT);
         }
 
         @Override
-        public Optional<AdminResult.Verdict> renew(ClusterConfig cluster, Plan plan, Duration timeout) {
+        public Optional<AdminResult.Verdict> submitRenewal(ClusterConfig cluster, Plan plan, Duration timeout) {
             Plan.Approved signed = plan.approve(cluster.clusterId(), List.of(new Ed25519().signer(recoveryKey)));
-            ClientConfig config = ClientConfig.of(cluster, RecoveryAgents.clientId(replica), recoveryKey)
+            ClientConfig config = ClientConfig.of(cluster, RecoveryAgentIds.clientId(replica), recoveryKey)
                     .withDeadline(timeout)
                     .withCloseTimeout(CLOSE_TIMEOUT);
             try (PbftClient client = PbftClient.connect(config)) {

@@ -31,7 +31,8 @@ final class ProgramDigests {
         try {
             lines = Files.readString(file).replaceFirst("^\uFEFF", "").lines().toList();
         } catch (IOException e) {
-            throw CliException.usage("cannot read " + file + " as UTF-8 text: " + Failures.reason(e) + advice, e);
+            throw CliException.usage(
+                    "cannot read " + file + " as UTF-8 text: " + Failures.describeFileError(e) + advice, e);
         }
         for (int i = 0; i < lines.size(); i++) {
             Matcher line = LINE.matcher(lines.get(i));
@@ -63,7 +64,8 @@ final class ProgramDigests {
             in.transferTo(OutputStream.nullOutputStream());
             return HexFormat.of().formatHex(in.getMessageDigest().digest());
         } catch (IOException e) {
-            throw CliException.failed("cannot read " + program + ", which " + file + " lists: " + Failures.reason(e));
+            throw CliException.failed(
+                    "cannot read " + program + ", which " + file + " lists: " + Failures.describeFileError(e));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java platform has SHA-256", e);
         }

@@ -9,7 +9,7 @@ import io.pbft.cli.support.CommandGroup;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Failures;
 import io.pbft.cli.support.Json;
-import io.pbft.cli.support.Log;
+import io.pbft.cli.support.LogSetup;
 import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
@@ -41,7 +41,7 @@ import picocli.CommandLine.Spec;
         })
 public final class RecoverCommand extends CommandGroup {
     /** The options that locate a replica and its agent. */
-    static final class Target {
+    static final class AgentOptions {
         @Mixin
         private ClusterDirOption dir;
 
@@ -55,18 +55,18 @@ public final class RecoverCommand extends CommandGroup {
                 description = "The agent's own directory, outside D. The replica's user must have no access to it.")
         private Path agentDir;
 
-        AgentDirectory agent() {
+        AgentDirectory agentDirectory() {
             if (agentDir.toAbsolutePath()
                     .normalize()
-                    .startsWith(data().path().toAbsolutePath().normalize())) {
+                    .startsWith(replicaDirectory().path().toAbsolutePath().normalize())) {
                 throw CliException.usage("--agent-dir: " + agentDir
                         + " is inside the replica's directory. Choose a directory that the replica cannot modify");
             }
             return new AgentDirectory(agentDir);
         }
 
-        ReplicaDirectory data() {
-            return new ReplicaDirectory(dir.clusterDirectory().path(), id);
+        ReplicaDirectoryRebuilder replicaDirectory() {
+            return new ReplicaDirectoryRebuilder(dir.clusterDirectory().path(), id);
         }
     }
 
@@ -84,15 +84,15 @@ public final class RecoverCommand extends CommandGroup {
         private CommandSpec spec;
 
         @Mixin
-        private Target target;
+        private AgentOptions agentOptions;
 
         @Option(names = "--json", description = "Print one JSON document.")
         private boolean json;
 
         @Override
         public Integer call() {
-            ReplicaDirectory data = target.data();
-            ClusterConfig cluster = new ClusterDirectory(data.path()).read();
+            ReplicaDirectoryRebuilder data = agentOptions.replicaDirectory();
+            ClusterConfig cluster = new ClusterDirectory(data.path()).readNewestConfig();
             ReplicaFolder replica = ReplicaFolder.of(data.path(), data.id());
             DirectoryMarkers.requireDirectory(replica);
             if (!cluster.administrators().exist()) {
@@ -100,17 +100,19 @@ public final class RecoverCommand extends CommandGroup {
             }
             PublicKey key;
             try {
-                if (!data.neighbors().isEmpty()) {
-                    throw CliException.usage("a recovery replaces all replica data in " + data.path()
-                            + ", which also contains " + data.neighbors().get(0) + ". Give each replica its own --dir");
+                if (!data.otherReplicaDirectories().isEmpty()) {
+                    throw CliException.usage(
+                            "a recovery replaces all replica data in " + data.path() + ", which also contains "
+                                    + data.otherReplicaDirectories().get(0) + ". Give each replica its own --dir");
                 }
-                if (data.isStoredElsewhere()) {
+                if (data.isLinkOrMountPoint()) {
                     throw CliException.usage(replica.path() + " is a symbolic link or mount point, which a recovery"
                             + " cannot replace. Put all of " + data.path() + " on that disk instead");
                 }
-                key = target.agent().create(cluster, replica);
+                key = agentOptions.agentDirectory().create(cluster, replica);
             } catch (IOException e) {
-                throw CliException.usage("cannot create " + target.agentDir + ": " + Failures.reason(e), e);
+                throw CliException.usage(
+                        "cannot create " + agentOptions.agentDir + ": " + Failures.describeFileError(e), e);
             }
             if (json) {
                 Json.print(spec.commandLine().getOut(), Json.object().put("publicKey", key.toString()));
@@ -141,7 +143,7 @@ public final class RecoverCommand extends CommandGroup {
         private static final long RETRY_MILLIS = 2_000;
 
         @Mixin
-        private Target target;
+        private AgentOptions agentOptions;
 
         @Option(
                 names = "--stop",
@@ -149,7 +151,7 @@ public final class RecoverCommand extends CommandGroup {
                 paramLabel = "COMMAND",
                 description = "Stop the replica with this shell command. It must end all of the replica's "
                         + "processes, and succeed if there are none.")
-        private String stop;
+        private String stopCommand;
 
         @Option(
                 names = "--start",
@@ -157,7 +159,7 @@ public final class RecoverCommand extends CommandGroup {
                 paramLabel = "COMMAND",
                 description = "Start the replica with this shell command. It must return, and succeed if the "
                         + "replica is already running, even if the replica does not respond.")
-        private String start;
+        private String startCommand;
 
         @Option(
                 names = "--once",
@@ -175,28 +177,29 @@ public final class RecoverCommand extends CommandGroup {
         @Override
         public Integer call() throws InterruptedException {
             // The agent opens short connections all the time, and each would log two lines.
-            Log.quiet("io.pbft.transport");
+            LogSetup.limitToWarnings("io.pbft.transport");
             CliException.checkRange("--give-up-seconds", giveUpSeconds, 1, 3_600);
-            AgentDirectory own = target.agent();
-            ReplicaDirectory data = target.data();
+            AgentDirectory agentDirectory = agentOptions.agentDirectory();
+            ReplicaDirectoryRebuilder data = agentOptions.replicaDirectory();
             if (!Files.isDirectory(data.path())) {
                 throw CliException.usage("--dir: there is no directory " + data.path());
             }
-            try (FileChannel lockFile = own.openLockFile()) {
+            try (FileChannel lockFile = agentDirectory.openLockFile()) {
                 if (lockFile.tryLock() == null) {
-                    throw CliException.usage("another agent is running with " + own.path() + ". Stop it first");
+                    throw CliException.usage(
+                            "another agent is running with " + agentDirectory.path() + ". Stop it first");
                 }
                 RecoveryAgent agent = new RecoveryAgent(
-                        own,
+                        agentDirectory,
                         data,
-                        new Peers.OverNetwork(data.id(), own.recoveryKey()),
-                        new ReplicaControl.Shell(stop, start),
+                        new Peers.OverNetwork(data.id(), agentDirectory.recoveryKey()),
+                        new ReplicaControl.Shell(stopCommand, startCommand),
                         System::currentTimeMillis,
                         Duration.ofSeconds(giveUpSeconds));
                 if (once) {
                     agent.recoverNow();
                 } else {
-                    serve(agent, own);
+                    runAgentLoop(agent, agentDirectory);
                 }
                 return Exit.OK;
             } catch (IOException e) {
@@ -206,23 +209,23 @@ public final class RecoverCommand extends CommandGroup {
         }
 
         /** Runs until the process ends. It needs no graceful shutdown, because the next start resumes any recovery. */
-        private void serve(RecoveryAgent agent, AgentDirectory own) throws InterruptedException {
+        private void runAgentLoop(RecoveryAgent agent, AgentDirectory agentDirectory) throws InterruptedException {
             try {
-                new ProgramDigests(own.digests()).verify();
+                new ProgramDigests(agentDirectory.programDigestsFile()).verify();
             } catch (CliException e) {
                 LOG.warn("Recoveries are postponed: {}", e.getMessage());
             }
-            LOG.info("The recovery agent of replica {} is running", target.id);
+            LOG.info("The recovery agent of replica {} is running", agentOptions.id);
             String lastProblem = "";
             while (!Thread.currentThread().isInterrupted()) {
                 long pauseMillis = RETRY_MILLIS;
                 try {
-                    pauseMillis = agent.step();
+                    pauseMillis = agent.runDueWork();
                     lastProblem = "";
                 } catch (IOException | CliException | StorageFailure | KeyFiles.KeyFileException e) {
                     String problem = e instanceof IOException ? e.toString() : String.valueOf(e.getMessage());
                     if (!problem.equals(lastProblem)) {
-                        LOG.warn("Cannot recover replica {} yet: {}", target.id, problem);
+                        LOG.warn("Cannot recover replica {} yet: {}", agentOptions.id, problem);
                     }
                     lastProblem = problem;
                 }

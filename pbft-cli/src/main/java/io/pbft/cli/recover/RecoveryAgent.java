@@ -9,9 +9,9 @@ import io.pbft.crypto.KeyFiles;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.Renewal;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -27,8 +27,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Recovers one replica: stops it, has its peers agree on a new key, verifies the program, rebuilds the data directory and
- * starts it. Every step is recorded in the {@link AgentDirectory} first, so {@link #resume} can continue after a crash.
- * The old data is not touched until a transition proof shows that the cluster has moved on without the old key.
+ * starts it. Every step is recorded in the {@link AgentDirectory} first, so {@link #resumeInterruptedRecovery} can continue
+ * after a crash. The old data is not touched until a transition proof shows that the cluster has moved on without the old
+ * key.
  *
  * <p>An intruder can fill the disk or make the stop command fail. Neither prevents the renewal, which retires the stolen
  * key, but the replica receives its new key only after every step has succeeded. Failures that an intruder cannot cause
@@ -52,11 +53,11 @@ final class RecoveryAgent {
 
     private final int id;
     private final AgentDirectory agentDirectory;
-    private final ReplicaDirectory replicaDirectory;
+    private final ReplicaDirectoryRebuilder replicaDirectory;
     private final Peers peers;
-    private final ReplicaControl replica;
+    private final ReplicaControl replicaControl;
     private final LongSupplier clock;
-    private final Duration waitTimeout;
+    private final Duration renewalTimeout;
 
     /** Read at startup, so that an unreadable file is reported before the replica's key is retired. */
     private final ClusterConfig firstConfig;
@@ -72,72 +73,72 @@ final class RecoveryAgent {
     /** The replica's next key until it is installed. It is reused, because an earlier request may still commit. */
     private Optional<Bytes> nextKey;
 
-    /** @param waitTimeout how long the replica may stay down for a renewal that does not take effect */
+    /** @param renewalTimeout how long the replica may stay down for a renewal that does not take effect */
     RecoveryAgent(
             AgentDirectory agentDirectory,
-            ReplicaDirectory replicaDirectory,
+            ReplicaDirectoryRebuilder replicaDirectory,
             Peers peers,
-            ReplicaControl replica,
+            ReplicaControl replicaControl,
             LongSupplier clock,
-            Duration waitTimeout) {
+            Duration renewalTimeout) {
         this.id = replicaDirectory.id();
         this.agentDirectory = agentDirectory;
         this.replicaDirectory = replicaDirectory;
         this.peers = peers;
-        this.replica = replica;
+        this.replicaControl = replicaControl;
         this.clock = clock;
-        this.waitTimeout = waitTimeout;
+        this.renewalTimeout = renewalTimeout;
         this.firstConfig = agentDirectory.firstConfig();
         this.verifiedEra = new EraDiscovery.ProvenConfig(agentDirectory.config(), List.of());
         this.nextKey = agentDirectory.nextKey();
     }
 
     /** Does whatever is due, and returns the number of milliseconds until the next call. */
-    long step() throws IOException, InterruptedException {
+    long runDueWork() throws IOException, InterruptedException {
         long began = clock.getAsLong();
-        resume();
+        resumeInterruptedRecovery();
         if (findRegistration(verifiedEra.config()).isEmpty()) {
-            discoverIfCutOff();
+            discoverIfIsolated();
         }
         ClusterConfig cluster = verifiedEra.config();
-        RecoveryPolicy.Agent agent = registration(cluster);
+        RecoveryPolicy.Agent agent = requireRegistration(cluster);
         RecoverySlot slot = RecoverySlot.of(cluster, id);
         long now = clock.getAsLong();
         // The replica can delay the discovery until its timeout, which must not make the agent miss a short slot.
-        if (slot.isOpen(Math.max(began, slot.lastStart(now)))
-                && lastStopMillis < slot.lastStart(now)
-                && slot.lastStart(now) >= cluster.era().recovery().nextRenewalMillis(agent)) {
+        if (slot.isOpen(Math.max(began, slot.lastStartMillis(now)))
+                && lastStopMillis < slot.lastStartMillis(now)
+                && slot.lastStartMillis(now) >= cluster.era().recovery().nextRenewalMillis(agent)) {
             recover();
         }
-        long untilSlot = Math.max(0, slot.nextStart(now) - clock.getAsLong());
-        boolean mayStillCommit = nextKey.isPresent() && now < lastStopMillis + 2 * Renewal.VALID_MILLIS;
+        long untilSlot = Math.max(0, slot.nextStartMillis(now) - clock.getAsLong());
+        boolean mayStillCommit = nextKey.isPresent() && now < lastStopMillis + 2 * KeyRenewal.VALID_MILLIS;
         return mayStillCommit ? RETRY_MILLIS : Math.min(IDLE_MILLIS_MAX, untilSlot);
     }
 
     /** Stops the replica for one discovery, because it may be hiding the agent's registration. */
-    private void discoverIfCutOff() throws IOException, InterruptedException {
-        if (clock.getAsLong() < nextUnregisteredStopMillis || !margin().isCutOff()) {
+    private void discoverIfIsolated() throws IOException, InterruptedException {
+        if (clock.getAsLong() < nextUnregisteredStopMillis || !probeMargin().mayBeIsolated()) {
             return;
         }
-        replica.checkStart();
+        replicaControl.checkStart();
         nextUnregisteredStopMillis = clock.getAsLong() + UNREGISTERED_STOP_INTERVAL.toMillis();
         LOG.warn("The agent cannot reach the peers. Restarting replica {} in case it blocks the connections", id);
         try {
-            stop();
-            awaitPeers(FaultMargin::isCutOff);
-            follow(peers.discover(verifiedEra.config()));
+            stopReplica();
+            probeWhile(FaultMargin::mayBeIsolated);
+            adoptProvenConfig(peers.discoverConfig(verifiedEra.config()));
         } finally {
-            start();
+            startReplica();
         }
     }
 
     /** Completes an interrupted recovery, or else recovers the replica regardless of its slot. */
     void recoverNow() throws IOException, InterruptedException {
-        if (resume()) {
+        if (resumeInterruptedRecovery()) {
             return;
         }
         ClusterConfig cluster = verifiedEra.config();
-        long earliest = cluster.era().recovery().nextRenewalMillis(registration(cluster));
+        long earliest = cluster.era().recovery().nextRenewalMillis(requireRegistration(cluster));
         if (clock.getAsLong() < earliest) {
             throw CliException.failed("the cluster accepts no new key for replica " + id + " before "
                     + Instant.ofEpochMilli(earliest) + ". To replace it earlier, run: pbft key rotate");
@@ -154,23 +155,23 @@ final class RecoveryAgent {
     }
 
     /** Finishes a recovery whose key is in effect and returns true. Otherwise restarts a replica that it left stopped. */
-    private boolean resume() throws IOException, InterruptedException {
-        ClusterConfig cluster = discover();
-        Optional<Bytes> next = nextKey.filter(key -> isInEffect(cluster, key));
+    private boolean resumeInterruptedRecovery() throws IOException, InterruptedException {
+        ClusterConfig cluster = discoverConfig();
+        Optional<Bytes> next = nextKey.filter(key -> isKeyActive(cluster, key));
         if (next.isPresent()) {
-            stop();
-            install(cluster, next.get());
-        } else if (agentDirectory.isStopped()) {
-            start();
+            stopReplica();
+            rebuildAndStart(cluster, next.get());
+        } else if (agentDirectory.isReplicaStopped()) {
+            startReplica();
         }
         return next.isPresent();
     }
 
-    private ClusterConfig discover() {
+    private ClusterConfig discoverConfig() {
         EraDiscovery.ProvenConfig found;
         do {
-            found = peers.discover(verifiedEra.config());
-            follow(found);
+            found = peers.discoverConfig(verifiedEra.config());
+            adoptProvenConfig(found);
         } while (found.isPartial());
         return verifiedEra.config();
     }
@@ -179,7 +180,7 @@ final class RecoveryAgent {
      * Adopts verified transition proofs. The agent retains its first administrators, because a faulty replica can omit a key
      * change from a valid proof, and no replica would send that change to an agent that has accepted a later one.
      */
-    private ClusterConfig follow(EraDiscovery.ProvenConfig found) {
+    private ClusterConfig adoptProvenConfig(EraDiscovery.ProvenConfig found) {
         verifiedEra = new EraDiscovery.ProvenConfig(
                 found.config().with(verifiedEra.config().administrators()),
                 Stream.concat(verifiedEra.proofs().stream(), found.proofs().stream())
@@ -190,12 +191,12 @@ final class RecoveryAgent {
 
     private void storeVerifiedEra() {
         if (!verifiedEra.proofs().isEmpty()) {
-            agentDirectory.advance(verifiedEra.config(), verifiedEra.proofs());
+            agentDirectory.storeVerifiedEra(verifiedEra.config(), verifiedEra.proofs());
             verifiedEra = new EraDiscovery.ProvenConfig(verifiedEra.config(), List.of());
         }
     }
 
-    /** Attempts a write that only helps to resume after a crash. {@link #install} repeats it and requires success. */
+    /** Attempts a write that only helps to resume after a crash. {@link #rebuildAndStart} repeats it and requires success. */
     private static void tryToStore(Runnable write) {
         try {
             write.run();
@@ -204,7 +205,7 @@ final class RecoveryAgent {
         }
     }
 
-    private boolean isInEffect(ClusterConfig cluster, Bytes key) {
+    private boolean isKeyActive(ClusterConfig cluster, Bytes key) {
         return cluster.replica(id)
                 .filter(member -> member.publicKey().equals(AgentDirectory.publicKey(key)))
                 .isPresent();
@@ -215,7 +216,7 @@ final class RecoveryAgent {
         return cluster.era().recovery().agent(id).filter(agent -> agent.key().equals(key));
     }
 
-    private RecoveryPolicy.Agent registration(ClusterConfig cluster) {
+    private RecoveryPolicy.Agent requireRegistration(ClusterConfig cluster) {
         return findRegistration(cluster)
                 .orElseThrow(() -> CliException.failed("the recovery key of replica " + id
                         + " is not registered, or no replica is reachable. To register it, run: pbft "
@@ -224,34 +225,34 @@ final class RecoveryAgent {
     }
 
     private void recover() throws IOException, InterruptedException {
-        FaultMargin margin = margin();
-        if (margin.isAbsent()) {
-            throw noMargin(margin);
+        FaultMargin margin = probeMargin();
+        if (margin.cannotSpareReplica()) {
+            throw noMarginException(margin);
         }
         // The key is retired only if the replica can be started again.
-        new ProgramDigests(agentDirectory.digests()).verify();
-        replica.checkStart();
+        new ProgramDigests(agentDirectory.programDigestsFile()).verify();
+        replicaControl.checkStart();
         Bytes next = chooseNextKey();
         tryToStore(() -> agentDirectory.storeNextKey(next));
         lastStopMillis = clock.getAsLong();
-        LOG.info("Stopping replica {} for its recovery. Replicas {} report that they vote", id, margin.voting());
+        LOG.info("Stopping replica {} for its recovery. Replicas {} report that they vote", id, margin.votingPeers());
         boolean stopped = tryToStop();
         try {
             // A failing stop command may take minutes, and a replica that still runs may now be part of the quorum.
-            retireKey(next, stopped && margin.isPresent() ? margin : awaitMargin());
+            retireKey(next, stopped && margin.canSpareReplica() ? margin : awaitMargin());
         } catch (RuntimeException e) {
-            start();
+            startReplica();
             throw e;
         }
         if (!stopped) {
-            stop();
+            stopReplica();
         }
-        install(verifiedEra.config(), next);
+        rebuildAndStart(verifiedEra.config(), next);
     }
 
     private boolean tryToStop() throws ReplicaControl.NotRunException, InterruptedException {
         try {
-            stop();
+            stopReplica();
             return true;
         } catch (ReplicaControl.NotRunException e) {
             // The start command could not be run either.
@@ -262,25 +263,25 @@ final class RecoveryAgent {
         }
     }
 
-    private FaultMargin margin() {
-        return FaultMargin.without(id, verifiedEra.config(), peers.probe(verifiedEra.config()));
+    private FaultMargin probeMargin() {
+        return FaultMargin.excludingReplica(id, verifiedEra.config(), peers.probe(verifiedEra.config()));
     }
 
     private FaultMargin awaitMargin() throws InterruptedException {
-        FaultMargin margin = awaitPeers(seen -> !seen.isPresent() && !seen.isAbsent());
-        if (!margin.isPresent()) {
-            throw noMargin(margin);
+        FaultMargin margin = probeWhile(seen -> !seen.canSpareReplica() && !seen.cannotSpareReplica());
+        if (!margin.canSpareReplica()) {
+            throw noMarginException(margin);
         }
         return margin;
     }
 
     /** Probes while the result is inconclusive, because a stopped replica's handshake slots and ports are freed late. */
-    private FaultMargin awaitPeers(Predicate<FaultMargin> inconclusive) throws InterruptedException {
+    private FaultMargin probeWhile(Predicate<FaultMargin> inconclusive) throws InterruptedException {
         long began = System.nanoTime();
         while (true) {
-            follow(peers.discover(verifiedEra.config()));
-            FaultMargin margin = margin();
-            Duration limit = margin.lacksLocalPorts() ? waitTimeout.plus(PORT_WAIT) : waitTimeout;
+            adoptProvenConfig(peers.discoverConfig(verifiedEra.config()));
+            FaultMargin margin = probeMargin();
+            Duration limit = margin.lacksLocalPorts() ? renewalTimeout.plus(PORT_WAIT) : renewalTimeout;
             if (!inconclusive.test(margin) || System.nanoTime() - began >= limit.toNanos()) {
                 return margin;
             }
@@ -288,17 +289,17 @@ final class RecoveryAgent {
         }
     }
 
-    private CliException noMargin(FaultMargin margin) {
+    private CliException noMarginException(FaultMargin margin) {
         return CliException.failed("the cluster has no fault margin: it needs "
                 + margin.cluster().quorum().quorum() + " voting replicas besides replica " + id + ", but has only "
-                + margin.voting() + ". Find the cause with: pbft doctor");
+                + margin.votingPeers() + ". Find the cause with: pbft doctor");
     }
 
     /** Returns when {@code next} is in effect. The replica may have used up the local ports just before it stopped. */
     private void retireKey(Bytes next, FaultMargin margin) throws InterruptedException {
-        if (!renew(next, margin) && !(margin().lacksLocalPorts() && renew(next, awaitMargin()))) {
+        if (!renewKey(next, margin) && !(probeMargin().lacksLocalPorts() && renewKey(next, awaitMargin()))) {
             throw CliException.unreachable(
-                    "the new key of replica " + id + " did not take effect within " + waitTimeout.toSeconds()
+                    "the new key of replica " + id + " did not take effect within " + renewalTimeout.toSeconds()
                             + " s, so the replica was restarted with its old data. If the key takes effect "
                             + "later, the agent completes the recovery. Check the other replicas with: pbft "
                             + "doctor");
@@ -306,7 +307,7 @@ final class RecoveryAgent {
     }
 
     /** Prefers the member two slots ahead, which has not just restarted and is not the next to stop. */
-    private int leader(ClusterConfig cluster, List<Integer> voting) {
+    private int chooseNextPrimary(ClusterConfig cluster, List<Integer> voting) {
         int preferred = cluster.era().members().rank(id) + 2;
         return voting.stream()
                 .min(Comparator.comparingInt(peer -> Math.floorMod(
@@ -316,14 +317,14 @@ final class RecoveryAgent {
     }
 
     /** Submits a renewal, and returns whether {@code next} became the replica's key in time. */
-    private boolean renew(Bytes next, FaultMargin margin) throws InterruptedException {
+    private boolean renewKey(Bytes next, FaultMargin margin) throws InterruptedException {
         ClusterConfig cluster = verifiedEra.config();
-        if (isInEffect(cluster, next)) {
+        if (isKeyActive(cluster, next)) {
             return true;
         }
-        var unused = registration(cluster);
-        int leader = leader(cluster, margin.voting());
-        long deadline = System.nanoTime() + waitTimeout.toNanos();
+        var unused = requireRegistration(cluster);
+        int leader = chooseNextPrimary(cluster, margin.votingPeers());
+        long deadline = System.nanoTime() + renewalTimeout.toNanos();
         Plan current = new Plan(
                 cluster.era().number(),
                 cluster.replicas(),
@@ -331,20 +332,21 @@ final class RecoveryAgent {
                 cluster.era().leader(),
                 0,
                 cluster.era().recovery());
-        Plan plan = Renewal.plan(current, id, AgentDirectory.publicKey(next), leader, clock.getAsLong());
-        Optional<AdminResult.Verdict> verdict = peers.renew(cluster, plan, waitTimeout);
+        Plan plan = KeyRenewal.buildPlan(current, id, AgentDirectory.publicKey(next), leader, clock.getAsLong());
+        Optional<AdminResult.Verdict> verdict = peers.submitRenewal(cluster, plan, renewalTimeout);
         if (verdict.isPresent() && verdict.get() != AdminResult.Verdict.DONE) {
             if (verdict.get() == AdminResult.Verdict.KEY_IN_USE) {
                 discardNextKey();
             }
             throw CliException.failed(
-                    "the cluster rejected the new key of replica " + id + ": " + reason(verdict.get()));
+                    "the cluster rejected the new key of replica " + id + ": " + describeRejection(verdict.get()));
         }
         while (true) {
             // The last attempt also needs time to connect.
             long waitNanos = Math.max(deadline - System.nanoTime(), ERA_WAIT_MIN.toNanos());
-            ClusterConfig now = follow(peers.awaitNextEra(verifiedEra.config(), Duration.ofNanos(waitNanos)));
-            if (isInEffect(now, next)) {
+            ClusterConfig now =
+                    adoptProvenConfig(peers.awaitNextEra(verifiedEra.config(), Duration.ofNanos(waitNanos)));
+            if (isKeyActive(now, next)) {
                 return true;
             }
             if (System.nanoTime() - deadline >= 0) {
@@ -354,29 +356,30 @@ final class RecoveryAgent {
         }
     }
 
-    private static String reason(AdminResult.Verdict verdict) {
+    private static String describeRejection(AdminResult.Verdict verdict) {
         return switch (verdict) {
-            case BORDER_AHEAD, OUTDATED -> "another reconfiguration is pending or has just completed. See: pbft config";
+            case BOUNDARY_PENDING, OUTDATED ->
+                "another reconfiguration is pending or has just completed. See: pbft config";
             case TOO_LATE, NOT_POSSIBLE -> "this machine's clock differs from the cluster's. Correct the clock";
             default -> verdict.toString();
         };
     }
 
     /** The directory is rebuilt once per key. Doing it again could erase votes that the replica has cast with that key. */
-    private void install(ClusterConfig cluster, Bytes next) throws IOException, InterruptedException {
-        new ProgramDigests(agentDirectory.digests()).verify();
+    private void rebuildAndStart(ClusterConfig cluster, Bytes next) throws IOException, InterruptedException {
+        new ProgramDigests(agentDirectory.programDigestsFile()).verify();
         PublicKey key = AgentDirectory.publicKey(next);
-        if (!agentDirectory.isPreparedFor(key)) {
+        if (!agentDirectory.isRebuiltFor(key)) {
             replicaDirectory.deleteQuarantined();
             storeVerifiedEra();
             agentDirectory.storeNextKey(next);
-            agentDirectory.setStopped(true);
+            agentDirectory.setReplicaStopped(true);
             replicaDirectory.rebuild(firstConfig, cluster, agentDirectory.proofs());
-            agentDirectory.setPreparedFor(key);
+            agentDirectory.setRebuiltFor(key);
         }
         replicaDirectory.installKey(next);
         discardNextKey();
-        start();
+        startReplica();
         LOG.info(
                 "Started replica {} with a new key in era {}. It votes once it has fetched the "
                         + "state of certified checkpoint {} or a later one",
@@ -390,13 +393,13 @@ final class RecoveryAgent {
         nextKey = Optional.empty();
     }
 
-    private void stop() throws IOException, InterruptedException {
-        tryToStore(() -> agentDirectory.setStopped(true));
-        replica.stop();
+    private void stopReplica() throws IOException, InterruptedException {
+        tryToStore(() -> agentDirectory.setReplicaStopped(true));
+        replicaControl.stop();
     }
 
-    private void start() throws IOException, InterruptedException {
-        replica.start();
-        agentDirectory.setStopped(false);
+    private void startReplica() throws IOException, InterruptedException {
+        replicaControl.start();
+        agentDirectory.setReplicaStopped(false);
     }
 }

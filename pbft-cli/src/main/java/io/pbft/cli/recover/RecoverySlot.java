@@ -7,7 +7,7 @@ import io.pbft.protocol.ClusterConfig;
  * counted from 1970, so agents need only roughly synchronized clocks. A recovery starts in the first half of its slot,
  * which leaves the second half for the state transfer.
  */
-record RecoverySlot(long periodMillis, int rank, int members) {
+record RecoverySlot(long periodMillis, int rank, int memberCount) {
     static RecoverySlot of(ClusterConfig cluster, int replica) {
         return new RecoverySlot(
                 cluster.era().recovery().periodMillis(),
@@ -16,16 +16,16 @@ record RecoverySlot(long periodMillis, int rank, int members) {
     }
 
     /** Returns the most recent start of this slot. */
-    long lastStart(long nowMillis) {
-        return nowMillis - Math.floorMod(nowMillis - periodMillis * rank / members, periodMillis);
+    long lastStartMillis(long nowMillis) {
+        return nowMillis - Math.floorMod(nowMillis - periodMillis * rank / memberCount, periodMillis);
     }
 
     /** Returns whether a recovery may start now. */
     boolean isOpen(long nowMillis) {
-        return nowMillis - lastStart(nowMillis) < periodMillis / members / 2;
+        return nowMillis - lastStartMillis(nowMillis) < periodMillis / memberCount / 2;
     }
 
-    long nextStart(long nowMillis) {
-        return lastStart(nowMillis) + periodMillis;
+    long nextStartMillis(long nowMillis) {
+        return lastStartMillis(nowMillis) + periodMillis;
     }
 }

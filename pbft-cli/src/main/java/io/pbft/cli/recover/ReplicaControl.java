@@ -26,7 +26,7 @@ interface ReplicaControl {
 
     /** Runs the operator's shell commands. */
     record Shell(String stopCommand, String startCommand) implements ReplicaControl {
-        private static final long MINUTES_MAX = 5;
+        private static final long TIMEOUT_MINUTES = 5;
 
         @Override
         public void stop() throws IOException, InterruptedException {
@@ -46,9 +46,9 @@ interface ReplicaControl {
             } catch (IOException e) {
                 throw new NotRunException(command, e);
             }
-            if (!process.waitFor(MINUTES_MAX, TimeUnit.MINUTES)) {
+            if (!process.waitFor(TIMEOUT_MINUTES, TimeUnit.MINUTES)) {
                 process.destroyForcibly();
-                throw new IOException("'" + command + "' did not finish within " + MINUTES_MAX + " minutes");
+                throw new IOException("'" + command + "' did not finish within " + TIMEOUT_MINUTES + " minutes");
             }
             if (process.exitValue() != 0) {
                 throw new IOException("'" + command + "' exited with " + process.exitValue());

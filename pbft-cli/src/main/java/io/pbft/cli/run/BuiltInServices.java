@@ -32,8 +32,8 @@ public final class BuiltInServices {
     /** Like {@link #of(ClusterConfig)}, with a different implementation of the guest service for fault injection. */
     public static Services of(ClusterConfig cluster, Function<KernelVersion, StateMachine> guests) {
         return Services.of(new KvStateMachine())
-                .with(TreeRequest.SERVICE, new Unlisted(treeVersions(cluster)))
-                .with(EtcdMachine.SERVICE, etcd(cluster))
+                .with(TreeRequest.SERVICE, new UnlistedService(treeVersions(cluster)))
+                .with(EtcdMachine.SERVICE, etcdVersions(cluster))
                 .with(GuestRequest.SERVICE, guestVersions(cluster, guests));
     }
 
@@ -48,7 +48,7 @@ public final class BuiltInServices {
     }
 
     /** Clusters of generation 2 start at version 3, and {@code pbft restore} activates it in an older backup. */
-    private static Releases etcd(ClusterConfig cluster) {
+    private static Releases etcdVersions(ClusterConfig cluster) {
         return ClusterIds.generation(cluster.clusterId()) >= 2
                 ? Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine())
                 : addedByUpgrade(cluster, 1, EtcdMachine.SERVICE, EtcdMachine.version2())
@@ -79,7 +79,7 @@ public final class BuiltInServices {
     }
 
     /** Omits a service that had no versions in release 0.3.0 from the replicated error for an unknown service. */
-    private record Unlisted(Releases releases) implements StateMachine {
+    private record UnlistedService(Releases releases) implements StateMachine {
         @Override
         public Bytes apply(Operation operation, State state) {
             return releases.apply(operation, state);

@@ -1,6 +1,6 @@
 package io.pbft.cli.run;
 
-import io.pbft.cli.cluster.ClientIdentity;
+import io.pbft.cli.cluster.ClientIdentityOptions;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
@@ -48,14 +48,14 @@ import picocli.CommandLine.Spec;
             "Then: etcdctl put greeting hello"
         })
 public final class EtcdCommand implements Callable<Integer> {
-    private static final int PORT = 2_379;
+    private static final int DEFAULT_PORT = 2_379;
     private static final String TLS_OPTIONS = "--cert-file, --key-file and --trusted-ca-file";
 
     @Spec
     private CommandSpec spec;
 
     @Mixin
-    private ClientIdentity identity;
+    private ClientIdentityOptions identity;
 
     @Option(
             names = "--listen",
@@ -66,16 +66,16 @@ public final class EtcdCommand implements Callable<Integer> {
     private String listen;
 
     @Option(names = "--cert-file", paramLabel = "FILE", description = "Serve TLS with this PEM certificate.")
-    private @Nullable Path certificate;
+    private @Nullable Path certificateFile;
 
     @Option(names = "--key-file", paramLabel = "FILE", description = "Read the certificate's key from this PEM file.")
-    private @Nullable Path key;
+    private @Nullable Path keyFile;
 
     @Option(
             names = "--trusted-ca-file",
             paramLabel = "FILE",
             description = "Accept only clients with a certificate from an authority in this PEM file.")
-    private @Nullable Path authorities;
+    private @Nullable Path trustedCaFile;
 
     @Option(
             names = "--allow-plaintext",
@@ -95,14 +95,14 @@ public final class EtcdCommand implements Callable<Integer> {
             description = "List these front ends as the members, for clients that replace their endpoints with the"
                     + " member list. Include this front end. Default: only this front end.")
     @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
-    private List<URI> members = new ArrayList<>();
+    private List<URI> memberUrls = new ArrayList<>();
 
     @Option(
             names = "--auto-compaction",
             paramLabel = "RETENTION",
             description = "Discard older history. Give a duration, such as 30m or 1h, or a number of revisions,"
                     + " such as 10000rev. Default: keep the history until a client compacts it.")
-    private @Nullable String retention;
+    private @Nullable String compactionRetention;
 
     @Option(
             names = "--watch-progress-interval",
@@ -115,14 +115,14 @@ public final class EtcdCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         NativeProvider.register();
         ListenOptions listenOptions = listenOptions();
-        if (!members.isEmpty() && !members.contains(listenOptions.ownUrl())) {
+        if (!memberUrls.isEmpty() && !memberUrls.contains(listenOptions.ownUrl())) {
             throw CliException.usage("--members: the list does not contain this front end, " + listenOptions.ownUrl()
                     + ". Add that URL, or set --advertise-url to the listed URL of this front end");
         }
-        ClusterEtcd.Options options = options();
+        ClusterEtcd.Options options = frontEndOptions();
         ClientConfig config = identity.config();
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return ShutdownSignal.during(
+        return ShutdownSignal.runWithStopHook(
                 () -> {
                     try (EtcdServer server = EtcdServer.start(config, options, listenOptions)) {
                         PrintWriter out = spec.commandLine().getOut();
@@ -136,7 +136,7 @@ public final class EtcdCommand implements Callable<Integer> {
                             end.completeExceptionally(failure);
                             return null;
                         });
-                        unused = server.crash().thenApply(error -> end.complete(Exit.DOES_NOT_HOLD));
+                        unused = server.crashCause().thenApply(error -> end.complete(Exit.NEGATIVE_RESULT));
                         return end.join();
                     } catch (CompletionException e) {
                         throw CliException.usage(
@@ -151,7 +151,7 @@ public final class EtcdCommand implements Callable<Integer> {
     }
 
     private ListenOptions listenOptions() {
-        InetSocketAddress typed = HostPort.parse("--listen", listen, PORT);
+        InetSocketAddress typed = HostPort.parse("--listen", listen, DEFAULT_PORT);
         InetSocketAddress address = new InetSocketAddress(typed.getHostString(), typed.getPort());
         if (address.isUnresolved()) {
             throw CliException.usage("--listen: cannot resolve the host " + typed.getHostString());
@@ -159,10 +159,10 @@ public final class EtcdCommand implements Callable<Integer> {
         if (advertisedUrl != null) {
             checkUrl("--advertise-url", advertisedUrl);
         }
-        members.forEach(url -> checkUrl("--members", url));
+        memberUrls.forEach(url -> checkUrl("--members", url));
         ListenOptions.Tls tls = tls();
         try {
-            return new ListenOptions(address, tls, allowPlaintext, advertisedUrl, members);
+            return new ListenOptions(address, tls, allowPlaintext, advertisedUrl, memberUrls);
         } catch (IllegalArgumentException e) {
             throw CliException.usage(
                     "--listen: " + e.getMessage() + ". Add " + TLS_OPTIONS + ", or accept this with --allow-plaintext",
@@ -177,28 +177,30 @@ public final class EtcdCommand implements Callable<Integer> {
     }
 
     private ListenOptions.@Nullable Tls tls() {
-        if (certificate != null && key != null && authorities != null) {
-            return new ListenOptions.Tls(certificate, key, authorities);
+        if (certificateFile != null && keyFile != null && trustedCaFile != null) {
+            return new ListenOptions.Tls(certificateFile, keyFile, trustedCaFile);
         }
-        if (certificate != null || key != null || authorities != null) {
+        if (certificateFile != null || keyFile != null || trustedCaFile != null) {
             throw CliException.usage("TLS requires all of " + TLS_OPTIONS
                     + ", because client certificates are the only means of authentication");
         }
         return null;
     }
 
-    private ClusterEtcd.Options options() {
-        Duration progress = duration("--watch-progress-interval", progressInterval, "5s or 10m");
-        if (retention == null) {
+    private ClusterEtcd.Options frontEndOptions() {
+        Duration progress = parseDuration("--watch-progress-interval", progressInterval, "5s or 10m");
+        if (compactionRetention == null) {
             return new ClusterEtcd.Options(progress, 0, Duration.ZERO);
         }
-        if (retention.matches("[1-9]\\d{0,14}rev")) {
-            return new ClusterEtcd.Options(progress, Long.parseLong(retention.replace("rev", "")), Duration.ZERO);
+        if (compactionRetention.matches("[1-9]\\d{0,14}rev")) {
+            return new ClusterEtcd.Options(
+                    progress, Long.parseLong(compactionRetention.replace("rev", "")), Duration.ZERO);
         }
-        return new ClusterEtcd.Options(progress, 0, duration("--auto-compaction", retention, "30m, 1h or 10000rev"));
+        return new ClusterEtcd.Options(
+                progress, 0, parseDuration("--auto-compaction", compactionRetention, "30m, 1h or 10000rev"));
     }
 
-    private static Duration duration(String option, String text, String examples) {
+    private static Duration parseDuration(String option, String text, String examples) {
         if (!text.matches("[1-9]\\d{0,5}[smh]")) {
             throw CliException.usage(option + ": expected a value such as " + examples + ", found \"" + text + "\"");
         }

@@ -19,37 +19,37 @@ final class HeapTrimmer {
 
     private static final long INTERVAL_MILLIS = 1_000;
 
-    private final LongSupplier used;
-    private final Runnable collection;
-    private long bound = GROWTH_BYTES_MIN;
+    private final LongSupplier oldGenUsedBytes;
+    private final Runnable collectGarbage;
+    private long thresholdBytes = GROWTH_BYTES_MIN;
 
     /**
-     * @param used returns the bytes used in the old generation, including garbage
-     * @param collection collects the old generation
+     * @param oldGenUsedBytes returns the bytes used in the old generation, including garbage
+     * @param collectGarbage collects the old generation
      */
-    HeapTrimmer(LongSupplier used, Runnable collection) {
-        this.used = used;
-        this.collection = collection;
+    HeapTrimmer(LongSupplier oldGenUsedBytes, Runnable collectGarbage) {
+        this.oldGenUsedBytes = oldGenUsedBytes;
+        this.collectGarbage = collectGarbage;
     }
 
     /** Monitors the heap for the life of the process. Does nothing with other collectors, which do not need this. */
     static void start() {
         for (MemoryPoolMXBean pool : ManagementFactory.getMemoryPoolMXBeans()) {
             if (pool.getType() == MemoryType.HEAP && pool.getName().equals("Tenured Gen")) {
-                HeapTrimmer keeper = new HeapTrimmer(
+                HeapTrimmer trimmer = new HeapTrimmer(
                         () -> {
                             MemoryUsage usage = pool.getUsage();
                             return usage == null ? 0 : usage.getUsed();
                         },
                         System::gc);
-                Thread thread = new Thread(keeper::watch, "pbft-heap");
+                Thread thread = new Thread(trimmer::monitorLoop, "pbft-heap");
                 thread.setDaemon(true);
                 thread.start();
             }
         }
     }
 
-    private void watch() {
+    private void monitorLoop() {
         while (true) {
             collectIfNeeded();
             try {
@@ -62,10 +62,10 @@ final class HeapTrimmer {
 
     /** Triggers a collection if the usage exceeds the current bound. */
     void collectIfNeeded() {
-        if (used.getAsLong() > bound) {
-            collection.run();
-            long lives = used.getAsLong();
-            bound = lives + lives / 2 + GROWTH_BYTES_MIN;
+        if (oldGenUsedBytes.getAsLong() > thresholdBytes) {
+            collectGarbage.run();
+            long liveBytes = oldGenUsedBytes.getAsLong();
+            thresholdBytes = liveBytes + liveBytes / 2 + GROWTH_BYTES_MIN;
         }
     }
 }

@@ -16,14 +16,14 @@ public final class JavaCommand {
      * An initial heap that fits a busy replica's live data, because each heap expansion requires a full collection.
      * Untouched pages use no memory, and {@link HeapTrimmer} keeps garbage from filling them.
      */
-    private static final String FIRST_HEAP = "-Xms176m";
+    private static final String INITIAL_HEAP = "-Xms176m";
 
     /**
      * A small heap, because the replicas share one machine. Log entries live for a second or two, until a checkpoint is
      * stable. The survivor spaces are large enough that these entries are not promoted under moderate load, since
      * collecting the old generation pauses a replica ten times as long.
      */
-    private static final List<String> HEAP = List.of(
+    private static final List<String> HEAP_OPTIONS = List.of(
             "-XX:+IgnoreUnrecognizedVMOptions",
             "-Xmx288m",
             "-XX:NewSize=48m",
@@ -42,7 +42,7 @@ public final class JavaCommand {
      * methods are soon compiled anyway. The metaspace is large enough that class loading does not trigger a full
      * collection.
      */
-    public static final List<String> COMPILER = List.of(
+    public static final List<String> JIT_OPTIONS = List.of(
             "-XX:MaxInlineLevel=6",
             "-XX:MaxRecursiveInlineLevel=0",
             "-XX:InlineSmallCode=700",
@@ -54,11 +54,11 @@ public final class JavaCommand {
             "-XX:MetaspaceSize=96m");
 
     /** Selects Netty's older pooled allocator, and disables leak detection because it captures stack traces. */
-    private static final List<String> NETWORK =
+    private static final List<String> NETTY_OPTIONS =
             List.of("-Dio.netty.allocator.type=pooled", "-Dio.netty.leakDetection.level=disabled");
 
     /** The Linux setting that controls whether a process can request transparent huge pages. */
-    private static final Path HUGE_PAGES = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
+    private static final Path HUGE_PAGES_SETTING_FILE = Path.of("/sys/kernel/mm/transparent_hugepage/enabled");
 
     private JavaCommand() {}
 
@@ -66,7 +66,7 @@ public final class JavaCommand {
     static List<String> of(List<String> options, List<String> arguments) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(replicaOptions());
+        command.addAll(replicaJvmOptions());
         command.addAll(options);
         String classPath = System.getProperty("java.class.path");
         boolean executable = classPath.endsWith(".jar") && !classPath.contains(File.pathSeparator);
@@ -84,39 +84,40 @@ public final class JavaCommand {
     }
 
     /** Returns the JVM options for a replica. This JVM's options come last, so they take precedence. */
-    public static List<String> replicaOptions() {
-        return replicaOptions(inherited(ManagementFactory.getRuntimeMXBean().getInputArguments()));
+    public static List<String> replicaJvmOptions() {
+        return replicaJvmOptions(
+                inheritableOptions(ManagementFactory.getRuntimeMXBean().getInputArguments()));
     }
 
-    static List<String> replicaOptions(List<String> own) {
-        List<String> options = new ArrayList<>(HEAP);
-        options.addAll(COMPILER);
-        options.addAll(NETWORK);
-        if (mayAskForLargePages()) {
+    static List<String> replicaJvmOptions(List<String> ownOptions) {
+        List<String> options = new ArrayList<>(HEAP_OPTIONS);
+        options.addAll(JIT_OPTIONS);
+        options.addAll(NETTY_OPTIONS);
+        if (supportsHugePages()) {
             options.add("-XX:+UseTransparentHugePages");
         }
         // The JVM fails to start if the initial heap exceeds a maximum that the user has set.
-        if (own.stream().noneMatch(option -> option.matches("(-Xmx|-XX:MaxHeapSize=).*"))) {
-            options.add(FIRST_HEAP);
+        if (ownOptions.stream().noneMatch(option -> option.matches("(-Xmx|-XX:MaxHeapSize=).*"))) {
+            options.add(INITIAL_HEAP);
         }
-        if (own.stream().noneMatch(option -> option.matches("-XX:\\+Use\\w+GC"))) {
+        if (ownOptions.stream().noneMatch(option -> option.matches("-XX:\\+Use\\w+GC"))) {
             options.add("-XX:+UseSerialGC");
         }
-        options.addAll(own);
+        options.addAll(ownOptions);
         return options;
     }
 
     /** Huge pages speed up memory access when processes share few CPUs. The JVM would warn if they are unavailable. */
-    private static boolean mayAskForLargePages() {
+    private static boolean supportsHugePages() {
         try {
-            return !Files.readString(HUGE_PAGES).contains("[never]");
+            return !Files.readString(HUGE_PAGES_SETTING_FILE).contains("[never]");
         } catch (IOException e) {
             return false;
         }
     }
 
     /** Omits agents, which may bind a debugger port, and the launcher's limit on the compiler tier. */
-    private static List<String> inherited(List<String> options) {
+    private static List<String> inheritableOptions(List<String> options) {
         return options.stream()
                 .filter(option -> !option.startsWith("-agent") && !option.startsWith("-javaagent"))
                 .filter(option -> !option.startsWith("-XX:TieredStopAtLevel"))

@@ -13,20 +13,20 @@ final class Provisioning {
     private Provisioning() {}
 
     /** Waits for {@code cluster.json}, which provisioning writes last. Returns false if the process must stop. */
-    static boolean await(ClusterDirectory folder, Logger log) throws Exception {
-        if (folder.hasConfig()) {
+    static boolean await(ClusterDirectory directory, Logger log) throws Exception {
+        if (directory.hasConfig()) {
             return true;
         }
         CountDownLatch stop = new CountDownLatch(1);
-        return ShutdownSignal.during(
+        return ShutdownSignal.runWithStopHook(
                 () -> {
                     log.warn(
                             "{} is not provisioned, so this replica waits. If it has never run, execute 'pbft provision"
                                     + " --first-start' in this container. If its volume was lost, execute 'pbft"
                                     + " provision --rejoin'",
-                            folder.path());
+                            directory.path());
                     while (!stop.await(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-                        if (folder.hasConfig()) {
+                        if (directory.hasConfig()) {
                             return true;
                         }
                     }

@@ -8,7 +8,7 @@ import io.pbft.cli.sim.SimArguments;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.HostPort;
-import io.pbft.cli.support.Log;
+import io.pbft.cli.support.LogSetup;
 import io.pbft.cli.support.ShutdownSignal;
 import io.pbft.crypto.NativeProvider;
 import io.pbft.protocol.ClusterConfig;
@@ -85,7 +85,7 @@ public final class ReplicaCommand implements Callable<Integer> {
     private boolean awaitProvisioning;
 
     @Mixin
-    private ServiceOptions jars;
+    private ServiceOptions serviceOptions;
 
     @Option(
             names = "--listen",
@@ -98,7 +98,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             paramLabel = "HOST:PORT",
             description =
                     "Also serve /ui, /health/ready, /health/live, /metrics, /status and /cluster at this" + " address.")
-    private Optional<String> admin = Optional.empty();
+    private Optional<String> adminAddress = Optional.empty();
 
     @Option(
             names = "--rejoin",
@@ -118,7 +118,7 @@ public final class ReplicaCommand implements Callable<Integer> {
             names = "--log-format",
             paramLabel = "text|json",
             description = "The log format, with one line per event (default: text).")
-    private Log.Format logFormat = Log.Format.TEXT;
+    private LogSetup.Format logFormat = LogSetup.Format.TEXT;
 
     @Option(
             names = "--byzantine",
@@ -131,13 +131,13 @@ public final class ReplicaCommand implements Callable<Integer> {
     private long byzantineSeed;
 
     @Option(names = "--i-know-this-is-a-test", description = "Confirm that --byzantine is intended.")
-    private boolean test;
+    private boolean testConfirmed;
 
     @Option(
             names = "--trace",
             paramLabel = "FILE",
             description = "Append each protocol step to FILE, for 'pbft trace'.")
-    private Optional<Path> trace = Optional.empty();
+    private Optional<Path> traceFile = Optional.empty();
 
     @Option(
             names = "--supervised",
@@ -147,20 +147,20 @@ public final class ReplicaCommand implements Callable<Integer> {
     private boolean supervised;
 
     @Option(names = "--end-with-input", hidden = true, description = "Stop at the end of standard input.")
-    private boolean endWithInput;
+    private boolean stopOnStdinClose;
 
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
         HeapTrimmer.start();
-        ClusterDirectory folder = dir.clusterDirectory();
-        return awaitProvisioning && !Provisioning.await(folder, LOG) ? Exit.OK : serve(folder);
+        ClusterDirectory directory = dir.clusterDirectory();
+        return awaitProvisioning && !Provisioning.await(directory, LOG) ? Exit.OK : serve(directory);
     }
 
-    private int serve(ClusterDirectory folder) throws Exception {
+    private int serve(ClusterDirectory directory) throws Exception {
         // The pack may have been deleted after it was unpacked.
-        Integer packed = pack.filter(file -> Files.exists(file) || !folder.hasConfig())
-                .map(file -> ReplicaPack.unpackIfAbsent(file, folder))
+        Integer packed = pack.filter(file -> Files.exists(file) || !directory.hasConfig())
+                .map(file -> ReplicaPack.unpackIfAbsent(file, directory))
                 .orElse(null);
         Integer named = packed == null ? chosenId : packed;
         if (named == null) {
@@ -170,25 +170,28 @@ public final class ReplicaCommand implements Callable<Integer> {
             throw CliException.usage("--id: the pack belongs to replica " + named + ", not " + chosenId);
         }
         int id = named;
-        ClusterConfig cluster = folder.read();
+        ClusterConfig cluster = directory.readNewestConfig();
         int port = cluster.replica(id)
                 .map(ClusterConfig.ReplicaInfo::port)
-                .or(() -> ReplicaFolder.of(folder.path(), id).joinsAt().map(InetSocketAddress::getPort))
-                .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in " + folder.configFile()
-                        + "; expected " + ClusterDirectory.formatReplicaIds(cluster)));
-        StateMachine machine = jars.load(BuiltInServices.of(cluster));
-        Optional<Corruption> corruption = trace.isPresent() ? Optional.of(recording(trace.get())) : corruption();
+                .or(() -> ReplicaFolder.of(directory.path(), id).joinsAt().map(InetSocketAddress::getPort))
+                .orElseThrow(() -> CliException.usage("--id: there is no replica " + id + " in "
+                        + directory.configFile() + "; expected " + ClusterDirectory.formatReplicaIds(cluster)));
+        StateMachine machine = serviceOptions.load(BuiltInServices.of(cluster));
+        Optional<Corruption> corruption =
+                traceFile.isPresent() ? Optional.of(traceRecording(traceFile.get())) : byzantineCorruption();
         CompletableFuture<Integer> end = new CompletableFuture<>();
         CompletableFuture<Void> closed = new CompletableFuture<>();
         ServerOptions options = ServerOptions.DEFAULT
                 .withOwnProcess(true)
                 .withRejoin(rejoin)
-                .withScrub(scrub())
-                .withOnHalt(cause -> end.complete(cause instanceof ConfigException ? Exit.USAGE : Exit.DOES_NOT_HOLD));
+                .withScrub(scrubInterval())
+                .withOnHalt(
+                        cause -> end.complete(cause instanceof ConfigException ? Exit.USAGE : Exit.NEGATIVE_RESULT));
         options = listen.map(text -> HostPort.parse("--listen", text, port))
                 .map(options::withListen)
                 .orElse(options);
-        options = admin.map(text -> HostPort.parse("--admin", text, 0))
+        options = adminAddress
+                .map(text -> HostPort.parse("--admin", text, 0))
                 .map(options::withAdmin)
                 .orElse(options);
         if (byzantine.isPresent()) {
@@ -198,14 +201,14 @@ public final class ReplicaCommand implements Callable<Integer> {
             options = options.withCorruption(corruption.get());
         }
         ServerOptions chosen = options;
-        if (endWithInput) {
-            watchInput(end, closed);
+        if (stopOnStdinClose) {
+            stopWhenStdinCloses(end, closed);
         }
         try {
-            return ShutdownSignal.during(
+            return ShutdownSignal.runWithStopHook(
                     () -> {
                         try (ReplicaServer server =
-                                ReplicaServer.start(cluster, id, folder.replica(id), machine, chosen)) {
+                                ReplicaServer.start(cluster, id, directory.replicaDirectory(id), machine, chosen)) {
                             LOG.debug("replica {} has its endpoint on port {}", id, server.adminPort());
                             return end.join();
                         }
@@ -223,23 +226,23 @@ public final class ReplicaCommand implements Callable<Integer> {
                 || (e instanceof ConfigException config && config.file().equals("--admin"));
     }
 
-    public Log.Format logFormat() {
+    public LogSetup.Format logFormat() {
         return logFormat;
     }
 
-    private Duration scrub() {
+    private Duration scrubInterval() {
         if (!(scrubHours >= 0 && scrubHours <= SCRUB_HOURS_MAX)) {
             throw CliException.usage("--scrub-hours: expected 0 to " + SCRUB_HOURS_MAX + ", found " + scrubHours);
         }
         return Duration.ofMillis(Math.round(scrubHours * Duration.ofHours(1).toMillis()));
     }
 
-    private Corruption recording(Path file) {
+    private Corruption traceRecording(Path file) {
         if (byzantine.isPresent()) {
             throw CliException.usage("--trace cannot be combined with --byzantine");
         }
-        Path folder = file.toAbsolutePath().getParent();
-        if (Files.isDirectory(file) || folder == null || !Files.isWritable(Files.exists(file) ? file : folder)) {
+        Path directory = file.toAbsolutePath().getParent();
+        if (Files.isDirectory(file) || directory == null || !Files.isWritable(Files.exists(file) ? file : directory)) {
             throw CliException.usage(
                     "--trace: cannot write to " + file + ". Specify a writable file in an existing directory");
         }
@@ -247,26 +250,26 @@ public final class ReplicaCommand implements Callable<Integer> {
     }
 
     /** @throws CliException if the behaviours are invalid or {@code --i-know-this-is-a-test} is missing */
-    private Optional<Corruption> corruption() {
+    private Optional<Corruption> byzantineCorruption() {
         if (byzantine.isEmpty()) {
             return Optional.empty();
         }
-        if (!test) {
+        if (!testConfirmed) {
             throw CliException.usage("--byzantine: a cluster tolerates at most f faulty replicas. If this is a test,"
                     + " add --i-know-this-is-a-test");
         }
         List<BehaviourSpec> specs = SimArguments.parse(
-                words -> BehaviourSpec.ofReplica("--byzantine", words.get(0)), List.of(byzantine.get()));
+                words -> BehaviourSpec.parseReplicaBehaviours("--byzantine", words.get(0)), List.of(byzantine.get()));
         try {
             return Optional.of(new LiveByzantineReplica(
-                    specs, byzantineSeed, () -> Runtime.getRuntime().halt(Exit.DOES_NOT_HOLD)));
+                    specs, byzantineSeed, () -> Runtime.getRuntime().halt(Exit.NEGATIVE_RESULT)));
         } catch (IllegalArgumentException e) {
             throw CliException.usage("--byzantine: " + e.getMessage(), e);
         }
     }
 
     /** Stops the replica when standard input closes, which indicates that the parent process has exited. */
-    private void watchInput(CompletableFuture<Integer> end, CompletableFuture<Void> closed) {
+    private void stopWhenStdinCloses(CompletableFuture<Integer> end, CompletableFuture<Void> closed) {
         Thread watch = new Thread(
                 () -> {
                     try (InputStream in = System.in) {

@@ -22,7 +22,7 @@ import java.util.function.Consumer;
 public final class ReplicaProcess {
     private final int id;
     private final Process process;
-    private final CompletableFuture<Integer> ended = new CompletableFuture<>();
+    private final CompletableFuture<Integer> exitCode = new CompletableFuture<>();
 
     private ReplicaProcess(int id, Process process) {
         this.id = id;
@@ -58,7 +58,7 @@ public final class ReplicaProcess {
                     .redirectErrorStream(true)
                     .start();
             ReplicaProcess replica = new ReplicaProcess(id, process);
-            Thread reader = new Thread(() -> replica.read(lines, atEnd), "output-of-replica-" + id);
+            Thread reader = new Thread(() -> replica.forwardOutput(lines, atEnd), "output-of-replica-" + id);
             reader.setDaemon(true);
             reader.start();
             return replica;
@@ -67,7 +67,7 @@ public final class ReplicaProcess {
         }
     }
 
-    private void read(Consumer<String> lines, Consumer<ReplicaProcess> atEnd) {
+    private void forwardOutput(Consumer<String> lines, Consumer<ReplicaProcess> atEnd) {
         try (BufferedReader out =
                 new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8))) {
             for (String line = out.readLine(); line != null; line = out.readLine()) {
@@ -76,7 +76,7 @@ public final class ReplicaProcess {
         } catch (IOException e) {
             lines.accept("(cannot read the replica's output: " + e.getMessage() + ")");
         }
-        ended.complete(process.onExit().join().exitValue());
+        exitCode.complete(process.onExit().join().exitValue());
         atEnd.accept(this);
     }
 
@@ -94,8 +94,8 @@ public final class ReplicaProcess {
     }
 
     /** Completes with the exit code, after the last line of its output. */
-    public CompletableFuture<Integer> ended() {
-        return ended;
+    public CompletableFuture<Integer> exitCode() {
+        return exitCode;
     }
 
     /** Sends SIGKILL and waits for the process to exit. */
@@ -104,11 +104,11 @@ public final class ReplicaProcess {
         process.onExit().join();
     }
 
-    /** Sends SIGTERM to all replicas, and kills any that have not exited after {@code patience}. */
-    public static void stopAll(List<ReplicaProcess> replicas, Duration patience) {
+    /** Sends SIGTERM to all replicas, and kills any that have not exited after {@code timeout}. */
+    public static void stopAll(List<ReplicaProcess> replicas, Duration timeout) {
         // Process.destroy() would also close the output pipe and lose the final log lines.
         replicas.forEach(replica -> replica.process.toHandle().destroy());
-        long deadline = System.nanoTime() + patience.toNanos();
+        long deadline = System.nanoTime() + timeout.toNanos();
         for (ReplicaProcess replica : replicas) {
             try {
                 if (!replica.process.waitFor(deadline - System.nanoTime(), TimeUnit.NANOSECONDS)) {

@@ -53,8 +53,8 @@ import picocli.CommandLine.Spec;
         })
 public final class UpCommand implements Callable<Integer> {
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(10);
-    private static final long POLL_MILLIS = 250;
-    private static final long WATCH_MILLIS = 1_000;
+    private static final long STARTUP_POLL_MILLIS = 250;
+    private static final long RUNNING_POLL_MILLIS = 1_000;
 
     @Spec
     private CommandSpec spec;
@@ -83,109 +83,111 @@ public final class UpCommand implements Callable<Integer> {
     /** An event for the command's thread: a replica that exited, or null for a shutdown request. */
     private record ExitEvent(@Nullable ReplicaProcess exitedReplica) {}
 
-    private final BlockingQueue<ExitEvent> events = new LinkedBlockingQueue<>();
+    private final BlockingQueue<ExitEvent> exitEvents = new LinkedBlockingQueue<>();
 
     @Override
     public Integer call() throws Exception {
         // Report a broken jar once, and before a cluster is created.
         services.requireLoadable();
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = cluster(folder);
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterConfig cluster = readOrCreateCluster(directory);
         List<ReplicaProcess> running = new ArrayList<>();
-        return ShutdownSignal.during(
+        return ShutdownSignal.runWithStopHook(
                 () -> {
                     try {
-                        for (int replica : replicas(folder, cluster)) {
-                            running.add(start(folder, replica));
+                        for (int replica : replicaIds(directory, cluster)) {
+                            running.add(start(directory, replica));
                         }
-                        return run(folder, cluster, running);
+                        return supervise(directory, cluster, running);
                     } finally {
                         ReplicaProcess.stopAll(running, STOP_TIMEOUT);
                     }
                 },
-                () -> events.add(new ExitEvent(null)));
+                () -> exitEvents.add(new ExitEvent(null)));
     }
 
     /** Returns the IDs of the members and the joining replicas. */
-    private static List<Integer> replicas(ClusterDirectory folder, ClusterConfig cluster) {
+    private static List<Integer> replicaIds(ClusterDirectory directory, ClusterConfig cluster) {
         return IntStream.range(0, Limits.REPLICAS_MAX)
                 .filter(id -> cluster.replica(id).isPresent()
-                        || ReplicaFolder.of(folder.path(), id).joinsAt().isPresent())
+                        || ReplicaFolder.of(directory.path(), id).joinsAt().isPresent())
                 .boxed()
                 .toList();
     }
 
-    private ClusterConfig cluster(ClusterDirectory folder) {
-        if (!folder.hasConfig()) {
+    private ClusterConfig readOrCreateCluster(ClusterDirectory directory) {
+        if (!directory.hasConfig()) {
             int count = replicas == null ? 4 : replicas;
-            ClusterConfig made = folder.create(ClusterDirectory.Plan.of(
+            ClusterConfig created = directory.create(ClusterDirectory.Layout.of(
                     count, clients == null ? 1 : clients, "127.0.0.1", basePort == null ? 7_000 : basePort));
-            printMessage("created a cluster of " + InitCommand.describe(made.quorum()) + " in " + folder.path());
-            return made;
+            printMessage(
+                    "created a cluster of " + InitCommand.describeQuorum(created.quorum()) + " in " + directory.path());
+            return created;
         }
-        ClusterConfig cluster = folder.read();
-        differs("--replicas", replicas, cluster.replicas().size(), folder);
-        differs("--clients", clients, cluster.clients().size(), folder);
-        differs("--base-port", basePort, cluster.replicas().get(0).port(), folder);
+        ClusterConfig cluster = directory.readNewestConfig();
+        requireOptionMatches("--replicas", replicas, cluster.replicas().size(), directory);
+        requireOptionMatches("--clients", clients, cluster.clients().size(), directory);
+        requireOptionMatches("--base-port", basePort, cluster.replicas().get(0).port(), directory);
         return cluster;
     }
 
-    private static void differs(String option, @Nullable Integer wanted, int found, ClusterDirectory folder) {
+    private static void requireOptionMatches(
+            String option, @Nullable Integer wanted, int found, ClusterDirectory directory) {
         if (wanted != null && wanted != found) {
-            throw CliException.usage(option + ": the cluster in " + folder.path() + " has " + found + ", not " + wanted
-                    + ". Omit the option or choose another directory");
+            throw CliException.usage(option + ": the cluster in " + directory.path() + " has " + found + ", not "
+                    + wanted + ". Omit the option or choose another directory");
         }
     }
 
-    private ReplicaProcess start(ClusterDirectory folder, int id) {
+    private ReplicaProcess start(ClusterDirectory directory, int id) {
         return ReplicaProcess.start(
-                folder.path(),
+                directory.path(),
                 id,
                 List.of(),
                 services.arguments(),
                 line -> printMessage("replica " + id + " | " + line),
-                ended -> events.add(new ExitEvent(ended)));
+                ended -> exitEvents.add(new ExitEvent(ended)));
     }
 
-    private int run(ClusterDirectory folder, ClusterConfig cluster, List<ReplicaProcess> running)
+    private int supervise(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running)
             throws InterruptedException {
         boolean ready = false;
         Set<Integer> external = Set.of();
         while (true) {
-            ExitEvent next = events.poll(ready ? WATCH_MILLIS : POLL_MILLIS, TimeUnit.MILLISECONDS);
+            ExitEvent next = exitEvents.poll(ready ? RUNNING_POLL_MILLIS : STARTUP_POLL_MILLIS, TimeUnit.MILLISECONDS);
             Set<Integer> before = external;
             if (next == null) {
-                ready = ready || isReady(folder, cluster, running);
-                external = externalReplicas(folder, running);
+                ready = ready || announceIfReady(directory, cluster, running);
+                external = externalReplicas(directory, running);
                 for (int id : before) {
                     if (!external.contains(id)) {
-                        reportExit(folder, cluster, running, id, "has stopped");
+                        reportExit(directory, cluster, running, id, "has stopped");
                     }
                 }
                 continue;
             }
-            ReplicaProcess gone = next.exitedReplica();
-            if (gone == null) {
-                printMessage("stopping " + Failures.count(running.size(), "replica"));
+            ReplicaProcess exited = next.exitedReplica();
+            if (exited == null) {
+                printMessage("stopping " + Failures.pluralize(running.size(), "replica"));
                 return Exit.OK;
             }
-            int code = gone.ended().join();
-            running.remove(gone);
+            int code = exited.exitCode().join();
+            running.remove(exited);
             if (!ready && code == Exit.USAGE) {
                 throw CliException.usage(
-                        "replica " + gone.id() + " cannot start. See its log above. Stopping the remaining replicas");
+                        "replica " + exited.id() + " cannot start. See its log above. Stopping the remaining replicas");
             }
-            reportExit(folder, cluster, running, gone.id(), ReplicaProcess.describeExit(code));
+            reportExit(directory, cluster, running, exited.id(), ReplicaProcess.describeExit(code));
             external = new TreeSet<>(before);
-            external.addAll(externalReplicas(folder, running));
+            external.addAll(externalReplicas(directory, running));
         }
     }
 
     /** Returns the running replicas of this directory that this command did not start. */
-    private static Set<Integer> externalReplicas(ClusterDirectory folder, List<ReplicaProcess> children) {
+    private static Set<Integer> externalReplicas(ClusterDirectory directory, List<ReplicaProcess> children) {
         Set<Integer> external = new TreeSet<>();
         for (int id = 0; id < Limits.REPLICAS_MAX; id++) {
-            if (!isChild(children, id) && LocalReplicas.isRunning(folder.path(), id)) {
+            if (!isChild(children, id) && LocalReplicas.isRunning(directory.path(), id)) {
                 external.add(id);
             }
         }
@@ -198,38 +200,38 @@ public final class UpCommand implements Callable<Integer> {
 
     /** Reports that a replica has exited, and fails if the current members that still run are fewer than a quorum. */
     private void reportExit(
-            ClusterDirectory folder, ClusterConfig initial, List<ReplicaProcess> children, int id, String how) {
-        ClusterConfig cluster = LocalReplicas.newestConfig(folder.path(), initial);
+            ClusterDirectory directory, ClusterConfig initial, List<ReplicaProcess> children, int id, String exitText) {
+        ClusterConfig cluster = LocalReplicas.newestConfig(directory.path(), initial);
         if (cluster.replica(id).isEmpty()) {
-            printMessage("replica " + id + " " + how + "; it is not a member of the cluster");
+            printMessage("replica " + id + " " + exitText + "; it is not a member of the cluster");
             return;
         }
         Quorum quorum = cluster.quorum();
         long alive = cluster.replicas().stream()
                 .map(ClusterConfig.ReplicaInfo::id)
-                .filter(member -> isChild(children, member) || LocalReplicas.isRunning(folder.path(), member))
+                .filter(member -> isChild(children, member) || LocalReplicas.isRunning(directory.path(), member))
                 .count();
-        String report = "replica " + id + " " + how + "; " + alive + " of " + quorum.replicas()
+        String report = "replica " + id + " " + exitText + "; " + alive + " of " + quorum.replicas()
                 + " live, and a quorum is " + quorum.quorum();
         if (alive < quorum.quorum()) {
             throw CliException.unreachable(report + ". Stopping the replicas that this command started.");
         }
-        printMessage(report + ". Start it again with: pbft replica --dir " + folder.path() + " --id " + id
-                + services.asTyped());
+        printMessage(report + ". Start it again with: pbft replica --dir " + directory.path() + " --id " + id
+                + services.toCommandLine());
     }
 
-    private boolean isReady(ClusterDirectory folder, ClusterConfig cluster, List<ReplicaProcess> running) {
-        List<StatusResult> rows = StatusResult.queryLocal(folder, cluster);
+    private boolean announceIfReady(ClusterDirectory directory, ClusterConfig cluster, List<ReplicaProcess> running) {
+        List<StatusResult> rows = StatusResult.queryLocal(directory, cluster);
         for (ReplicaProcess replica : running) {
             StatusResult row = rows.stream()
                     .filter(each -> each.id() == replica.id())
                     .findFirst()
-                    .orElseGet(() -> StatusResult.query(folder, replica.id()));
+                    .orElseGet(() -> StatusResult.query(directory, replica.id()));
             if (!row.isRunning() || row.requireStatus().pid() != replica.pid()) {
                 return false;
             }
         }
-        printMessage(Failures.count(running.size(), "replica") + " are up. Try: pbft put --dir " + folder.path()
+        printMessage(Failures.pluralize(running.size(), "replica") + " are up. Try: pbft put --dir " + directory.path()
                 + " greeting hello");
         return true;
     }

@@ -40,7 +40,7 @@ import picocli.CommandLine.Spec;
             "Then: zkCli.sh -server 127.0.0.1:2181"
         })
 public final class ZookeeperCommand implements Callable<Integer> {
-    private static final int PORT = 2_181;
+    private static final int DEFAULT_PORT = 2_181;
 
     @Spec
     private CommandSpec spec;
@@ -66,43 +66,45 @@ public final class ZookeeperCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
-        InetSocketAddress asked = HostPort.parse("--listen", listen, PORT);
-        InetSocketAddress address = new InetSocketAddress(asked.getHostString(), asked.getPort());
+        InetSocketAddress listenAddress = HostPort.parse("--listen", listen, DEFAULT_PORT);
+        InetSocketAddress address = new InetSocketAddress(listenAddress.getHostString(), listenAddress.getPort());
         if (address.isUnresolved()) {
-            throw CliException.usage("--listen: cannot resolve the host " + asked.getHostString());
+            throw CliException.usage("--listen: cannot resolve the host " + listenAddress.getHostString());
         }
         ClientConfig config = config();
         CompletableFuture<Integer> end = new CompletableFuture<>();
-        return ShutdownSignal.during(
+        return ShutdownSignal.runWithStopHook(
                 () -> {
                     try (ZookeeperFrontEnd frontEnd = start(config, address)) {
                         PrintWriter out = spec.commandLine().getOut();
                         out.println("listening for ZooKeeper clients on "
                                 + Addresses.format(
-                                        asked.getHostString(),
+                                        listenAddress.getHostString(),
                                         frontEnd.address().getPort()));
                         out.flush();
                         var unused = frontEnd.ended()
-                                .whenComplete((done, why) -> end.complete(why == null ? Exit.OK : failed(why)));
+                                .whenComplete(
+                                        (done, cause) -> end.complete(cause == null ? Exit.OK : reportFailure(cause)));
                         return end.join();
                     }
                 },
                 () -> end.complete(Exit.OK));
     }
 
-    private int failed(Throwable why) {
-        spec.commandLine().getErr().println("pbft: " + why.getMessage());
-        return Exit.DOES_NOT_HOLD;
+    private int reportFailure(Throwable cause) {
+        spec.commandLine().getErr().println("pbft: " + cause.getMessage());
+        return Exit.NEGATIVE_RESULT;
     }
 
     private ClientConfig config() {
-        ClusterDirectory folder = dir.clusterDirectory();
-        ClusterConfig cluster = folder.read();
+        ClusterDirectory directory = dir.clusterDirectory();
+        ClusterConfig cluster = directory.readNewestConfig();
         if (!cluster.has(NodeId.client(client))) {
-            throw CliException.usage("--client: there is no client " + client + " in " + folder.configFile()
-                    + ", which lists " + Failures.count(cluster.clients().size(), "client") + " (IDs start at 0)");
+            throw CliException.usage("--client: there is no client " + client + " in " + directory.configFile()
+                    + ", which lists " + Failures.pluralize(cluster.clients().size(), "client") + " (IDs start at 0)");
         }
-        return ClientConfig.of(cluster, client, folder.client(client).resolve("key.pem"));
+        return ClientConfig.of(
+                cluster, client, directory.clientDirectory(client).resolve("key.pem"));
     }
 
     private static ZookeeperFrontEnd start(ClientConfig config, InetSocketAddress address) {

@@ -48,7 +48,7 @@ public final class ServiceJar {
                 .map(provider -> new ServiceBuild(
                         provider.name(),
                         digest,
-                        create(provider).versionedServices().get(0).versions()))
+                        createStateMachine(provider).versionedServices().get(0).versions()))
                 .toList();
     }
 
@@ -65,27 +65,27 @@ public final class ServiceJar {
             List<ServiceProvider> providers = new ArrayList<>();
             ServiceLoader.load(ServiceProvider.class, loader).forEach(providers::add);
             if (providers.isEmpty()) {
-                throw error(
+                throw loadError(
                         file,
                         "it declares no service. List your ServiceProvider class in the jar's file META-INF/services/"
                                 + ServiceProvider.class.getName());
             }
             return new ServiceJar(file, List.copyOf(providers), digest(file));
         } catch (ZipException e) {
-            throw error(file, "it is not an intact jar (" + e.getMessage() + "). Build or copy it again", e);
+            throw loadError(file, "it is not an intact jar (" + e.getMessage() + "). Build or copy it again", e);
         } catch (IOException e) {
-            throw error(file, Failures.reason(e), e);
+            throw loadError(file, Failures.describeFileError(e), e);
         } catch (CliException e) {
             throw e;
         } catch (ServiceConfigurationError | LinkageError | RuntimeException e) {
-            throw error(file, explain(e), e);
+            throw loadError(file, describeLoadError(e), e);
         }
     }
 
     /** Verifies every entry, because the class loader checks no checksums and reads a class only on first use. */
     private static void requireIntact(Path file) throws IOException {
         if (Files.isDirectory(file)) {
-            throw error(file, "it is a directory. Specify the jar itself");
+            throw loadError(file, "it is a directory. Specify the jar itself");
         }
         try (JarFile jar = new JarFile(file.toFile(), false)) {
             for (JarEntry entry : jar.stream().toList()) {
@@ -98,7 +98,7 @@ public final class ServiceJar {
             }
             Manifest manifest = jar.getManifest();
             if (manifest != null && manifest.getMainAttributes().containsKey(Attributes.Name.CLASS_PATH)) {
-                throw error(
+                throw loadError(
                         file,
                         "its manifest has a Class-Path, and replicas cannot compare the files on that path. Remove"
                                 + " the attribute and bundle the dependencies into the jar");
@@ -118,7 +118,7 @@ public final class ServiceJar {
         }
     }
 
-    private static String explain(Throwable error) {
+    private static String describeLoadError(Throwable error) {
         Throwable cause = error.getCause();
         if (error instanceof UnsupportedClassVersionError) {
             return "it was compiled for a newer Java than " + Runtime.version().feature()
@@ -130,7 +130,7 @@ public final class ServiceJar {
         } else if (cause != null
                 && (error instanceof ServiceConfigurationError || error instanceof ExceptionInInitializerError)
                 && !(cause instanceof NoSuchMethodException)) {
-            return explain(cause);
+            return describeLoadError(cause);
         }
         return error instanceof ServiceConfigurationError ? String.valueOf(error.getMessage()) : error.toString();
     }
@@ -139,7 +139,7 @@ public final class ServiceJar {
      * Creates a provider's state machine with exactly one {@link Releases}. An unversioned state machine becomes
      * version 1, so that it halts instead of running on the state of a later version.
      */
-    private StateMachine create(ServiceProvider provider) {
+    private StateMachine createStateMachine(ServiceProvider provider) {
         String name = provider.name();
         StateMachine machine = Objects.requireNonNull(provider.create(), "create() returned null");
         List<String> versioned =
@@ -148,7 +148,7 @@ public final class ServiceJar {
             return Releases.of(name, 1, machine);
         }
         if (!versioned.equals(List.of(name))) {
-            throw error(file, "the service " + name + " needs one Releases with that name, but has " + versioned);
+            throw loadError(file, "the service " + name + " needs one Releases with that name, but has " + versioned);
         }
         return machine;
     }
@@ -161,11 +161,11 @@ public final class ServiceJar {
     public Services addTo(Services services) {
         Services all = services;
         for (ServiceProvider provider : providers) {
-            StateMachine machine = create(provider);
+            StateMachine machine = createStateMachine(provider);
             try {
                 all = all.with(provider.name(), machine);
             } catch (IllegalArgumentException e) {
-                throw error(file, "a built-in service or another provider is also named " + provider.name(), e);
+                throw loadError(file, "a built-in service or another provider is also named " + provider.name(), e);
             }
         }
         return all;
@@ -179,11 +179,11 @@ public final class ServiceJar {
         return builds;
     }
 
-    private static CliException error(Path file, String reason) {
+    private static CliException loadError(Path file, String reason) {
         return CliException.usage("--service: cannot load " + file + ": " + reason);
     }
 
-    private static CliException error(Path file, String reason, Throwable cause) {
+    private static CliException loadError(Path file, String reason, Throwable cause) {
         return CliException.usage("--service: cannot load " + file + ": " + reason, cause);
     }
 }

@@ -18,13 +18,13 @@ public final class ServiceOptions {
             paramLabel = "FILE.jar",
             description = "Also run the services in this jar. Repeat it for several jars. All replicas need the same"
                     + " jars at every start.")
-    private List<Path> files = List.of();
+    private List<Path> jarFiles = List.of();
 
     @Option(
             names = "--allow-service-change",
             description = "Start although the jars differ from those of the last start. They must still match the"
                     + " jars of the peers. Recent operations are executed again with the new code.")
-    private boolean changeAllowed;
+    private boolean jarChangeAllowed;
 
     /**
      * Returns the built-in services together with those in the jars.
@@ -34,12 +34,12 @@ public final class ServiceOptions {
     public StateMachine load(Services builtIn) {
         Services all = builtIn;
         List<ServiceBuild> builds = new ArrayList<>();
-        for (Path file : files) {
+        for (Path file : jarFiles) {
             ServiceJar jar = ServiceJar.load(file);
             all = jar.addTo(all);
             builds.addAll(jar.builds());
         }
-        return new JarServices(all, builds, changeAllowed);
+        return new JarServices(all, builds, jarChangeAllowed);
     }
 
     /** @throws CliException if a jar cannot be loaded */
@@ -50,20 +50,21 @@ public final class ServiceOptions {
     /** Returns these options as arguments for a child process. */
     public List<String> arguments() {
         List<String> arguments = new ArrayList<>();
-        files.forEach(file -> arguments.add("--service=" + file));
-        if (changeAllowed) {
+        jarFiles.forEach(file -> arguments.add("--service=" + file));
+        if (jarChangeAllowed) {
             arguments.add("--allow-service-change");
         }
         return arguments;
     }
 
     /** Returns the {@code --service} options for a command that the user can paste, with a leading space. */
-    public String asTyped() {
-        return String.join("", files.stream().map(ServiceOptions::asTyped).toList());
+    public String toCommandLine() {
+        return String.join(
+                "", jarFiles.stream().map(ServiceOptions::toCommandLine).toList());
     }
 
     /** Returns the {@code --service} option for one jar, quoted for a shell and with a leading space. */
-    public static String asTyped(Path file) {
+    public static String toCommandLine(Path file) {
         String path = file.toString();
         return " --service " + (path.matches("[\\w./-]+") ? path : "'" + path.replace("'", "'\\''") + "'");
     }

@@ -41,7 +41,7 @@ final class SimCampaignCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private SimulatedService service;
+    private SimServiceOption service;
 
     @Override
     public Integer call() throws InterruptedException {
@@ -56,11 +56,11 @@ final class SimCampaignCommand implements Callable<Integer> {
         CampaignOptions options = SimArguments.parse(CampaignOptions::parse, words);
         CampaignResult result =
                 Campaign.run(options, new PrintStream(System.err, true, StandardCharsets.UTF_8), service.runner());
-        if (options.base().output().json()) {
+        if (options.baseOptions().output().json()) {
             Json.print(spec.commandLine().getOut(), result.toJson());
         } else {
             spec.commandLine().getOut().println(result.count("ok") + " of " + result.count("seeds") + " seeds passed");
         }
-        return result.allPassed() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return result.allPassed() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 }

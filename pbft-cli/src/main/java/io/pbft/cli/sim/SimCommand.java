@@ -7,8 +7,8 @@ import io.pbft.cli.support.Json;
 import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
-import io.pbft.simulator.check.Findings;
-import io.pbft.simulator.minimize.Minimized;
+import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
 import io.pbft.simulator.report.HtmlReport;
 import java.io.IOException;
@@ -108,7 +108,7 @@ public final class SimCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     @Mixin
-    private SimulatedService service;
+    private SimServiceOption service;
 
     private Runner runner = Runner.BUILT_IN;
 
@@ -119,39 +119,39 @@ public final class SimCommand implements Callable<Integer> {
         runner = service.runner();
         SimResult result = run(
                 options,
-                options.output().trace().isPresent()
-                        || options.output().report().isPresent());
-        options.output().trace().ifPresent(file -> write("--trace", file, result.trace()));
+                options.output().traceFile().isPresent()
+                        || options.output().reportFile().isPresent());
+        options.output().traceFile().ifPresent(file -> write("--trace", file, result.trace()));
         boolean failed = result.verdict() != SimResult.Verdict.OK;
         boolean smaller =
-                options.output().minimize() || options.output().report().isPresent();
+                options.output().minimize() || options.output().reportFile().isPresent();
         // A report of a failure shows the minimized run first, because thousands of messages would be unreadable.
-        Optional<Minimized> smallest = failed && smaller
+        Optional<MinimizedRun> smallest = failed && smaller
                 ? Optional.of(
                         Minimizer.minimize(result, Minimizer.RUNS_MAX, next -> run(next, false), this::printMinimized))
                 : Optional.empty();
-        options.output().report().ifPresent(file -> write("--report", file, page(result, smallest)));
+        options.output().reportFile().ifPresent(file -> write("--report", file, renderHtmlReport(result, smallest)));
         PrintWriter out = spec.commandLine().getOut();
         if (options.output().json()) {
-            ObjectNode json = json(result);
+            ObjectNode json = toJson(result);
             smallest.ifPresent(found -> {
                 ObjectNode minimized = json.putObject("minimized");
-                minimized.put("runs", found.runs());
-                minimized.put("exhausted", found.exhausted());
-                minimized.set("result", json(found.result()));
+                minimized.put("runs", found.runCount());
+                minimized.put("exhausted", found.runLimitReached());
+                minimized.set("result", toJson(found.result()));
             });
             Json.print(out, json);
         } else {
             print(result, out);
             smallest.ifPresent(found -> {
                 out.println();
-                out.println("The smallest run found that fails in the same way, after " + found.runs() + " runs"
-                        + (found.exhausted() ? " (the limit):" : ":"));
+                out.println("The smallest run found that fails in the same way, after " + found.runCount() + " runs"
+                        + (found.runLimitReached() ? " (the limit):" : ":"));
                 print(found.result(), out);
             });
         }
         out.flush();
-        return result.verdict() == SimResult.Verdict.OK ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return result.verdict() == SimResult.Verdict.OK ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
     private SimResult run(SimOptions options, boolean keepTrace) {
@@ -169,21 +169,21 @@ public final class SimCommand implements Callable<Integer> {
         }
     }
 
-    private ObjectNode json(SimResult result) {
+    private ObjectNode toJson(SimResult result) {
         return result.toJson().put("command", runner.command(result));
     }
 
-    private String page(SimResult result, Optional<Minimized> smallest) {
+    private String renderHtmlReport(SimResult result, Optional<MinimizedRun> smallest) {
         return smallest.map(found -> HtmlReport.render(result, run(found.options(), true)))
                 .orElseGet(() -> HtmlReport.render(result));
     }
 
-    private void printMinimized(Minimized found) {
+    private void printMinimized(MinimizedRun found) {
         PrintWriter err = spec.commandLine().getErr();
         SimOptions options = found.options();
-        err.println(found.runs() + " runs: still " + found.check().label() + " with "
+        err.println(found.runCount() + " runs: still " + found.failedCheck().label() + " with "
                 + options.toArguments().size() / 2
-                + " options, " + options.ops() + " operations, "
+                + " options, " + options.operationCount() + " operations, "
                 + found.result().firedFaults().size() + " random faults");
         err.flush();
     }
@@ -206,12 +206,12 @@ public final class SimCommand implements Callable<Integer> {
                 "%s: %d of %d operations answered, %d views, %d messages, %.1f s of virtual time in %.1f s",
                 result.verdict().label(),
                 result.replyCount(),
-                result.options().ops(),
+                result.options().operationCount(),
                 result.highestView(),
-                result.messages(),
+                result.messageCount(),
                 result.virtualMillis() / 1e3,
                 result.wallMillis() / 1e3));
-        for (Findings.Violation violation : result.violations()) {
+        for (ViolationCollector.Violation violation : result.violations()) {
             out.println(String.format(
                     Locale.ROOT,
                     "  %s at %.1f ms: %s",

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
 import io.pbft.cli.support.Json;
-import io.pbft.simulator.ScaleModel;
+import io.pbft.simulator.ScalingMeasurement;
 import io.pbft.simulator.world.Topology;
 import java.io.PrintWriter;
 import java.util.List;
@@ -36,10 +36,10 @@ final class SimScaleCommand implements Callable<Integer> {
             split = ",",
             paramLabel = "N",
             description = "Cluster sizes (default: 4,7,10,13,19,31).")
-    private List<Integer> replicas = ScaleModel.SIZES;
+    private List<Integer> clusterSizes = ScalingMeasurement.CLUSTER_SIZES;
 
     @Option(names = "--batch", split = ",", paramLabel = "B", description = "Maximum batch sizes (default: 1,8,64).")
-    private List<Integer> batches = ScaleModel.BATCHES;
+    private List<Integer> batchSizes = ScalingMeasurement.BATCH_SIZES;
 
     @Option(names = "--seed", paramLabel = "S", description = "The random seed (default: 1).")
     private long seed = 1;
@@ -54,8 +54,8 @@ final class SimScaleCommand implements Callable<Integer> {
             case "wan5" -> Topology.WAN5;
             default -> throw CliException.usage("--topology: expected lan or wan5, found " + topology);
         };
-        replicas.forEach(n -> CliException.checkRange("--replicas", n, 4, 31));
-        batches.forEach(b -> CliException.checkRange("--batch", b, 1, 128));
+        clusterSizes.forEach(n -> CliException.checkRange("--replicas", n, 4, 31));
+        batchSizes.forEach(b -> CliException.checkRange("--batch", b, 1, 128));
         PrintWriter out = spec.commandLine().getOut();
         ObjectNode document = Json.object();
         document.put("topology", topology).put("seed", seed);
@@ -65,11 +65,11 @@ final class SimScaleCommand implements Callable<Integer> {
                     + " 2n(n-1) | messages an operation | bytes an operation |");
             out.println("|---|---|---|---|---|---|---|---|---|---|");
         }
-        for (int n : replicas) {
-            for (int batch : batches) {
-                ScaleModel.Row row = ScaleModel.measure(n, batch, where, seed);
+        for (int n : clusterSizes) {
+            for (int batch : batchSizes) {
+                ScalingMeasurement.Row row = ScalingMeasurement.measure(n, batch, where, seed);
                 if (json) {
-                    add(rows, row);
+                    addJsonRow(rows, row);
                 } else {
                     print(out, row);
                 }
@@ -82,34 +82,34 @@ final class SimScaleCommand implements Callable<Integer> {
         return Exit.OK;
     }
 
-    private static void print(PrintWriter out, ScaleModel.Row row) {
+    private static void print(PrintWriter out, ScalingMeasurement.Row row) {
         out.println(String.format(
                 Locale.ROOT,
                 "| %d | %d | %.1f | %.0f | %.0f | %.0f | %.1f | %.0f | %.1f | %.0f |",
                 row.replicas(),
-                row.batch(),
-                row.perBatch(),
+                row.batchOperationsMax(),
+                row.operationsPerBatch(),
                 row.operationsPerSecond(),
                 row.medianMillis(),
                 row.p99Millis(),
                 row.agreementMessages(),
                 row.predictedMessages(),
-                row.messages(),
-                row.bytes()));
+                row.messagesPerOperation(),
+                row.bytesPerOperation()));
         out.flush();
     }
 
-    private static void add(ArrayNode rows, ScaleModel.Row row) {
+    private static void addJsonRow(ArrayNode rows, ScalingMeasurement.Row row) {
         rows.addObject()
                 .put("replicas", row.replicas())
-                .put("batch", row.batch())
-                .put("operationsPerBatch", row.perBatch())
+                .put("batch", row.batchOperationsMax())
+                .put("operationsPerBatch", row.operationsPerBatch())
                 .put("operationsPerSecond", row.operationsPerSecond())
                 .put("medianMillis", row.medianMillis())
                 .put("p99Millis", row.p99Millis())
                 .put("agreementMessagesPerBatch", row.agreementMessages())
                 .put("formula", row.predictedMessages())
-                .put("messagesPerOperation", row.messages())
-                .put("bytesPerOperation", row.bytes());
+                .put("messagesPerOperation", row.messagesPerOperation())
+                .put("bytesPerOperation", row.bytesPerOperation());
     }
 }

@@ -2,8 +2,8 @@ package io.pbft.cli.sim;
 
 import io.pbft.cli.support.CliException;
 import io.pbft.cli.support.Exit;
+import io.pbft.simulator.model.MergedTraceCheck;
 import io.pbft.simulator.model.TraceFile;
-import io.pbft.simulator.model.TraceMerge;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.NoSuchFileException;
@@ -34,7 +34,7 @@ public final class TraceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        TraceMerge.Result result = check();
+        MergedTraceCheck.Result result = check();
         PrintWriter out = spec.commandLine().getOut();
         if (result.isValid()) {
             out.println("the model allows all " + result.steps() + " steps");
@@ -44,10 +44,10 @@ public final class TraceCommand implements Callable<Integer> {
             result.rejected().forEach(out::println);
         }
         out.flush();
-        return result.isValid() ? Exit.OK : Exit.DOES_NOT_HOLD;
+        return result.isValid() ? Exit.OK : Exit.NEGATIVE_RESULT;
     }
 
-    private TraceMerge.Result check() {
+    private MergedTraceCheck.Result check() {
         try {
             return TraceFile.check(files);
         } catch (NoSuchFileException e) {

@@ -31,7 +31,7 @@ public final class CliException extends RuntimeException {
 
     /** Reports a failed check or a rejected operation. */
     public static CliException failed(String message) {
-        return new CliException(Exit.DOES_NOT_HOLD, message, null);
+        return new CliException(Exit.NEGATIVE_RESULT, message, null);
     }
 
     /** Reports an unreachable cluster or an unknown outcome. */

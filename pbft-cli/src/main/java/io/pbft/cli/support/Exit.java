@@ -5,7 +5,7 @@ public final class Exit {
     public static final int OK = 0;
 
     /** A negative result: a check failed, safety was violated, a receipt is invalid or a key does not exist. */
-    public static final int DOES_NOT_HOLD = 1;
+    public static final int NEGATIVE_RESULT = 1;
 
     /** Invalid usage or configuration. */
     public static final int USAGE = 2;

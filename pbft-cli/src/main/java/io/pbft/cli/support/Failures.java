@@ -53,7 +53,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
     @Override
     public int handleExecutionException(Exception error, CommandLine command, ParseResult parsed) {
         PrintWriter err = command.getErr();
-        err.println("pbft: " + sentence(error));
+        err.println("pbft: " + errorMessage(error));
         if (AdminConnection.isResultTooLarge(error)) {
             err.println("If this persists, raise the limit: pbft params set --dir D resultBytesMax=BYTES (default "
                     + ProtocolParameters.NEW_CLUSTER.resultBytesMax() + ").");
@@ -75,11 +75,11 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
             return switch (admin.reason()) {
                 case INVALID_REQUEST -> Exit.USAGE;
                 case OUTCOME_UNKNOWN -> Exit.UNREACHABLE;
-                default -> Exit.DOES_NOT_HOLD;
+                default -> Exit.NEGATIVE_RESULT;
             };
         }
         if (error instanceof OperationFailedException) {
-            return Exit.DOES_NOT_HOLD;
+            return Exit.NEGATIVE_RESULT;
         }
         if (error instanceof RejectedException rejected) {
             return rejected.reason() == RejectedException.Reason.SESSION_EXPIRED ? Exit.UNREACHABLE : Exit.USAGE;
@@ -93,7 +93,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
         return configuration ? Exit.USAGE : Exit.UNREACHABLE;
     }
 
-    static String sentence(Throwable error) {
+    static String errorMessage(Throwable error) {
         return isUnexpected(error) ? "unexpected " + error : String.valueOf(error.getMessage());
     }
 
@@ -108,7 +108,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
     }
 
     /** Returns a readable reason for a file error. */
-    public static String reason(IOException error) {
+    public static String describeFileError(IOException error) {
         if (error instanceof NoSuchFileException) {
             return "there is no such file";
         }
@@ -119,7 +119,7 @@ public final class Failures implements IExecutionExceptionHandler, IParameterExc
     }
 
     /** Formats a count with its noun, such as "1 replica" or "2 replicas". */
-    public static String count(long number, String noun) {
+    public static String pluralize(long number, String noun) {
         return String.format(Locale.ROOT, "%d %s%s", number, noun, number == 1 ? "" : "s");
     }
 }

@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 
 /** Parses address arguments: {@code host:7000}, {@code 10.0.0.1}, {@code [::1]:7000}, {@code ::1} or {@code :7000}. */
 public final class HostPort {
-    private static final Pattern FORM = Pattern.compile("\\[(?<six>[^\\]]+)](:(?<p1>\\d{1,5}))?"
+    private static final Pattern ADDRESS_PATTERN = Pattern.compile("\\[(?<six>[^\\]]+)](:(?<p1>\\d{1,5}))?"
             + "|(?<bare>[^:\\s]*:[^\\s]*:[^\\s]*)|(?<host>[^:\\s\\[\\]]*)(:(?<p2>\\d{1,5}))?");
     private static final int PORT_MAX = 65_535;
 
@@ -17,7 +17,7 @@ public final class HostPort {
      * @return an unresolved address; an omitted host becomes the wildcard address
      */
     public static InetSocketAddress parse(String option, String text, int port) {
-        Matcher form = FORM.matcher(text);
+        Matcher form = ADDRESS_PATTERN.matcher(text);
         if (!form.matches() || text.isEmpty()) {
             throw usageError(option, text);
         }

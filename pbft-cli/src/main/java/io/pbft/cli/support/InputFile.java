@@ -40,8 +40,8 @@ public record InputFile(Path path) {
         return Bytes.wrap(start);
     }
 
-    public CliException unreadable(IOException cause) {
-        return CliException.usage("cannot read " + this + ": " + Failures.reason(cause), cause);
+    public CliException readError(IOException cause) {
+        return CliException.usage("cannot read " + this + ": " + Failures.describeFileError(cause), cause);
     }
 
     @Override

@@ -32,7 +32,7 @@ public final class Json {
 
     public static void print(PrintWriter out, ObjectNode document) {
         try {
-            out.println(escapeDelete(MAPPER.writeValueAsString(document)));
+            out.println(escapeDelCharacter(MAPPER.writeValueAsString(document)));
             out.flush();
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("cannot serialize JSON", e);
@@ -40,7 +40,7 @@ public final class Json {
     }
 
     /** Escapes DEL, which Jackson writes as is and which a terminal would be shown in a form that is not JSON. */
-    public static String escapeDelete(String json) {
+    public static String escapeDelCharacter(String json) {
         return json.replace("\177", "\\u007f");
     }
 
@@ -48,8 +48,8 @@ public final class Json {
      * Stores {@code bytes} as text under {@code name} if they are valid UTF-8, and otherwise in hexadecimal under
      * {@code nameHex}.
      */
-    public static void put(ObjectNode object, String name, Bytes bytes) {
-        Optional<String> text = text(bytes);
+    public static void putTextOrHex(ObjectNode object, String name, Bytes bytes) {
+        Optional<String> text = tryDecodeUtf8(bytes);
         if (text.isPresent()) {
             object.put(name, text.get());
         } else {
@@ -58,7 +58,7 @@ public final class Json {
     }
 
     /** Decodes {@code bytes} as UTF-8, or returns empty if they are invalid. */
-    public static Optional<String> text(Bytes bytes) {
+    public static Optional<String> tryDecodeUtf8(Bytes bytes) {
         try {
             return Optional.of(StandardCharsets.UTF_8
                     .newDecoder()
@@ -70,12 +70,12 @@ public final class Json {
     }
 
     /** Formats bytes for people: like {@link #quote}, but on one line and with control characters escaped. */
-    public static String show(Bytes bytes) {
-        return TerminalText.line(quote(bytes));
+    public static String quoteForTerminal(Bytes bytes) {
+        return TerminalText.escapeLine(quote(bytes));
     }
 
     /** Returns the bytes as quoted text, or in hexadecimal if they are not UTF-8. */
     public static String quote(Bytes bytes) {
-        return text(bytes).map(text -> '"' + text + '"').orElse("0x" + bytes.toHex());
+        return tryDecodeUtf8(bytes).map(text -> '"' + text + '"').orElse("0x" + bytes.toHex());
     }
 }

@@ -7,31 +7,31 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 
 /** Periodically prints the number of processed entries, starting after three seconds. Not thread-safe. */
-public final class ProgressReporter implements BackupFile.Progress {
-    private static final long FIRST_NANOS = TimeUnit.SECONDS.toNanos(3);
-    private static final long NEXT_NANOS = TimeUnit.SECONDS.toNanos(2);
+public final class ProgressReporter implements BackupFile.ProgressListener {
+    private static final long INITIAL_DELAY_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final PrintWriter err;
     private final String activity;
-    private final long entries;
-    private long dueNanos = System.nanoTime() + FIRST_NANOS;
+    private final long totalEntries;
+    private long nextReportNanos = System.nanoTime() + INITIAL_DELAY_NANOS;
 
     /**
      * @param activity a label such as "written"
-     * @param entries the expected total, or 0 if it is unknown
+     * @param totalEntries the expected total, or 0 if it is unknown
      */
-    public ProgressReporter(PrintWriter err, String activity, long entries) {
+    public ProgressReporter(PrintWriter err, String activity, long totalEntries) {
         this.err = err;
         this.activity = activity;
-        this.entries = entries;
+        this.totalEntries = totalEntries;
     }
 
     @Override
     public void onProgress(long count, long bytes) {
-        if (count % 256 == 0 && System.nanoTime() - dueNanos >= 0) {
-            dueNanos = System.nanoTime() + NEXT_NANOS;
-            String of = entries == 0 ? "" : String.format(Locale.ROOT, " of %,d", entries);
-            String share = entries == 0 ? "" : " (" + 100 * count / entries + " %)";
+        if (count % 256 == 0 && System.nanoTime() - nextReportNanos >= 0) {
+            nextReportNanos = System.nanoTime() + INTERVAL_NANOS;
+            String of = totalEntries == 0 ? "" : String.format(Locale.ROOT, " of %,d", totalEntries);
+            String share = totalEntries == 0 ? "" : " (" + 100 * count / totalEntries + " %)";
             err.println(String.format(
                     Locale.ROOT,
                     "%s: %,d%s entries%s, %s",

@@ -14,7 +14,7 @@ public final class ShutdownSignal {
      * Runs {@code body}. If a signal arrives meanwhile, runs {@code stop}, which must make the body return. The process
      * then exits with 0, or with 3 if the body does not return in time.
      */
-    public static <T> T during(Callable<T> body, Runnable stop) throws Exception {
+    public static <T> T runWithStopHook(Callable<T> body, Runnable stop) throws Exception {
         CountDownLatch ended = new CountDownLatch(1);
         Thread hook = new Thread(
                 () -> {

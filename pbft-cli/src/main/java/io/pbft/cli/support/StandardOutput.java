@@ -1,6 +1,6 @@
 package io.pbft.cli.support;
 
-import io.pbft.cli.text.ExactWriter;
+import io.pbft.cli.text.ArgumentBytesWriter;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -17,21 +17,21 @@ import org.jspecify.annotations.Nullable;
 public final class StandardOutput extends PrintWriter {
     private static final int BUFFER_BYTES = 1 << 16;
 
-    private final Recorder recorder;
-    private final ExactWriter text;
+    private final FailureRecordingStream recorder;
+    private final ArgumentBytesWriter writer;
 
     public StandardOutput(OutputStream target) {
-        this(new Recorder(target));
+        this(new FailureRecordingStream(target));
     }
 
-    private StandardOutput(Recorder recorder) {
-        this(recorder, new ExactWriter(new BufferedOutputStream(recorder, BUFFER_BYTES)));
+    private StandardOutput(FailureRecordingStream recorder) {
+        this(recorder, new ArgumentBytesWriter(new BufferedOutputStream(recorder, BUFFER_BYTES)));
     }
 
-    private StandardOutput(Recorder recorder, ExactWriter text) {
-        super(text, true);
+    private StandardOutput(FailureRecordingStream recorder, ArgumentBytesWriter writer) {
+        super(writer, true);
         this.recorder = recorder;
-        this.text = text;
+        this.writer = writer;
     }
 
     /** Opens the standard output of this process. Writes to the stream throw if they fail. */
@@ -41,11 +41,11 @@ public final class StandardOutput extends PrintWriter {
 
     /** Shows control characters as escape sequences from now on. */
     public void escapeControlCharacters() {
-        text.escapeControlCharacters();
+        writer.escapeControlCharacters();
     }
 
     /** Flushes {@code out} and returns the first write error, if there was one. */
-    public static Optional<IOException> failure(PrintWriter out) {
+    public static Optional<IOException> firstWriteError(PrintWriter out) {
         if (!out.checkError()) {
             return Optional.empty();
         }
@@ -58,16 +58,16 @@ public final class StandardOutput extends PrintWriter {
         return "Broken pipe".equals(failure.getMessage());
     }
 
-    public static String message(IOException failure) {
-        return "cannot write to standard output: " + Failures.reason(failure) + ". The output is incomplete";
+    public static String writeErrorMessage(IOException failure) {
+        return "cannot write to standard output: " + Failures.describeFileError(failure) + ". The output is incomplete";
     }
 
     /** Rejects all writes after the first failure, so that the output is truncated but never has a gap. */
-    private static final class Recorder extends OutputStream {
+    private static final class FailureRecordingStream extends OutputStream {
         private final OutputStream target;
         private volatile @Nullable IOException failure;
 
-        Recorder(OutputStream target) {
+        FailureRecordingStream(OutputStream target) {
             this.target = target;
         }
 

@@ -15,13 +15,13 @@ import java.nio.charset.StandardCharsets;
  * Python's "surrogateescape". Stateless and thread-safe.
  */
 public final class ArgumentBytes {
-    private static final char ESCAPE = 0xDC00;
+    private static final char ESCAPE_FIRST = 0xDC00;
     private static final char ESCAPE_LAST = 0xDCFF;
 
     private ArgumentBytes() {}
 
     /** Decodes {@code bytes}, escaping any that are not valid UTF-8. */
-    public static String of(Bytes bytes) {
+    public static String toEscapedString(Bytes bytes) {
         CharsetDecoder decoder = StandardCharsets.UTF_8
                 .newDecoder()
                 .onMalformedInput(CodingErrorAction.REPORT)
@@ -34,20 +34,20 @@ public final class ArgumentBytes {
                 return out.flip().toString();
             }
             for (int i = 0; i < result.length(); i++) {
-                out.put((char) (ESCAPE + (in.get() & 0xff)));
+                out.put((char) (ESCAPE_FIRST + (in.get() & 0xff)));
             }
             decoder.reset();
         }
     }
 
     /** Encodes {@code words} as UTF-8, restoring escaped bytes. */
-    public static Bytes bytes(String words) {
+    public static Bytes toBytes(String words) {
         ByteArrayOutputStream out = new ByteArrayOutputStream(words.length());
         int from = 0;
         for (int i = 0; i < words.length(); i++) {
             if (isEscape(words, i)) {
                 out.writeBytes(words.substring(from, i).getBytes(StandardCharsets.UTF_8));
-                out.write(words.charAt(i) - ESCAPE);
+                out.write(words.charAt(i) - ESCAPE_FIRST);
                 from = i + 1;
             }
         }
@@ -57,19 +57,19 @@ public final class ArgumentBytes {
 
     private static boolean isEscape(String words, int i) {
         char c = words.charAt(i);
-        return c >= ESCAPE && c <= ESCAPE_LAST && (i == 0 || !Character.isHighSurrogate(words.charAt(i - 1)));
+        return c >= ESCAPE_FIRST && c <= ESCAPE_LAST && (i == 0 || !Character.isHighSurrogate(words.charAt(i - 1)));
     }
 
     /**
      * Escapes a leading dash, so that the parser does not read {@code -hello} as {@code -h} followed by more options.
-     * {@link #shown} and {@link #bytes} restore the dash.
+     * {@link #unescapeDash} and {@link #toBytes} restore the dash.
      */
-    static String hideDash(String word) {
-        return (char) (ESCAPE + '-') + word.substring(1);
+    static String escapeDash(String word) {
+        return (char) (ESCAPE_FIRST + '-') + word.substring(1);
     }
 
     /** Restores an escaped leading dash. */
-    public static String shown(String word) {
-        return !word.isEmpty() && word.charAt(0) == ESCAPE + '-' ? "-" + word.substring(1) : word;
+    public static String unescapeDash(String word) {
+        return !word.isEmpty() && word.charAt(0) == ESCAPE_FIRST + '-' ? "-" + word.substring(1) : word;
     }
 }

@@ -14,24 +14,24 @@ public enum Encoding {
      *
      * @throws IllegalArgumentException if it is not valid in this encoding
      */
-    public Bytes read(String word) {
+    public Bytes decode(String word) {
         return switch (this) {
-            case TEXT -> ArgumentBytes.bytes(word);
-            case HEX -> hex(ArgumentBytes.shown(word));
-            case BASE64 -> base64(ArgumentBytes.shown(word));
+            case TEXT -> ArgumentBytes.toBytes(word);
+            case HEX -> decodeHex(ArgumentBytes.unescapeDash(word));
+            case BASE64 -> decodeBase64(ArgumentBytes.unescapeDash(word));
         };
     }
 
-    /** Encodes {@code bytes}. This is the inverse of {@link #read}. */
-    public String write(Bytes bytes) {
+    /** Encodes {@code bytes}. This is the inverse of {@link #decode}. */
+    public String encode(Bytes bytes) {
         return switch (this) {
-            case TEXT -> ArgumentBytes.of(bytes);
+            case TEXT -> ArgumentBytes.toEscapedString(bytes);
             case HEX -> bytes.toHex();
             case BASE64 -> Base64.getEncoder().encodeToString(bytes.toByteArray());
         };
     }
 
-    private static Bytes hex(String word) {
+    private static Bytes decodeHex(String word) {
         String digits = word.startsWith("0x") ? word.substring(2) : word;
         try {
             return Bytes.fromHex(digits.toLowerCase(java.util.Locale.ROOT));
@@ -41,7 +41,7 @@ public enum Encoding {
         }
     }
 
-    private static Bytes base64(String word) {
+    private static Bytes decodeBase64(String word) {
         try {
             boolean url = word.indexOf('-') >= 0 || word.indexOf('_') >= 0;
             return Bytes.wrap((url ? Base64.getUrlDecoder() : Base64.getDecoder()).decode(word));

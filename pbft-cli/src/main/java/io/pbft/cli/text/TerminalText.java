@@ -11,22 +11,22 @@ public final class TerminalText {
     private TerminalText() {}
 
     /** Returns {@code words} on one line, with backslash escapes for control characters and invalid bytes. */
-    public static String line(String words) {
+    public static String escapeLine(String words) {
         return escape(words, c -> false);
     }
 
-    /** Like {@link #line}, but preserves line breaks and tabs. */
-    public static String text(String words) {
+    /** Like {@link #escapeLine}, but preserves line breaks and tabs. */
+    public static String escapeMultiline(String words) {
         return escape(words, c -> c == '\n' || c == '\t');
     }
 
-    private static String escape(String words, IntPredicate stays) {
-        if (words.codePoints().noneMatch(c -> !stays.test(c) && isUnsafe(c))) {
+    private static String escape(String words, IntPredicate isUnescaped) {
+        if (words.codePoints().noneMatch(c -> !isUnescaped.test(c) && isUnsafe(c))) {
             return words;
         }
         StringBuilder out = new StringBuilder(words.length() + 16);
         words.codePoints().forEach(c -> {
-            if (stays.test(c) || !isUnsafe(c)) {
+            if (isUnescaped.test(c) || !isUnsafe(c)) {
                 out.appendCodePoint(c);
             } else if (c == '\n') {
                 out.append("\\n");

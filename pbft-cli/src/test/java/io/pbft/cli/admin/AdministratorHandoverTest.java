@@ -42,7 +42,7 @@ class AdministratorHandoverTest {
         List<Integer> ports = FreePorts.reserveOn("127.0.0.1", 5);
         sparePort = ports.get(4);
         folder = new ClusterDirectory(temp.resolve("cluster"));
-        folder.create(new ClusterDirectory.Plan("127.0.0.1", ports.subList(0, 4), 1));
+        folder.create(new ClusterDirectory.Layout("127.0.0.1", ports.subList(0, 4), 1));
         for (int id = 0; id < 4; id++) {
             SERVERS.add(ReplicaServer.fromDirectory(folder.path(), id, new KvStateMachine()));
         }
@@ -77,22 +77,22 @@ class AdministratorHandoverTest {
     void handoverFailsIfTheCancellationFailed() {
         PrintWriter err = new PrintWriter(Writer.nullWriter());
         PendingPlanReview review = new PendingPlanReview(folder, Optional.empty(), err);
-        PublicKey retiring = folder.read().administrators().keys().get(0);
+        PublicKey retiring = folder.readNewestConfig().administrators().keys().get(0);
         try (AdminSession session = AdminOptions.connect(folder, List.of())) {
             Reconfiguration change = session.reconfiguration(err);
             // A competing change starts a new era after the review has read the plan, so the cancellation is outdated.
             run("params", "set", "sessionWindow=8192");
-            review.beforeRotation(change, session.configuration(), retiring, false);
+            review.beforeRotation(change, session.readRegistry(), retiring, false);
         }
 
         assertThat(isPending()).isTrue();
-        assertThatThrownBy(review::afterHandover)
+        assertThatThrownBy(review::afterRemoteRotation)
                 .hasMessageContainingAll(
                         "may still take effect",
                         "conflicts with a concurrent change",
                         "The holder of the new key must check 'pbft config'")
                 .isInstanceOfSatisfying(
-                        CliException.class, e -> assertThat(e.exitCode()).isEqualTo(Exit.DOES_NOT_HOLD));
+                        CliException.class, e -> assertThat(e.exitCode()).isEqualTo(Exit.NEGATIVE_RESULT));
     }
 
     private static boolean isPending() {

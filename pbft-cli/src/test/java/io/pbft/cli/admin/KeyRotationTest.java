@@ -36,7 +36,7 @@ class KeyRotationTest {
     @BeforeEach
     void makeKey() {
         file = directory.resolve("key.pem");
-        next = directory.resolve(KeyRotation.NEXT_KEY);
+        next = directory.resolve(KeyRotation.NEXT_KEY_FILE_NAME);
         KeyFiles.writePrivate(file, Digest.of(Bytes.utf8("first")).toBytes());
         cluster = new Cluster(publicKey(file));
     }
@@ -59,7 +59,7 @@ class KeyRotationTest {
         }
 
         @Override
-        public RegistrySnapshot configuration() {
+        public RegistrySnapshot readRegistry() {
             return new RegistrySnapshot(registered.configuration(), 1, List.of(registered));
         }
 
@@ -91,7 +91,7 @@ class KeyRotationTest {
         }
 
         @Override
-        public void updateFile(RegistrySnapshot now) {
+        public void updateClusterJson(RegistrySnapshot now) {
             inFile = now.registrations().get(0).key();
         }
 
@@ -100,7 +100,7 @@ class KeyRotationTest {
     }
 
     private long rotate() {
-        RegistrySnapshot now = cluster.configuration();
+        RegistrySnapshot now = cluster.readRegistry();
         return new KeyRotation(file, () -> cluster)
                 .rotate(cluster, now, now.find(ADMIN).orElseThrow());
     }
@@ -134,7 +134,7 @@ class KeyRotationTest {
 
     @Test
     void concurrentRotationIsReportedAsAConflict() {
-        RegistrySnapshot old = cluster.configuration();
+        RegistrySnapshot old = cluster.readRegistry();
         cluster.execute(new Registration(
                 ADMIN,
                 new Ed25519().signer(Digest.of(Bytes.utf8("another")).toBytes()).publicKey(),

@@ -66,7 +66,8 @@ class SettingsCommandsTest {
     private void start(int id, ServerOptions options) {
         running.put(
                 id,
-                ReplicaServer.fromDirectory(dir, id, BuiltInServices.of(new ClusterDirectory(dir).read()), options));
+                ReplicaServer.fromDirectory(
+                        dir, id, BuiltInServices.of(new ClusterDirectory(dir).readNewestConfig()), options));
     }
 
     private CommandRun run(String command, Object... arguments) {

@@ -44,15 +44,16 @@ class BackupTrustTest {
     @BeforeEach
     void createCluster() {
         folder = new ClusterDirectory(temp.resolve("cluster"));
-        first = folder.create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        first = folder.create(new ClusterDirectory.Layout("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
     }
 
     @Test
     void retiredQuorumVouchesOnlyUpToTheEndOfItsEra() {
         ClusterConfig second = secondEra(3);
         KnownEras known = new KnownEras(second, List.of(second, first), List.of());
-        assertThatCode(() -> BackupTrust.require(signed(first, BORDER), known)).doesNotThrowAnyException();
-        assertThatThrownBy(() -> BackupTrust.require(signed(first, 2 * BORDER), known))
+        assertThatCode(() -> BackupTrust.requireTrusted(signed(first, BORDER), known))
+                .doesNotThrowAnyException();
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(first, 2 * BORDER), known))
                 .hasMessageContaining("ended before its checkpoint 512");
     }
 
@@ -60,8 +61,9 @@ class BackupTrustTest {
     void namingAnEarlierEraDoesNotLowerTheThresholdForARecentCheckpoint() {
         ClusterConfig second = secondEra(1);
         KnownEras known = new KnownEras(second, List.of(second), List.of());
-        assertThatCode(() -> BackupTrust.require(signed(first, BORDER), known)).doesNotThrowAnyException();
-        assertThatThrownBy(() -> BackupTrust.require(signed(first, 2 * BORDER), known))
+        assertThatCode(() -> BackupTrust.requireTrusted(signed(first, BORDER), known))
+                .doesNotThrowAnyException();
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(first, 2 * BORDER), known))
                 .hasMessageContaining("ended before its checkpoint 512");
     }
 
@@ -72,7 +74,7 @@ class BackupTrustTest {
         Era era = new Era(9, first.clusterId(), second.era().base(), first.era().members(), 0);
         ClusterConfig invented = new ClusterConfig(
                 first.clusterId(), first.replicas(), first.clients(), first.parameters(), first.administrators(), era);
-        assertThatThrownBy(() -> BackupTrust.require(signed(invented, 2 * BORDER), known))
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(signed(invented, 2 * BORDER), known))
                 .hasMessageContaining("too few of the signers");
     }
 
@@ -80,8 +82,8 @@ class BackupTrustTest {
     void configurationIsExcludedAfterItsLastSequenceNumber() {
         ClusterConfig second = secondEra(3);
         KnownEras known = new KnownEras(second, List.of(second, first), List.of());
-        assertThat(known.forSeq(BORDER).all()).containsExactly(second, first);
-        assertThat(known.forSeq(BORDER + 1).all()).containsExactly(second);
+        assertThat(known.eligibleForSeq(BORDER).configs()).containsExactly(second, first);
+        assertThat(known.eligibleForSeq(BORDER + 1).configs()).containsExactly(second);
     }
 
     /** Returns the configuration of era 1, in which the first {@code rotated} replicas have new keys. */
@@ -102,7 +104,7 @@ class BackupTrustTest {
         long era = named.era().number();
         List<Signed<Checkpoint>> proof = new ArrayList<>();
         for (int id = 0; id < 3; id++) {
-            Bytes key = KeyFiles.readPrivate(folder.replica(id).resolve("key.pem"));
+            Bytes key = KeyFiles.readPrivate(folder.replicaDirectory(id).resolve("key.pem"));
             Sealer sealer = new Sealer(first.clusterId(), NodeId.replica(id), new Ed25519().signer(key));
             Checkpoint vote = new Checkpoint(seq, STATE, id, era, Optional.empty());
             proof.add(sealer.seal(vote).message());

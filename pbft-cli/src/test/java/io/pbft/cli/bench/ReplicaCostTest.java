@@ -18,7 +18,7 @@ class ReplicaCostTest {
 
     @Test
     void counterIncreasesAreDividedByTheOperationCount() {
-        Map<String, Double> metrics = ReplicaCost.parse(METRICS);
+        Map<String, Double> metrics = ReplicaCost.parseMetrics(METRICS);
         ReplicaCost.Sample before = sample(7, 1, Map.of());
         ReplicaCost.Sample after = sample(7, 3, metrics);
         ReplicaCost cost =

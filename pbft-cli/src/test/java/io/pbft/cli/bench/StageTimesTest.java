@@ -3,7 +3,7 @@ package io.pbft.cli.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.cli.load.Load;
+import io.pbft.cli.load.LoadGenerator;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.client.ReadMode;
 import io.pbft.replica.Stage;
@@ -42,7 +42,7 @@ class StageTimesTest {
     private static String table(StageTimes times) {
         StringWriter text = new StringWriter();
         PrintWriter out = new PrintWriter(text);
-        times.table(out);
+        times.printTable(out);
         out.flush();
         return text.toString().replace(System.lineSeparator(), "\n");
     }
@@ -69,7 +69,7 @@ class StageTimesTest {
                 elsewhere             9.000  this client, the network, f + 1 replies
                 total                30.000  the mean latency
                 """);
-        JsonNode document = times.document();
+        JsonNode document = times.toJson();
         assertThat(document.path("primary").asInt()).isEqualTo(1);
         assertThat(document.path("meanLatencyMillis").asDouble()).isEqualTo(30);
         double sum = 0;
@@ -96,8 +96,8 @@ class StageTimesTest {
                 .contains("reply                 6.000")
                 .doesNotContain("elsewhere", "total")
                 .endsWith("These means include operations of other clients.\n");
-        assertThat(times.document().path("meanMillis")).hasSize(6);
-        assertThat(times.document().has("meanLatencyMillis")).isFalse();
+        assertThat(times.toJson().path("meanMillis")).hasSize(6);
+        assertThat(times.toJson().has("meanLatencyMillis")).isFalse();
     }
 
     @Test
@@ -118,8 +118,8 @@ class StageTimesTest {
         assertThat(between(older, older).unavailableReason()).isEqualTo("replica 1, the primary, did not measure it");
         StageTimes none = StageTimes.between(List.of(primary), List.of(primary), latency(0, 1), 0);
         assertThat(table(none)).isEqualTo("No latency breakdown is available: no operation was ordered.\n");
-        assertThat(none.document().path("notKnown").asText()).isEqualTo("no operation was ordered");
-        assertThat(none.document()).hasSize(1);
+        assertThat(none.toJson().path("notKnown").asText()).isEqualTo("no operation was ordered");
+        assertThat(none.toJson()).hasSize(1);
     }
 
     /** A partitioned, deposed primary still reports itself as primary. */
@@ -137,8 +137,8 @@ class StageTimesTest {
     /** The stage table comes last, so that the lines printed by earlier releases keep their positions. */
     @Test
     void reportEndsWithTheStageTable() {
-        Load.IntervalResult measured =
-                new Load.IntervalResult(10, List.of(latency(100, 30_000), latency(0, 1)), Map.<String, Long>of());
+        LoadGenerator.IntervalResult measured = new LoadGenerator.IntervalResult(
+                10, List.of(latency(100, 30_000), latency(0, 1)), Map.<String, Long>of());
         StageTimes times = between(sample(1, 8, PRIMARY, 0), sample(1, 8, PRIMARY, 100));
         ReplicaCost cost = new ReplicaCost(1, 0.5, 100 << 20, 200, 300_000, 400_000, 50, 100);
         BenchReport report = new BenchReport(
@@ -147,7 +147,7 @@ class StageTimesTest {
                 new Bench.Result(measured, List.of(cost), 0.1, times, Optional.empty()));
         StringWriter text = new StringWriter();
         PrintWriter out = new PrintWriter(text);
-        report.table(out);
+        report.printTable(out);
         out.flush();
         assertThat(text.toString().replace(System.lineSeparator(), "\n")).isEqualTo("""
                                  operations   per second   50 % ms   90 % ms   99 % ms 99.9 % ms    max ms
@@ -158,6 +158,6 @@ class StageTimesTest {
                 this client           1.000
 
                 """ + table(times));
-        assertThat(report.document().path("stages")).isEqualTo(times.document());
+        assertThat(report.toJson().path("stages")).isEqualTo(times.toJson());
     }
 }

@@ -30,7 +30,7 @@ class ContainerFilesTest {
     @Test
     void eachKubernetesSecretProvisionsOnlyItsOwnReplica() throws IOException {
         Path dir = init("--kubernetes", "bank", "--replicas", "7");
-        ClusterConfig cluster = new ClusterDirectory(dir).read();
+        ClusterConfig cluster = new ClusterDirectory(dir).readNewestConfig();
         Path manifests = dir.resolve("kubernetes");
         assertThat(manifests.resolve("cluster.yaml")).content().contains("minAvailable: 5");
         assertThat(Files.getPosixFilePermissions(manifests)).isEqualTo(PosixFilePermissions.fromString("rwx------"));
@@ -51,7 +51,7 @@ class ContainerFilesTest {
             Path volume = temp.resolve("volume-" + id);
             assertThat(provision(volume, pack, "--first-start").exit()).isZero();
             ReplicaFolder folder = ReplicaFolder.of(volume, id);
-            assertThat(DirectoryMarkers.isNew(folder)).isTrue();
+            assertThat(DirectoryMarkers.hasNeverStarted(folder)).isTrue();
             assertThat(new Ed25519().signer(KeyFiles.readPrivate(folder.key())).publicKey())
                     .isEqualTo(replica.publicKey());
             assertThat(pack).hasBinaryContent(content);
@@ -85,7 +85,7 @@ class ContainerFilesTest {
 
         assertThat(provision(volume, pack, "--first-start").err()).contains("already contains data");
         ReplicaFolder folder = ReplicaFolder.of(volume, 1);
-        assertThat(DirectoryMarkers.isNew(folder)).isFalse();
+        assertThat(DirectoryMarkers.hasNeverStarted(folder)).isFalse();
         assertThat(folder.rejoining()).exists();
     }
 

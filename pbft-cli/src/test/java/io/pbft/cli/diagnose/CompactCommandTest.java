@@ -21,7 +21,7 @@ class CompactCommandTest {
     @BeforeEach
     void create() {
         dir = temp.resolve("cluster");
-        new ClusterDirectory(dir).create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir).create(new ClusterDirectory.Layout("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
     }
 
     @Test

@@ -26,7 +26,7 @@ class InspectCommandTest {
     @BeforeEach
     void create() {
         dir = temp.resolve("cluster");
-        new ClusterDirectory(dir).create(new ClusterDirectory.Plan("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
+        new ClusterDirectory(dir).create(new ClusterDirectory.Layout("127.0.0.1", List.of(7001, 7002, 7003, 7004), 1));
     }
 
     private CommandRun inspect(Object... more) {
@@ -55,7 +55,7 @@ class InspectCommandTest {
     @Test
     void viewIsShownWithinItsEra() {
         ClusterDirectory folder = new ClusterDirectory(dir);
-        ClusterConfig first = folder.read();
+        ClusterConfig first = folder.readNewestConfig();
         Plan plan = new Plan(1, first.replicas(), first.parameters(), 1, Long.MAX_VALUE);
         CheckpointCertificate boundary = new CheckpointCertificate(256, first.clusterId(), List.of());
         folder.replaceConfig(first.next(new Link(new Plan.Approved(plan, List.of()), boundary)));

@@ -5,7 +5,7 @@ import static io.pbft.guest.cpu.assembler.Assembler.A1;
 import static io.pbft.guest.cpu.assembler.Assembler.A2;
 import static io.pbft.guest.cpu.assembler.Assembler.S0;
 import static io.pbft.guest.cpu.assembler.Assembler.T0;
-import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -127,17 +127,18 @@ class GuestCommandsTest {
 
     private String failure(String command, Object... arguments) {
         CommandRun run = guest(command, arguments);
-        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.NEGATIVE_RESULT);
         return run.err();
     }
 
     private static byte[] image() {
         // socket, bind, listen and accept
-        Assembler server =
-                greeting().li(S0, DATA).li(T0, 2 | Short.toUnsignedLong(Short.reverseBytes((short) PORT)) << 16);
+        Assembler server = greeting()
+                .li(S0, DATA_ADDRESS)
+                .li(T0, 2 | Short.toUnsignedLong(Short.reverseBytes((short) PORT)) << 16);
         server.sd(T0, S0, 0)
                 .syscall(198, 2, 1, 0)
-                .syscall(200, 3, DATA, 16)
+                .syscall(200, 3, DATA_ADDRESS, 16)
                 .syscall(201, 3, 1)
                 .syscall(202, 3, 0, 0);
         ByteArrayOutputStream tar = new ByteArrayOutputStream();

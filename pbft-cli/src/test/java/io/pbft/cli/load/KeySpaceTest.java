@@ -16,7 +16,7 @@ class KeySpaceTest {
 
     @Test
     void ascendingSortsTheKeysOfARange() {
-        assertThat(IntStream.range(40, 300).mapToObj(KeySpace.ascending(40, 300)))
+        assertThat(IntStream.range(40, 300).mapToObj(KeySpace.keysInAscendingOrder(40, 300)))
                 .isEqualTo(IntStream.range(40, 300)
                         .mapToObj(KeySpace::key)
                         .sorted()

@@ -29,8 +29,9 @@ class ProcessUsageTest {
 
     @Test
     void machineUtilizationIsTheBusyFraction() {
-        assertThat(new MachineUsage(150, 400).busySince(new MachineUsage(100, 200)))
+        assertThat(new MachineCpuUsage(150, 400).utilizationSince(new MachineCpuUsage(100, 200)))
                 .isEqualTo(0.25);
-        assertThat(new MachineUsage(0, 0).busySince(new MachineUsage(0, 0))).isZero();
+        assertThat(new MachineCpuUsage(0, 0).utilizationSince(new MachineCpuUsage(0, 0)))
+                .isZero();
     }
 }

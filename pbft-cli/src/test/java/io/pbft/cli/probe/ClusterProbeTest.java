@@ -20,7 +20,7 @@ import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.proof.EraProofChain;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -110,7 +110,7 @@ class ClusterProbeTest {
         }
 
         @Override
-        public void onFrame(Inbound from, Bytes frame) {
+        public void onFrame(InboundConnection from, Bytes frame) {
             Optional<EraProofChain.KnownEra> known = EraProofChain.decodeRequest(frame);
             if (known.isEmpty()) {
                 from.respond(Lane.PRIORITY, status(frame.asReadOnlyBuffer().getLong(1)));
@@ -121,7 +121,7 @@ class ClusterProbeTest {
             if (first > 0) {
                 askedForMore.complete(null);
             }
-            var unused = begins.thenRun(() -> EraProofChain.respond(
+            var unused = begins.thenRun(() -> EraProofChain.encodeResponse(
                             known.get(), links.subList(first, Math.min(first + shown, ERAS)), List.of())
                     .ifPresent(answer -> from.respond(Lane.BULK, answer)));
         }
@@ -138,7 +138,7 @@ class ClusterProbeTest {
         }
 
         @Override
-        public void onPeer(NodeId peer, boolean up) {}
+        public void onPeerConnection(NodeId peer, boolean up) {}
     }
 
     private Transport server(int id, FrameHandler handler) {

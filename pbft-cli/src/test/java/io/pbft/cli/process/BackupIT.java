@@ -57,7 +57,7 @@ class BackupIT {
 
     private static void fill(Path dir) {
         try (PbftClient client =
-                PbftClient.connect(new ClusterDirectory(dir).read(), 0, dir.resolve("client-0/key.pem"))) {
+                PbftClient.connect(new ClusterDirectory(dir).readNewestConfig(), 0, dir.resolve("client-0/key.pem"))) {
             KvClient service = new KvClient(client);
             for (int i = 0; i < 40; i++) {
                 service.put(Bytes.utf8("n/" + i), Bytes.utf8("-".repeat(100 * i)));
@@ -113,7 +113,7 @@ class BackupIT {
                 .contains("The backup is valid.", "checkpoint 64", "Replicas [", "of the cluster signed");
         assertThat(CommandRun.of("verify", backup()).out()).contains("according to the keys in the backup itself");
         Path other = temp.resolve("other");
-        new ClusterDirectory(other).create(new ClusterDirectory.Plan("127.0.0.1", List.of(1, 2, 3, 4), 1));
+        new ClusterDirectory(other).create(new ClusterDirectory.Layout("127.0.0.1", List.of(1, 2, 3, 4), 1));
         assertThat(CommandRun.of("verify", "--config", other.resolve("cluster.json"), backup())
                         .out())
                 .contains("cannot be used: it belongs to cluster");

@@ -117,7 +117,7 @@ class FullDiskIT {
 
     private void assertHalted(String advice) throws Exception {
         PbftProcess.Result halted = cluster.end(ID);
-        assertThat(halted.exit()).as(halted.err()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(halted.exit()).as(halted.err()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(halted.err()).contains("replica 3 halted, its disk failed").containsPattern(advice);
     }
 

@@ -60,10 +60,10 @@ class ReconfiguredClusterIT {
         dir = temp.resolve("cluster");
         ClusterDirectory folder = new ClusterDirectory(dir);
         ClusterConfig first =
-                folder.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
+                folder.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         for (int id = 0; id < 4; id++) {
-            SERVERS.add(
-                    ReplicaServer.start(first, id, folder.replica(id), new KvStateMachine(), ServerOptions.DEFAULT));
+            SERVERS.add(ReplicaServer.start(
+                    first, id, folder.replicaDirectory(id), new KvStateMachine(), ServerOptions.DEFAULT));
         }
         run("put", "--dir", dir, "--receipt", temp.resolve("0.receipt"), "greeting", "hello");
         keepConfig(0);
@@ -158,16 +158,18 @@ class ReconfiguredClusterIT {
     @Test
     void olderBackupNeedsOneMoreTrustedSignerThanMayBeFaulty() throws IOException {
         BackupFile.Header head = head(0);
-        assertThatCode(() -> BackupTrust.require(head, trusting(head, 2, 3))).doesNotThrowAnyException();
-        assertThatThrownBy(() -> BackupTrust.require(head, trusting(head, 1, 3)))
+        assertThatCode(() -> BackupTrust.requireTrusted(head, trusting(head, 2, 3)))
+                .doesNotThrowAnyException();
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(head, trusting(head, 1, 3)))
                 .hasMessageContaining("too few of the signers");
     }
 
     @Test
     void newerBackupWithoutHistoryNeedsAQuorumOfTrustedSigners() throws IOException {
         BackupFile.Header head = withHistory(head(3), EraProofChain.ProofResponse.NONE);
-        assertThatCode(() -> BackupTrust.require(head, trusting(head, 3, 0))).doesNotThrowAnyException();
-        assertThatThrownBy(() -> BackupTrust.require(head, trusting(head, 2, 0)))
+        assertThatCode(() -> BackupTrust.requireTrusted(head, trusting(head, 3, 0)))
+                .doesNotThrowAnyException();
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(head, trusting(head, 2, 0)))
                 .hasMessageContaining("too few of the signers");
     }
 
@@ -176,13 +178,13 @@ class ReconfiguredClusterIT {
         BackupFile.Header head = withHistory(
                 head(3),
                 new EraProofChain.ProofResponse(
-                        head(3).history().iterator().next().proofs(), List.of()));
-        assertThatThrownBy(() -> BackupTrust.require(head, KnownEras.read(config(0))))
+                        head(3).eraProofPages().iterator().next().proofs(), List.of()));
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(head, KnownEras.read(config(0))))
                 .hasMessageContaining("too few of the signers");
     }
 
     private static BackupFile.Header withHistory(BackupFile.Header head, EraProofChain.ProofResponse history) {
-        return new BackupFile.Header(head.cluster(), head.checkpoint(), head.entries(), List.of(history));
+        return new BackupFile.Header(head.cluster(), head.checkpoint(), head.entryCount(), List.of(history));
     }
 
     /** A configuration of {@code era} that shares the keys of exactly {@code count} of the backup's signers. */
@@ -239,7 +241,7 @@ class ReconfiguredClusterIT {
         try (PbftProcess restore = PbftProcess.startAfter(shell, "restore", "--dir", target, "--json", "-")) {
             PbftProcess.Result result = restore.result();
             assertThat(result.exit()).as(result.err()).isZero();
-            assertThat(Json.parse(result.out()).at("/backup/entries").asLong()).isEqualTo(head(3).entries());
+            assertThat(Json.parse(result.out()).at("/backup/entries").asLong()).isEqualTo(head(3).entryCount());
         }
         assertThat(target.resolve("cluster.json")).exists();
         assertThat(temp).isDirectoryNotContaining("glob:**.tmp");

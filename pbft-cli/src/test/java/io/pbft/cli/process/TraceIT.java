@@ -77,7 +77,7 @@ class TraceIT {
                 "{\"step\":\"COMMIT\",\"by\":3,\"view\":0,\"seq\":1,\"batch\":\"00\"}\n",
                 StandardOpenOption.APPEND);
         PbftProcess.Result wrong = check(trace(0), trace(1), trace(2), trace(3), trace(4));
-        assertThat(wrong.exit()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(wrong.exit()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(wrong.out()).contains("replica 3, step ").contains("Commit[by=3, view=0, seq=1, batch=00]");
     }
 }

@@ -23,10 +23,10 @@ class JdkUpdateIT {
     void agentRunsItsCommandsWithoutTheJdkHelper() throws Exception {
         ClusterDirectory folder = new ClusterDirectory(temporary.resolve("cluster"));
         ClusterConfig cluster =
-                folder.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
+                folder.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         AgentDirectory own = new AgentDirectory(temporary.resolve("agent"));
         own.create(cluster, ReplicaFolder.of(folder.path(), 0));
-        own.setStopped(true);
+        own.setReplicaStopped(true);
         Path started = temporary.resolve("started");
 
         try (PbftProcess agent = PbftProcess.startAfter(

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.pbft.cli.backup.BackupTrust;
 import io.pbft.cli.cluster.KnownEras;
-import io.pbft.cli.cluster.ReceiptHistory;
+import io.pbft.cli.cluster.ReceiptProofFile;
 import io.pbft.cli.probe.ClientKey;
-import io.pbft.cli.probe.HistoryQuery;
+import io.pbft.cli.probe.EraHistoryQuery;
 import io.pbft.cli.support.InputFile;
 import io.pbft.client.discovery.EraDiscovery;
 import io.pbft.crypto.Bytes;
@@ -22,9 +22,9 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Sealer;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Signed;
@@ -34,7 +34,7 @@ import io.pbft.replica.server.disk.BackupFile;
 import io.pbft.replica.server.disk.BackupHeaders;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -106,7 +106,7 @@ class LongHistoryTest {
         adopt(plan, "admin");
         for (int era = 2; era <= ERAS; era++) {
             int id = era % 4;
-            plan = Renewal.plan(plan, id, signer("key" + era).publicKey(), (id + 1) % 4, era * 900_000L);
+            plan = KeyRenewal.buildPlan(plan, id, signer("key" + era).publicKey(), (id + 1) % 4, era * 900_000L);
             adopt(plan, "agent" + id);
             KEYS[id] = "key" + era;
         }
@@ -147,12 +147,12 @@ class LongHistoryTest {
                 .withGreeting(Bytes.utf8("era=" + ERAS + "\n"));
         Transport server = new Transport(config, new FrameHandler() {
             @Override
-            public void onPeer(NodeId peer, boolean up) {}
+            public void onPeerConnection(NodeId peer, boolean up) {}
 
             @Override
-            public void onFrame(Inbound from, Bytes frame) {
+            public void onFrame(InboundConnection from, Bytes frame) {
                 EraProofChain.decodeRequest(frame)
-                        .flatMap(known -> EraProofChain.respond(known, links, List.of()))
+                        .flatMap(known -> EraProofChain.encodeResponse(known, links, List.of()))
                         .ifPresent(answer -> from.respond(Lane.BULK, answer));
             }
         });
@@ -176,7 +176,7 @@ class LongHistoryTest {
     void administratorReachesTheLastEraThroughTheOnlyReplicaThatHasNotMoved() {
         serve(2, LINKS);
 
-        assertThat(EraDiscovery.refresh(first, Administrators.FIRST_ID, key("admin")))
+        assertThat(EraDiscovery.withCurrentReplicas(first, Administrators.FIRST_ID, key("admin")))
                 .isEqualTo(last);
     }
 
@@ -192,8 +192,8 @@ class LongHistoryTest {
     @Test
     void retiredReplicaKeysProveNoOtherHistory() {
         ClusterConfig enabled = first.next(LINKS.get(0));
-        Plan stolen =
-                Renewal.plan(LINKS.get(0).plan().plan(), 2, signer("intruder").publicKey(), 0, 900_000);
+        Plan stolen = KeyRenewal.buildPlan(
+                LINKS.get(0).plan().plan(), 2, signer("intruder").publicKey(), 0, 900_000);
         List<Link> forged = List.of(LINKS.get(0), link(enabled, List.of("r0", "r1", "r2"), stolen, "r2"));
         IntStream.range(0, 4).forEach(id -> serve(id, forged));
 
@@ -205,13 +205,13 @@ class LongHistoryTest {
         byte[] file = backupHead(ERAS);
 
         BackupFile.Header head = readHead(file);
-        BackupTrust.require(head, firstOnly());
+        BackupTrust.requireTrusted(head, firstOnly());
         List<Link> read = new ArrayList<>();
-        readHead(file).history().forEach(page -> read.addAll(page.proofs()));
+        readHead(file).eraProofPages().forEach(page -> read.addAll(page.proofs()));
         assertThat(read).isEqualTo(LINKS);
         assertThat(file["PBFTBKUP".length()]).isEqualTo((byte) 3);
         file[file.length - 100] ^= 1;
-        assertThatThrownBy(() -> BackupTrust.require(readHead(file), firstOnly()))
+        assertThatThrownBy(() -> BackupTrust.requireTrusted(readHead(file), firstOnly()))
                 .hasMessageContaining("era history is corrupt");
     }
 
@@ -236,7 +236,7 @@ class LongHistoryTest {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         BackupFile.writeHeader(
                 new DataOutputStream(bytes),
-                new BackupFile.Header(last, stable, 0, BackupHeaders.history(proofs, ERAS, List.of())));
+                new BackupFile.Header(last, stable, 0, BackupHeaders.eraProofPages(proofs, ERAS, List.of())));
         return bytes.toByteArray();
     }
 
@@ -250,12 +250,14 @@ class LongHistoryTest {
         Path receipt = Files.createFile(directory.resolve("receipt"));
         ClientKey client = new ClientKey(0, key("client"));
 
-        assertThat(HistoryQuery.save(directory.resolve("receipt.eras"), client, last, 1, ERAS, TIMEOUT))
+        assertThat(EraHistoryQuery.save(directory.resolve("receipt.eras"), client, last, 1, ERAS, TIMEOUT))
                 .isTrue();
 
         KnownEras known = KnownEras.loadBeside(directory.resolve("cluster.json"), first.next(LINKS.get(0)));
-        Optional<ClusterConfig> signers = ReceiptHistory.read(
-                new InputFile(receipt), new PrintWriter(new StringWriter()), history -> known.find(ERAS, history));
+        Optional<ClusterConfig> signers = ReceiptProofFile.read(
+                new InputFile(receipt),
+                new PrintWriter(new StringWriter()),
+                history -> known.findConfig(ERAS, history));
         assertThat(signers).contains(last);
     }
 }

@@ -23,7 +23,7 @@ import io.pbft.replica.server.ProofFiles;
 import io.pbft.replica.server.ReplicaFolder;
 import io.pbft.replica.server.ReplicaServer;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -109,12 +109,12 @@ class MissedErasTest {
                 .withGreeting(Bytes.utf8("era=" + ERAS + "\n"));
         Transport peer = new Transport(config, new FrameHandler() {
             @Override
-            public void onPeer(NodeId other, boolean up) {}
+            public void onPeerConnection(NodeId other, boolean up) {}
 
             @Override
-            public void onFrame(Inbound from, Bytes frame) {
+            public void onFrame(InboundConnection from, Bytes frame) {
                 EraProofChain.decodeRequest(frame)
-                        .flatMap(known -> EraProofChain.respond(known, links, List.of()))
+                        .flatMap(known -> EraProofChain.encodeResponse(known, links, List.of()))
                         .ifPresent(answer -> from.respond(Lane.BULK, answer));
             }
         });

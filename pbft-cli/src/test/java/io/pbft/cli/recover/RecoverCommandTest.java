@@ -69,14 +69,14 @@ class RecoverCommandTest {
         Path dir = temporary.resolve("operator");
         ClusterDirectory operator = new ClusterDirectory(dir);
         ClusterConfig first =
-                operator.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
+                operator.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", 4), 1));
         List<Object> enable = startReplicas(operator, 4);
         run("incr", "--dir", dir, "counter");
         giveReplicaTheFormerAdministratorKey(dir);
         assertThat(CommandRun.of(enable.subList(0, enable.size() - 2).toArray()).err())
                 .contains("replica 3 has no recovery key");
         run(enable.toArray());
-        ClusterConfig enabled = operator.read();
+        ClusterConfig enabled = operator.readNewestConfig();
 
         for (int id = 0; id < 4; id++) {
             recover(id);
@@ -84,7 +84,7 @@ class RecoverCommandTest {
 
         assertBackupIsSigned(3);
 
-        Path clientKey = operator.client(0).resolve("key.pem");
+        Path clientKey = operator.clientDirectory(0).resolve("key.pem");
         try (PbftClient away = PbftClient.connect(first, 0, clientKey)) {
             assertThat(new KvClient(away).increment(KEY, 1)).isEqualTo(2);
             assertThat(away.cluster().replicas()).doesNotContainAnyElementsOf(first.replicas());
@@ -108,10 +108,10 @@ class RecoverCommandTest {
         run("status", "--dir", dir);
         operator.replaceConfig(enabled);
         run("params", "set", "--dir", dir, "pipelineDepth=7");
-        assertThat(operator.read().era().recovery().agents()).hasSize(4);
+        assertThat(operator.readNewestConfig().era().recovery().agents()).hasSize(4);
 
         run("recover", "enable", "--dir", dir, "--key-lifetime", "2s");
-        assertThatThrownBy(() -> incrementUntilFailure(operator.read(), clientKey))
+        assertThatThrownBy(() -> incrementUntilFailure(operator.readNewestConfig(), clientKey))
                 .isInstanceOf(PbftException.class);
         run("recover", "disable", "--dir", dir);
         run("incr", "--dir", dir, "counter");
@@ -137,7 +137,7 @@ class RecoverCommandTest {
         run("recover", "enable", "--dir", operator.path(), "--prune-history");
         Files.writeString(operator.configFile(), first.toJson());
         run("status", "--dir", operator.path());
-        assertThat(operator.read().era().number()).isEqualTo(6);
+        assertThat(operator.readNewestConfig().era().number()).isEqualTo(6);
     }
 
     @Test
@@ -164,7 +164,7 @@ class RecoverCommandTest {
 
     private ClusterDirectory startWithRecovery(int replicas) throws IOException {
         ClusterDirectory operator = new ClusterDirectory(temporary.resolve("operator"));
-        operator.create(new ClusterDirectory.Plan("127.0.0.1", FreePorts.reserveOn("127.0.0.1", replicas), 1));
+        operator.create(new ClusterDirectory.Layout("127.0.0.1", FreePorts.reserveOn("127.0.0.1", replicas), 1));
         List<Object> enable = startReplicas(operator, replicas);
         servers.keySet().forEach(id -> awaitVoting(id, 0));
         run(enable.toArray());
@@ -177,7 +177,9 @@ class RecoverCommandTest {
         List<Object> enable = new ArrayList<>(List.of("recover", "enable", "--dir", operator.path(), "--period", "1s"));
         for (int id = 0; id < replicas; id++) {
             Files.copy(operator.configFile(), Files.createDirectory(data(id)).resolve("cluster.json"));
-            Files.move(operator.replica(id), ReplicaFolder.of(data(id), id).path());
+            Files.move(
+                    operator.replicaDirectory(id),
+                    ReplicaFolder.of(data(id), id).path());
             start(id);
             String key = run(
                     "recover",
@@ -211,7 +213,11 @@ class RecoverCommandTest {
 
     /** The cluster is idle, so the replica's only checkpoint is the boundary that the previous era signed. */
     private void assertBackupIsSigned(int recovered) throws IOException {
-        long base = new ClusterDirectory(data(recovered)).read().era().base().seq();
+        long base = new ClusterDirectory(data(recovered))
+                .readNewestConfig()
+                .era()
+                .base()
+                .seq();
         Eventually.holds(
                 "the state is fetched", () -> servers.get(recovered).status().lastExecuted() >= base);
         Path file = temporary.resolve("boundary");
@@ -243,7 +249,8 @@ class RecoverCommandTest {
     private void recover(int id) throws Exception {
         AgentDirectory own = agentDirectory(id);
         Path program = Files.writeString(temporary.resolve("program"), "genuine");
-        Files.writeString(own.digests(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program);
+        Files.writeString(
+                own.programDigestsFile(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program);
         ReplicaControl control = new ReplicaControl() {
             @Override
             public void stop() {
@@ -257,7 +264,7 @@ class RecoverCommandTest {
         };
         RecoveryAgent agent = new RecoveryAgent(
                 own,
-                new ReplicaDirectory(data(id), id),
+                new ReplicaDirectoryRebuilder(data(id), id),
                 new Peers.OverNetwork(id, own.recoveryKey()),
                 control,
                 System::currentTimeMillis,

@@ -101,19 +101,20 @@ class RecoveryAgentTest {
 
     private void create(int replicas) throws IOException {
         ClusterDirectory all = new ClusterDirectory(temporary.resolve("all"));
-        cluster = all.create(ClusterDirectory.Plan.of(replicas, 1, "127.0.0.1", 7_000))
+        cluster = all.create(ClusterDirectory.Layout.of(replicas, 1, "127.0.0.1", 7_000))
                 .with(new Administrators(
                         1, List.of(signer("a1").publicKey(), signer("b1").publicKey())));
         for (int id = 1; id < replicas; id++) {
-            peerKeys.add(SCHEME.signer(KeyFiles.readPrivate(new ReplicaFolder(all.replica(id)).key())));
+            peerKeys.add(SCHEME.signer(KeyFiles.readPrivate(new ReplicaFolder(all.replicaDirectory(id)).key())));
         }
         replica = ReplicaFolder.of(Files.createDirectory(temporary.resolve("data")), 0);
-        Files.move(all.replica(0), replica.path());
+        Files.move(all.replicaDirectory(0), replica.path());
         Files.writeString(Files.createDirectory(replica.journal()).resolve("votes"), "old");
         own = new AgentDirectory(temporary.resolve("agent"));
         PublicKey key = own.create(cluster, replica);
         program = Files.writeString(temporary.resolve("pbft.jar"), "genuine");
-        Files.writeString(own.digests(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program + "\r\n");
+        Files.writeString(
+                own.programDigestsFile(), Digest.of(Bytes.utf8("genuine")).toHex() + "  " + program + "\r\n");
         RecoveryPolicy policy =
                 new RecoveryPolicy(PERIOD_SECONDS, 0, List.of(new RecoveryPolicy.Agent(0, key, ENABLED_MILLIS)));
         adopt(new Plan(1, cluster.replicas(), cluster.parameters(), 0, 0, policy), signer("a1"));
@@ -147,13 +148,14 @@ class RecoveryAgentTest {
     private RecoveryAgent agent() {
         Fake fake = new Fake();
         return new RecoveryAgent(
-                own, new ReplicaDirectory(temporary.resolve("data"), 0), fake, fake, () -> now, patience);
+                own, new ReplicaDirectoryRebuilder(temporary.resolve("data"), 0), fake, fake, () -> now, patience);
     }
 
     private void assertRecovered() {
         assertThat(AgentDirectory.publicKey(KeyFiles.readPrivate(replica.key())))
                 .isEqualTo(cluster.key(NodeId.replica(0)));
-        assertThat(new ClusterDirectory(temporary.resolve("data")).read()).isEqualTo(cluster);
+        assertThat(new ClusterDirectory(temporary.resolve("data")).readNewestConfig())
+                .isEqualTo(cluster);
         assertThat(replica.journal().resolve("votes")).doesNotExist();
         assertThat(new ProofFiles(replica.path()).proofsAfter(0, cluster.era().number()))
                 .containsExactlyElementsOf(links);
@@ -205,12 +207,12 @@ class RecoveryAgentTest {
     @Test
     void linkedDataDirectoryIsDetected() throws Exception {
         create(4);
-        ReplicaDirectory data = new ReplicaDirectory(temporary.resolve("data"), 0);
-        assertThat(data.isStoredElsewhere()).isFalse();
+        ReplicaDirectoryRebuilder data = new ReplicaDirectoryRebuilder(temporary.resolve("data"), 0);
+        assertThat(data.isLinkOrMountPoint()).isFalse();
 
         Files.createSymbolicLink(replica.path(), Files.move(replica.path(), temporary.resolve("disk")));
 
-        assertThat(data.isStoredElsewhere()).isTrue();
+        assertThat(data.isLinkOrMountPoint()).isTrue();
     }
 
     @ParameterizedTest
@@ -227,7 +229,7 @@ class RecoveryAgentTest {
             Files.writeString(Files.createDirectory(replica.journal()).resolve("new"), "new");
         }
 
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
         assertThat(cluster.era().number()).isEqualTo(2);
@@ -242,7 +244,7 @@ class RecoveryAgentTest {
         KeyFiles.writePrivate(own.path().resolve("next.pem"), KeyFiles.readPrivate(replica.key()));
         Path vote = Files.writeString(Files.createDirectory(replica.journal()).resolve("new"), "new");
 
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
         assertThat(vote).exists();
@@ -254,7 +256,7 @@ class RecoveryAgentTest {
         create(replicas);
         IntStream.rangeClosed(1, unavailable).forEach(id -> states.put(id, state));
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("no fault margin");
         assertThat(calls).isEmpty();
     }
 
@@ -265,7 +267,7 @@ class RecoveryAgentTest {
         IntStream.range(0, faulty).forEach(id -> states.put(id, "HALTED"));
         states.put(replicas - 1, "VIEW_CHANGE");
 
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
     }
@@ -276,14 +278,14 @@ class RecoveryAgentTest {
         commits = false;
         RecoveryAgent agent = agent();
 
-        assertThatThrownBy(agent::step).hasMessageContaining("restarted with its old data");
-        agent.step();
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("restarted with its old data");
+        agent.runDueWork();
 
         assertUntouched();
         assertThat(calls).containsExactly("stop", "start");
 
         adopt(Optional.ofNullable(delayed).orElseThrow());
-        agent.step();
+        agent.runDueWork();
 
         assertRecovered();
     }
@@ -293,15 +295,15 @@ class RecoveryAgentTest {
         create(4);
         duringStop = () -> write(program, "modified");
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("does not match its digest");
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("does not match its digest");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("does not match its digest");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("does not match its digest");
         assertThat(running).isFalse();
         assertThat(AgentDirectory.publicKey(KeyFiles.readPrivate(replica.key())))
                 .isNotEqualTo(cluster.key(NodeId.replica(0)));
 
         duringStop = () -> {};
         Files.writeString(program, "genuine");
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
     }
@@ -320,7 +322,7 @@ class RecoveryAgentTest {
             default -> write(program, "upgraded");
         }
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining(failure);
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining(failure);
 
         assertThat(cluster.era().number()).isOne();
         assertUntouched();
@@ -330,13 +332,13 @@ class RecoveryAgentTest {
     @CsvSource({"4, 1", "4, 2", "4, 3", "7, 2", "7, 6"})
     void replicaCannotPostponeItsRecoveryByHidingPeers(int replicas, int count) throws Exception {
         create(replicas);
-        agent().step();
+        agent().runDueWork();
         now += 1_000L * PERIOD_SECONDS;
         IntStream.rangeClosed(1, count).forEach(id -> hidden.put(id, ProbeResult.HANDSHAKE_ABORTED));
         probesUntilVisible = 1;
         patience = Duration.ofMinutes(1);
 
-        agent().step();
+        agent().runDueWork();
 
         assertThat(cluster.era().number()).isEqualTo(3);
         assertRecovered();
@@ -346,7 +348,7 @@ class RecoveryAgentTest {
     @ValueSource(booleans = {false, true})
     void replicaCannotPostponeItsRecoveryByHidingThatAPeerMovedOrWasRemoved(boolean removed) throws Exception {
         create(5);
-        agent().step();
+        agent().runDueWork();
         now += 1_000L * PERIOD_SECONDS;
         List<ReplicaInfo> members = new ArrayList<>(cluster.replicas());
         ReplicaInfo peer = members.remove(4);
@@ -356,7 +358,7 @@ class RecoveryAgentTest {
         adopt(new Plan(3, members, cluster.parameters(), 1, 0, cluster.era().recovery()), signer("a1"));
         IntStream.rangeClosed(1, 4).forEach(id -> hidden.put(id, ProbeResult.HANDSHAKE_ABORTED));
 
-        agent().step();
+        agent().runDueWork();
 
         assertThat(cluster.era().number()).isEqualTo(4);
         assertRecovered();
@@ -367,7 +369,7 @@ class RecoveryAgentTest {
         create(4);
         IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ProbeResult.HANDSHAKE_ABORTED));
 
-        agent().step();
+        agent().runDueWork();
 
         assertThat(cluster.era().number()).isEqualTo(2);
         assertRecovered();
@@ -379,8 +381,8 @@ class RecoveryAgentTest {
         IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, ProbeResult.CONNECT_TIMED_OUT));
         RecoveryAgent agent = agent();
 
-        assertThatThrownBy(agent::step).hasMessageContaining("is not registered");
-        assertThatThrownBy(agent::step).hasMessageContaining("is not registered");
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("is not registered");
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("is not registered");
 
         assertThat(calls).containsExactly("stop", "start");
         assertUntouched();
@@ -392,7 +394,7 @@ class RecoveryAgentTest {
         create(4);
         IntStream.rangeClosed(1, 3).forEach(id -> down.put(id, problem));
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("is not registered");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("is not registered");
 
         assertThat(calls).isEmpty();
     }
@@ -403,7 +405,7 @@ class RecoveryAgentTest {
         duringStop = () -> IntStream.rangeClosed(1, 3).forEach(id -> hidden.put(id, ProbeResult.NO_LOCAL_PORT));
         probesUntilVisible = 2;
 
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
     }
@@ -413,7 +415,7 @@ class RecoveryAgentTest {
         create(4);
         duringDiscovery = () -> now += 1_000L * PERIOD_SECONDS / 8;
 
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
     }
@@ -424,7 +426,7 @@ class RecoveryAgentTest {
         create(replicas);
         IntStream.rangeClosed(1, count).forEach(id -> down.put(id, ProbeResult.CONNECT_TIMED_OUT));
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("no fault margin");
 
         assertThat(calls).isEmpty();
     }
@@ -435,14 +437,14 @@ class RecoveryAgentTest {
         create(4);
         RecoveryAgent agent = agent();
         now -= 1;
-        agent.step();
+        agent.runDueWork();
         now += 1;
         IntStream.rangeClosed(1, 3)
                 .forEach(id ->
                         down.put(id, keyRejected ? ProbeResult.CLIENT_KEY_REJECTED : ProbeResult.CONNECT_TIMED_OUT));
 
-        assertThatThrownBy(agent::step).hasMessageContaining("no fault margin");
-        var unused = catchThrowable(agent::step);
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("no fault margin");
+        var unused = catchThrowable(agent::runDueWork);
 
         assertThat(calls).hasSize(expectedCalls);
         assertThat(cluster.era().number()).isOne();
@@ -503,15 +505,15 @@ class RecoveryAgentTest {
         }
         RecoveryAgent agent = agent();
 
-        assertThatThrownBy(agent::step).hasMessageContaining("cannot be written");
-        assertThatThrownBy(agent::step).hasMessageContaining("cannot be written");
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("cannot be written");
+        assertThatThrownBy(agent::runDueWork).hasMessageContaining("cannot be written");
         assertThat(running).isFalse();
         assertThat(cluster.key(NodeId.replica(0))).isNotEqualTo(stolen);
 
         for (Path obstacle : obstacles) {
             Files.delete(obstacle);
         }
-        agent.step();
+        agent.runDueWork();
 
         assertRecovered();
         assertThat(cluster.era().number()).isEqualTo(2);
@@ -533,7 +535,7 @@ class RecoveryAgentTest {
         create(4);
         Files.delete(own.path().resolve("cluster.first.json"));
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("cluster.first.json");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("cluster.first.json");
 
         assertThat(calls).isEmpty();
         assertThat(cluster.era().number()).isOne();
@@ -545,13 +547,13 @@ class RecoveryAgentTest {
         Bytes stolen = KeyFiles.readPrivate(replica.key());
         stopFails = true;
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("the stop command failed");
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("the stop command failed");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("the stop command failed");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("the stop command failed");
         assertThat(cluster.key(NodeId.replica(0))).isNotEqualTo(AgentDirectory.publicKey(stolen));
         assertThat(KeyFiles.readPrivate(replica.key())).isEqualTo(stolen);
 
         stopFails = false;
-        agent().step();
+        agent().runDueWork();
 
         assertRecovered();
     }
@@ -562,7 +564,7 @@ class RecoveryAgentTest {
         stopFails = true;
         duringStop = () -> states.put(1, "HALTED");
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("no fault margin");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("no fault margin");
 
         assertThat(cluster.era().number()).isOne();
         assertUntouched();
@@ -571,9 +573,9 @@ class RecoveryAgentTest {
     @Test
     void malformedDigestsDoNotStopTheReplica() throws Exception {
         create(4);
-        Files.writeString(own.digests(), "abc  pbft.jar");
+        Files.writeString(own.programDigestsFile(), "abc  pbft.jar");
 
-        assertThatThrownBy(() -> agent().step()).hasMessageContaining("line 1");
+        assertThatThrownBy(() -> agent().runDueWork()).hasMessageContaining("line 1");
         assertThat(calls).isEmpty();
     }
 
@@ -582,10 +584,10 @@ class RecoveryAgentTest {
         create(4);
         now = ENABLED_MILLIS + 1;
         assertThatThrownBy(() -> agent().recoverNow()).hasMessageContaining("accepts no new key");
-        agent().step();
+        agent().runDueWork();
         now = ENABLED_MILLIS + 1_000L * PERIOD_SECONDS - 7;
 
-        assertThat(agent().step()).isEqualTo(7);
+        assertThat(agent().runDueWork()).isEqualTo(7);
         assertThat(calls).isEmpty();
     }
 
@@ -598,7 +600,7 @@ class RecoveryAgentTest {
                             .count())
                     .isLessThanOrEqualTo(1);
         }
-        assertThat(new RecoverySlot(1_000, 2, 4).nextStart(1_499)).isEqualTo(1_500);
+        assertThat(new RecoverySlot(1_000, 2, 4).nextStartMillis(1_499)).isEqualTo(1_500);
     }
 
     private final class Fake implements Peers, ReplicaControl {
@@ -614,13 +616,13 @@ class RecoveryAgentTest {
         }
 
         @Override
-        public EraDiscovery.ProvenConfig discover(ClusterConfig known) {
+        public EraDiscovery.ProvenConfig discoverConfig(ClusterConfig known) {
             duringDiscovery.run();
             if (reachesNoPeer()) {
                 return new EraDiscovery.ProvenConfig(known, List.of());
             }
             return mayCrash(() -> {
-                Optional<Bytes> answer = EraProofChain.respond(
+                Optional<Bytes> answer = EraProofChain.encodeResponse(
                         EraProofChain.decodeRequest(EraProofChain.encodeRequest(known))
                                 .orElseThrow(),
                         links,
@@ -629,7 +631,7 @@ class RecoveryAgentTest {
                                 known,
                                 answer.map(EraProofChain::decodeResponse).orElse(EraProofChain.ProofResponse.NONE),
                                 SCHEME)
-                        .proven();
+                        .provenConfig();
                 return new EraDiscovery.ProvenConfig(
                         proven, links.subList((int) known.era().number(), (int)
                                 proven.era().number()));
@@ -638,7 +640,7 @@ class RecoveryAgentTest {
 
         @Override
         public EraDiscovery.ProvenConfig awaitNextEra(ClusterConfig known, Duration timeout) {
-            return discover(known);
+            return discoverConfig(known);
         }
 
         @Override
@@ -694,7 +696,7 @@ class RecoveryAgentTest {
         }
 
         @Override
-        public Optional<AdminResult.Verdict> renew(ClusterConfig known, Plan plan, Duration timeout) {
+        public Optional<AdminResult.Verdict> submitRenewal(ClusterConfig known, Plan plan, Duration timeout) {
             if (reachesNoPeer()) {
                 return Optional.empty();
             }

@@ -113,10 +113,10 @@ class ReleasedDataTest {
 
         assertThat(run("get", "--dir", dir, "--client", 1, "bill/1")).isEqualTo("paid");
         assertThat(CommandRun.of("get", "--dir", dir, "--client", 1, "greeting").exit())
-                .isEqualTo(Exit.DOES_NOT_HOLD);
+                .isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(run("get", "--dir", dir, "--client", 2, "visits")).isEqualTo("41");
         assertThat(CommandRun.of("incr", "--dir", dir, "--client", 2, "visits").exit())
-                .isEqualTo(Exit.DOES_NOT_HOLD);
+                .isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(run("config", "--dir", dir)).containsPattern("client-3 .*revoked");
 
         // With replica 0 stopped, every quorum includes the replica that joined in era 1.
@@ -158,7 +158,7 @@ class ReleasedDataTest {
         corrupt[corrupt.length - 1] ^= 1;
         Files.write(receipt, corrupt);
         assertThat(CommandRun.of("verify", "--config", secondEra, receipt).exit())
-                .isEqualTo(Exit.DOES_NOT_HOLD);
+                .isEqualTo(Exit.NEGATIVE_RESULT);
     }
 
     private Map<String, String> entriesInBackup() {

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class BuiltInServicesTest {
     private static final Operation GRANT = Operation.of(Service.prefix(EtcdMachine.SERVICE)
-            .concat(Command.batch(List.of(CallCodec.encode(new Call.GrantLease(7, 60))))));
+            .concat(Command.encodeBatch(List.of(CallCodec.encode(new Call.GrantLease(7, 60))))));
 
     private final State state = new MemoryStateStore(new MemoryStateStore.Disk()).state();
     private ClusterConfig created;
@@ -147,7 +147,7 @@ class BuiltInServicesTest {
                         0)
                 .get(0);
         assertThat(run.apply(new TreeRequest.Beat(7, 0), 0)).isEmpty();
-        Bytes key = Sessions.key(Bytes.EMPTY).publicKey().encoded();
+        Bytes key = Sessions.deriveSigner(Bytes.EMPTY).publicKey().encoded();
         long session = write.apply(0L, new Write.OpenSession(4_000, key)).session();
         Write create = new Write.Create(Write.CREATE, path, Optional.empty(), Acl.OPEN, 5, 1);
         assertThat(write.apply(session, create).error()).isZero();

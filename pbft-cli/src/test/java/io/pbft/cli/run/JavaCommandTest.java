@@ -15,7 +15,7 @@ class JavaCommandTest {
     void replicaJvmStartsWithUserOptions(String option) throws Exception {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        command.addAll(JavaCommand.replicaOptions(List.of(option)));
+        command.addAll(JavaCommand.replicaJvmOptions(List.of(option)));
         command.add("-version");
         Process jvm = new ProcessBuilder(command).redirectErrorStream(true).start();
         String said = new String(jvm.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

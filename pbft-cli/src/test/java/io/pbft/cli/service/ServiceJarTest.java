@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.cli.CommandRun;
 import io.pbft.cli.Main;
 import io.pbft.cli.run.ReplicaCommand;
-import io.pbft.cli.support.Environment;
+import io.pbft.cli.support.EnvironmentDefaults;
 import io.pbft.cli.support.Exit;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +48,7 @@ class ServiceJarTest {
 
     @Test
     void variableNamesTheJarOfAReplicaButNotTheServiceToActivate() {
-        Environment environment = new Environment(Map.of("PBFT_SERVICE", "bank.jar")::get);
+        EnvironmentDefaults environment = new EnvironmentDefaults(Map.of("PBFT_SERVICE", "bank.jar")::get);
         CommandLine replica = new CommandLine(new ReplicaCommand()).setDefaultValueProvider(environment);
         replica.parseArgs("--dir", "D");
         assertThat(replica.getCommandSpec().findOption("--service").<Iterable<Path>>getValue())
@@ -85,12 +85,12 @@ class ServiceJarTest {
     void simulationAndCampaignDetectANonDeterministicService() throws IOException {
         Path jar = TestJars.of(temp, TestJars.ReadsTheClock.class);
         CommandRun run = CommandRun.of("sim", "--service", jar, "--ops", 4);
-        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(run.exit()).as(run.err()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(run.out()).contains("has two outcomes");
 
         CommandRun campaign =
                 CommandRun.of("sim", "campaign", "--service", jar, "--seeds", "1..1", "--plain", "--ops", 4, "--json");
-        assertThat(campaign.exit()).as(campaign.err()).isEqualTo(Exit.DOES_NOT_HOLD);
+        assertThat(campaign.exit()).as(campaign.err()).isEqualTo(Exit.NEGATIVE_RESULT);
         assertThat(campaign.out()).contains("has two outcomes", "--service " + jar);
     }
 

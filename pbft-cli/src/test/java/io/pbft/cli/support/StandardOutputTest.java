@@ -65,6 +65,6 @@ public class StandardOutputTest {
 
     @Test
     void quotedTextStaysOnOneLine() {
-        assertThat(Json.show(Bytes.utf8("a\nadmin-1\033]0;"))).isEqualTo("\"a\\nadmin-1\\x1b]0;\"");
+        assertThat(Json.quoteForTerminal(Bytes.utf8("a\nadmin-1\033]0;"))).isEqualTo("\"a\\nadmin-1\\x1b]0;\"");
     }
 }

@@ -19,15 +19,16 @@ class ArgumentBytesTest {
                 some[k] = (byte) (random.nextBoolean() ? 0x80 + random.nextInt(0x80) : random.nextInt(0x80));
             }
             Bytes bytes = Bytes.wrap(some);
-            assertThat(ArgumentBytes.bytes(ArgumentBytes.of(bytes))).isEqualTo(bytes);
+            assertThat(ArgumentBytes.toBytes(ArgumentBytes.toEscapedString(bytes)))
+                    .isEqualTo(bytes);
         }
     }
 
     @Test
     void validUtf8IsUnchanged() {
         String text = "größe \uD83D\uDE00 日本";
-        assertThat(ArgumentBytes.of(Bytes.utf8(text))).isEqualTo(text);
-        assertThat(ArgumentBytes.bytes(text)).isEqualTo(Bytes.utf8(text));
+        assertThat(ArgumentBytes.toEscapedString(Bytes.utf8(text))).isEqualTo(text);
+        assertThat(ArgumentBytes.toBytes(text)).isEqualTo(Bytes.utf8(text));
     }
 
     @Test
@@ -35,8 +36,8 @@ class ArgumentBytesTest {
         Bytes bytes = Bytes.fromHex("67f6ff00c3b6f09f98800a");
         for (int part : new int[] {1, 2, 100}) {
             ByteArrayOutputStream out = new ByteArrayOutputStream();
-            PrintWriter writer = new PrintWriter(new ExactWriter(out));
-            String words = ArgumentBytes.of(bytes);
+            PrintWriter writer = new PrintWriter(new ArgumentBytesWriter(out));
+            String words = ArgumentBytes.toEscapedString(bytes);
             for (int i = 0; i < words.length(); i += part) {
                 writer.print(words.substring(i, Math.min(words.length(), i + part)));
             }
@@ -47,29 +48,30 @@ class ArgumentBytesTest {
 
     @Test
     void onlyHelpAndVersionAreShortOptions() {
-        String[] words = TypedArguments.withoutClusters(
+        String[] words = RawArguments.escapeDataDashes(
                 new String[] {"-h", "-V", "-hello", "-5", "-.5", "--dir", "-", "-Version"});
         assertThat(words).startsWith("-h", "-V").contains("-5", "-.5", "--dir", "-");
         assertThat(words[2]).doesNotStartWith("-");
-        assertThat(ArgumentBytes.shown(words[2])).isEqualTo("-hello");
-        assertThat(ArgumentBytes.bytes(words[7])).isEqualTo(Bytes.utf8("-Version"));
+        assertThat(ArgumentBytes.unescapeDash(words[2])).isEqualTo("-hello");
+        assertThat(ArgumentBytes.toBytes(words[7])).isEqualTo(Bytes.utf8("-Version"));
     }
 
     @Test
     void controlCharactersAreEscapedForATerminal() {
-        assertThat(TerminalText.line("a\tb\n\u001b[2J\u202e\u0085")).isEqualTo("a\\tb\\n\\x1b[2J\\u202e\\u0085");
-        assertThat(TerminalText.text("a\tb\n\u0007")).isEqualTo("a\tb\n\\x07");
-        assertThat(TerminalText.line(ArgumentBytes.of(Bytes.fromHex("fe41")))).isEqualTo("\\xfeA");
-        assertThat(TerminalText.line("größe \\ 😀")).isEqualTo("größe \\ 😀");
+        assertThat(TerminalText.escapeLine("a\tb\n\u001b[2J\u202e\u0085")).isEqualTo("a\\tb\\n\\x1b[2J\\u202e\\u0085");
+        assertThat(TerminalText.escapeMultiline("a\tb\n\u0007")).isEqualTo("a\tb\n\\x07");
+        assertThat(TerminalText.escapeLine(ArgumentBytes.toEscapedString(Bytes.fromHex("fe41"))))
+                .isEqualTo("\\xfeA");
+        assertThat(TerminalText.escapeLine("größe \\ 😀")).isEqualTo("größe \\ 😀");
     }
 
     @Test
     void encodingsRoundTrip() {
         Bytes bytes = Bytes.fromHex("00fffe2d0a");
         for (Encoding encoding : Encoding.values()) {
-            assertThat(encoding.read(encoding.write(bytes))).isEqualTo(bytes);
+            assertThat(encoding.decode(encoding.encode(bytes))).isEqualTo(bytes);
         }
-        assertThat(Encoding.HEX.read("0x00FF")).isEqualTo(Bytes.fromHex("00ff"));
-        assertThat(Encoding.BASE64.read("_-8=")).isEqualTo(Bytes.fromHex("ffef"));
+        assertThat(Encoding.HEX.decode("0x00FF")).isEqualTo(Bytes.fromHex("00ff"));
+        assertThat(Encoding.BASE64.decode("_-8=")).isEqualTo(Bytes.fromHex("ffef"));
     }
 }

@@ -77,12 +77,12 @@ public final class AdminClient implements AutoCloseable {
 
     /** Returns the active configuration. New clients and replicas need it as their {@code cluster.json}. */
     public ClusterConfig config() {
-        return connection.updatedConfig();
+        return connection.readCurrentConfig();
     }
 
     /** Returns all clients in order of their IDs, including revoked ones. */
     public List<RegisteredClient> clients() {
-        return connection.configuration().clients().stream()
+        return connection.readRegistry().clients().stream()
                 .map(client -> new RegisteredClient(
                         client.id(), client.key(), client.name(), client.rights(), !client.active()))
                 .toList();
@@ -137,7 +137,7 @@ public final class AdminClient implements AutoCloseable {
      * @param limitBytes the limit, which may be below the current size, or 0 to remove it
      */
     public void setStateLimit(long limitBytes) {
-        new SettingsChanges(connection).setLimit(limitBytes, false);
+        new SettingsChanges(connection).setStateLimit(limitBytes, false);
     }
 
     /**
@@ -145,7 +145,7 @@ public final class AdminClient implements AutoCloseable {
      * a setting, like {@link #setStateLimit}.
      */
     public void setServiceEnabled(BuiltInService service, boolean enabled) {
-        new SettingsChanges(connection).setEnabled(service, enabled, false);
+        new SettingsChanges(connection).setServiceEnabled(service, enabled, false);
     }
 
     /**
@@ -157,19 +157,19 @@ public final class AdminClient implements AutoCloseable {
      * @see #awaitMembers
      */
     public void addMember(ReplicaInfo joining) {
-        Reconfiguration change = reconfiguration();
-        change.stage(change.replicasWith(joining, OptionalInt.empty()));
+        Reconfiguration change = newReconfiguration();
+        change.stageMembers(change.replicasWith(joining, OptionalInt.empty()));
     }
 
     /** Works like {@link #addMember}, and removes another replica at the moment when the new one becomes a member. */
     public void replaceMember(int leavingId, ReplicaInfo joining) {
-        Reconfiguration change = reconfiguration();
-        change.stage(change.replicasWith(joining, OptionalInt.of(leavingId)));
+        Reconfiguration change = newReconfiguration();
+        change.stageMembers(change.replicasWith(joining, OptionalInt.of(leavingId)));
     }
 
     /** Removes a member and waits until it no longer votes, or withdraws a replica that has not joined yet. */
     public void removeMember(int replicaId) {
-        reconfiguration().remove(replicaId);
+        newReconfiguration().removeReplica(replicaId);
     }
 
     /**
@@ -179,21 +179,21 @@ public final class AdminClient implements AutoCloseable {
      * <p>This client keeps the addresses with which it connected, so connect again with {@link #config} afterwards.
      */
     public void moveMember(int replicaId, String host, int port) {
-        Reconfiguration change = reconfiguration();
-        change.apply(
+        Reconfiguration change = newReconfiguration();
+        change.applyAndAwaitEra(
                 change.replicasWithAddress(replicaId, host, port),
                 change.currentConfig().parameters());
     }
 
     /** Returns the members that the cluster will have after the pending membership change, if there is one. */
     public Optional<List<ReplicaInfo>> pendingMembers() {
-        return reconfiguration().pending().map(PendingPlan::plan).map(Plan::replicas);
+        return newReconfiguration().pendingPlan().map(PendingPlan::plan).map(Plan::replicas);
     }
 
     /** Cancels the pending membership change, if there is one. */
     public void cancelPendingMembers() {
-        Reconfiguration change = reconfiguration();
-        if (change.pending().isPresent()) {
+        Reconfiguration change = newReconfiguration();
+        if (change.pendingPlan().isPresent()) {
             change.cancelPending();
         }
     }
@@ -205,7 +205,7 @@ public final class AdminClient implements AutoCloseable {
      *     {@code CONFLICT} if a joining replica is withdrawn during the wait
      */
     public ClusterConfig awaitMembers(Duration timeout) {
-        return reconfiguration().awaitPending(timeout);
+        return newReconfiguration().awaitNoPendingPlan(timeout);
     }
 
     /**
@@ -216,11 +216,11 @@ public final class AdminClient implements AutoCloseable {
      * {@code cluster.json} in that case.
      */
     public void setParameters(ProtocolParameters parameters) {
-        Reconfiguration change = reconfiguration();
-        change.apply(change.currentConfig().replicas(), parameters);
+        Reconfiguration change = newReconfiguration();
+        change.applyAndAwaitEra(change.currentConfig().replicas(), parameters);
     }
 
-    private Reconfiguration reconfiguration() {
+    private Reconfiguration newReconfiguration() {
         return new Reconfiguration(connection, new Reconfiguration.Listener() {});
     }
 

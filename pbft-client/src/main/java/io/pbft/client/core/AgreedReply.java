@@ -21,12 +21,12 @@ public record AgreedReply(ReplyLeaf leaf, Bytes result, List<Attestation> attest
     /**
      * One replica's attestation of a leaf, consisting of its signed root and the path from the leaf to that root.
      *
-     * @param index the position of the leaf in the tree
-     * @param path the inclusion path (RFC 9162, section 2.1.3)
+     * @param leafIndex the position of the leaf in the tree
+     * @param merklePath the inclusion path (RFC 9162, section 2.1.3)
      */
-    public record Attestation(Signed<ReplyRoot> root, int index, List<Digest> path) {
+    public record Attestation(Signed<ReplyRoot> root, int leafIndex, List<Digest> merklePath) {
         public Attestation {
-            path = List.copyOf(path);
+            merklePath = List.copyOf(merklePath);
         }
 
         public int replica() {

@@ -24,10 +24,10 @@ import java.util.List;
  * <h2>Sessions and operation numbers</h2>
  *
  * A session is identified by an epoch, which the driver never reuses for a key. Its operations are numbered from 1, and
- * at most {@link Config#window} numbers are outstanding. Every request carries {@code lowestNumber}, the lowest number whose
- * outcome the client still needs, so that replicas can discard earlier results. Numbers are never reused, so an
- * operation is executed at most once however often it is retransmitted. If a reconfiguration reduces the window,
- * requests that exceed it are split and sent again under the same numbers.
+ * at most {@link ClientCoreConfig#sessionWindow} numbers are outstanding. Every request carries {@code lowestNumber}, the
+ * lowest number whose outcome the client still needs, so that replicas can discard earlier results. Numbers are never
+ * reused, so an operation is executed at most once however often it is retransmitted. If a reconfiguration reduces the
+ * window, requests that exceed it are split and sent again under the same numbers.
  *
  * <h2>Abandoned operations</h2>
  *
@@ -40,17 +40,18 @@ import java.util.List;
  * With n replicas, the core stores at most:
  *
  * <ul>
- * <li>{@link Config#queueMax} queued operations
- * <li>{@link Config#window} outstanding operations, with n leaves and paths each (about 200 + 32 log2(batch) bytes)
- * <li>{@link Config#requestsMax} requests of at most {@link Limits#REQUEST_BYTES_MAX}
- * <li>{@link Config#readsMax} reads with n replies each
- * <li>n times {@link Config#bufferedBytesMax} of unproven results
+ * <li>{@link ClientCoreConfig#queueMax} queued operations
+ * <li>{@link ClientCoreConfig#sessionWindow} outstanding operations, with n leaves and paths each (about 200 + 32
+ *     log2(batch) bytes)
+ * <li>{@link ClientCoreConfig#requestsInFlightMax} requests of at most {@link Limits#REQUEST_BYTES_MAX}
+ * <li>{@link ClientCoreConfig#readsInFlightMax} reads with n replies each
+ * <li>n times {@link ClientCoreConfig#bufferedBytesMax} of unproven results
  * <li>one proven result per outstanding operation, which is delivered immediately
  * </ul>
  */
 public final class ClientCore {
     /** Replaced when the cluster's parameters change. */
-    private Config config;
+    private ClientCoreConfig config;
 
     private final ViewEstimator viewEstimator;
     private final ResultBufferBudget resultBuffers;
@@ -63,9 +64,9 @@ public final class ClientCore {
     private final OperationQueue queue = new OperationQueue();
     private final RequestSender sender;
     private final RequestBatcher batcher;
-    private final ReplyCollector replies;
+    private final ReplyCollector replyCollector;
 
-    private final EnumMap<Ignored, Long> ignored = new EnumMap<>(Ignored.class);
+    private final EnumMap<Ignored, Long> ignoredCounts = new EnumMap<>(Ignored.class);
 
     private long lastTicket = Long.MIN_VALUE;
     private long tick;
@@ -74,7 +75,7 @@ public final class ClientCore {
      * @param epoch the session's epoch, which must exceed every epoch used with this key before. The upper 44 bits are
      *     a Unix timestamp in milliseconds, and the lower 20 bits are random
      */
-    public ClientCore(Config config, long epoch) {
+    public ClientCore(ClientCoreConfig config, long epoch) {
         this.config = config;
         this.viewEstimator = new ViewEstimator(config.members());
         this.resultBuffers = new ResultBufferBudget(Limits.REPLICAS_MAX, config.bufferedBytesMax());
@@ -85,7 +86,7 @@ public final class ClientCore {
         this.outstanding = new OutstandingOperations(this::config, resultFetches);
         this.sender = new RequestSender(this::config, replicas, viewEstimator, session, outstanding);
         this.batcher = new RequestBatcher(this::config, replicas, session, queue, outstanding, resultBuffers, sender);
-        this.replies = new ReplyCollector(
+        this.replyCollector = new ReplyCollector(
                 this::config, replicas, viewEstimator, session, outstanding, resultFetches, sender, this::countIgnored);
         this.reads = new UnorderedReads(
                 this::config,
@@ -96,7 +97,7 @@ public final class ClientCore {
         this.subscriptions = new Subscriptions(this::config, replicas, initialNonce(~epoch));
     }
 
-    private Config config() {
+    private ClientCoreConfig config() {
         return config;
     }
 
@@ -112,14 +113,14 @@ public final class ClientCore {
 
     /** Processes one input and appends the resulting effects. */
     public void step(Input input, Effects out) {
-        apply(input, out);
+        dispatchInput(input, out);
         finishStep(out);
     }
 
     /** Processes several inputs in one step, so that their operations share requests. */
     public void step(List<? extends Input> inputs, Effects out) {
         for (Input input : inputs) {
-            apply(input, out);
+            dispatchInput(input, out);
         }
         finishStep(out);
     }
@@ -129,7 +130,7 @@ public final class ClientCore {
      * replies to an operation are enough.
      */
     public boolean needsReply(Reply reply) {
-        return replies.needsReply(reply);
+        return replyCollector.needsReply(reply);
     }
 
     /** Returns an agreed time that the replicas are known to have reached, or 0 if none is known. */
@@ -138,7 +139,7 @@ public final class ClientCore {
     }
 
     private void finishStep(Effects out) {
-        session.endWhenDrained(outstanding, out);
+        session.requestNextWhenDrained(outstanding, out);
         RequestInFlight part = outstanding.splitOversized(tick, out);
         if (part != null) {
             sender.sendToAll(part, out);
@@ -147,11 +148,11 @@ public final class ClientCore {
             reads.sendQueued(tick, out);
             batcher.sendDue(tick, out);
         }
-        batcher.endStep();
+        batcher.clearFlushDue();
         checkInvariants();
     }
 
-    private void apply(Input input, Effects out) {
+    private void dispatchInput(Input input, Effects out) {
         if (input instanceof Input.Submit submit) {
             if (admitCall(submit.ticket(), submit.operation(), out)) {
                 queue.add(new OperationQueue.QueuedOperation(submit.ticket(), submit.operation(), false));
@@ -164,12 +165,12 @@ public final class ClientCore {
             onMessage(received.message(), out);
         } else if (input instanceof Input.Tick) {
             onTick(out);
-        } else if (input instanceof Input.Abandon abandon) {
+        } else if (input instanceof Input.AbandonCall abandon) {
             onAbandon(abandon.ticket(), out);
-        } else if (input instanceof Input.Connection connection) {
+        } else if (input instanceof Input.ConnectionChanged connection) {
             onConnection(connection.replica(), connection.up(), out);
-        } else if (input instanceof Input.SessionStarted began) {
-            onSessionBegan(began, out);
+        } else if (input instanceof Input.SessionStarted started) {
+            onSessionStarted(started, out);
         } else if (input instanceof Input.MembershipChanged next) {
             onMembershipChanged(next, out);
         } else if (input instanceof Input.KeyRejected rejected) {
@@ -203,7 +204,7 @@ public final class ClientCore {
                 sender.retransmissions(),
                 resultFetches.sentCount(),
                 reads.fallbackCount(),
-                Collections.unmodifiableMap(new EnumMap<>(ignored)));
+                Collections.unmodifiableMap(new EnumMap<>(ignoredCounts)));
     }
 
     // ---- application calls ----
@@ -218,7 +219,7 @@ public final class ClientCore {
         }
         lastTicket = ticket;
         if (queue.size() + reads.queuedCount() >= config.queueMax()) {
-            out.add(new Effect.Fail(ticket, Failure.OVERLOADED));
+            out.add(new Effect.FailCall(ticket, CallFailure.OVERLOADED));
             return false;
         }
         return true;
@@ -227,11 +228,12 @@ public final class ClientCore {
     private void onAbandon(long ticket, Effects out) {
         OperationQueue.QueuedOperation waiting = queue.remove(ticket);
         if (waiting != null) {
-            out.add(new Effect.Fail(ticket, waiting.read() ? Failure.READ_UNANSWERED : Failure.NOT_SENT));
+            out.add(new Effect.FailCall(
+                    ticket, waiting.isFallbackRead() ? CallFailure.READ_UNANSWERED : CallFailure.NOT_SENT));
             return;
         }
         if (reads.abandon(ticket)) {
-            out.add(new Effect.Fail(ticket, Failure.READ_UNANSWERED));
+            out.add(new Effect.FailCall(ticket, CallFailure.READ_UNANSWERED));
             return;
         }
         PendingOperation operation = outstanding.ofTicket(ticket);
@@ -240,9 +242,10 @@ public final class ClientCore {
         }
         operation.abandon();
         if (!operation.isAgreed()) {
-            operation.inFlight.awaitedCount--;
+            operation.parentRequest.unabandonedCount--;
         }
-        out.add(new Effect.Fail(ticket, operation.read ? Failure.READ_UNANSWERED : Failure.UNKNOWN));
+        out.add(new Effect.FailCall(
+                ticket, operation.isFallbackRead ? CallFailure.READ_UNANSWERED : CallFailure.UNKNOWN));
     }
 
     // ---- replica messages ----
@@ -254,11 +257,11 @@ public final class ClientCore {
             return;
         }
         switch (message.type()) {
-            case REPLY -> replies.onReply(message.message(Reply.class), tick, out);
+            case REPLY -> replyCollector.onReply(message.message(Reply.class), tick, out);
             case READ_REPLY ->
                 reads.onReply(from.index(), message.message(ReadReply.class), out)
                         .ifPresent(this::countIgnored);
-            case REFUSAL -> replies.onRefusal(from.index(), message.message(Refusal.class), tick, out);
+            case REFUSAL -> replyCollector.onRefusal(from.index(), message.message(Refusal.class), tick, out);
             case EVENTS ->
                 subscriptions
                         .onEvents(from.index(), message.message(Events.class), out)
@@ -319,7 +322,8 @@ public final class ClientCore {
 
     /** Switches to a new era. Its correct replicas know the earlier executions, so no operation is repeated. */
     private void onMembershipChanged(Input.MembershipChanged next, Effects out) {
-        config = Config.of(config.client(), next.members(), next.era(), next.parameters(), config.spreadBytes());
+        config = ClientCoreConfig.of(
+                config.client(), next.members(), next.era(), next.parameters(), config.broadcastBytesMin());
         replicas.switchMembership(next.members(), next.era());
         viewEstimator.switchMembership(next.members());
         reads.switchMembership();
@@ -341,25 +345,26 @@ public final class ClientCore {
         reads.onReplicaDisconnected();
     }
 
-    private void onSessionBegan(Input.SessionStarted began, Effects out) {
-        session.begin(began, outstanding, tick, sender.retransmitTicks(), out);
-        RequestInFlight question = session.probeRequest();
-        if (question != null) {
-            sender.sendToAll(question, out);
+    private void onSessionStarted(Input.SessionStarted started, Effects out) {
+        session.begin(started, outstanding, tick, sender.retransmitTicks(), out);
+        RequestInFlight probe = session.probeRequest();
+        if (probe != null) {
+            sender.sendToAll(probe, out);
         }
     }
 
     // ---- bookkeeping ----
 
     private void countIgnored(Ignored reason) {
-        ignored.merge(reason, 1L, Long::sum);
+        ignoredCounts.merge(reason, 1L, Long::sum);
     }
 
     private void checkInvariants() {
         outstanding.checkInvariants();
         Invariants.check(reads.isConsistent(), "a read has no ticket, or too many reads are in flight");
-        boolean asks = !outstanding.isEmpty() || reads.inFlightCount() > 0 || session.probeRequest() != null;
+        boolean hasPendingWork = !outstanding.isEmpty() || reads.inFlightCount() > 0 || session.probeRequest() != null;
         Invariants.check(
-                asks || resultBuffers.totalBytes() == 0, "reply bytes are buffered although no operation is waiting");
+                hasPendingWork || resultBuffers.totalBytes() == 0,
+                "reply bytes are buffered although no operation is waiting");
     }
 }

@@ -28,22 +28,22 @@ public sealed interface Effect {
     }
 
     /** Releases the signed bytes of the request with this first number, which will not be sent again. */
-    record ReleaseRequest(long first) implements Effect {}
+    record DiscardSignedRequest(long firstNumber) implements Effect {}
 
     /** Sends an unsigned message to one replica. The message may be lost. */
-    record Send(int to, Message message) implements Effect {}
+    record SendUnsigned(int to, Message message) implements Effect {}
 
     /** Completes an operation whose outcome, successful or not, f + 1 replicas agree on. */
-    record Complete(long ticket, AgreedReply reply) implements Effect {}
+    record CompleteOperation(long ticket, AgreedReply reply) implements Effect {}
 
     /** Completes a read that has enough matching replies. */
     record CompleteRead(long ticket, AgreedRead reply) implements Effect {}
 
     /**
-     * Fails a call that has no agreed outcome. {@link Failure#UNKNOWN} is eventually followed by a {@link Complete},
-     * {@link Failure#GIVEN_UP} or {@link Failure#SESSION_LOST}. All other failures are final.
+     * Fails a call that has no agreed outcome. {@link CallFailure#UNKNOWN} is eventually followed by a {@link CompleteOperation},
+     * {@link CallFailure#GIVEN_UP} or {@link CallFailure#SESSION_LOST}. All other failures are final.
      */
-    record Fail(long ticket, Failure failure) implements Effect {}
+    record FailCall(long ticket, CallFailure failure) implements Effect {}
 
     /** Delivers events of one batch to a subscriber. The driver acknowledges them with {@link Input.EventsConsumed}. */
     record DeliverEvents(long ticket, List<Emitted> events) implements Effect {
@@ -52,13 +52,13 @@ public sealed interface Effect {
         }
     }
 
-    /** Marks the start of a horizon query. A later {@link ReportProgress} refers to this point in time. */
+    /** Marks the start of a horizon query. A later {@link ReportEventProgress} refers to this point in time. */
     record HorizonQueryStarted(long queryNumber) implements Effect {}
 
     /** Reports that a subscriber is at {@code position} and has all events that were complete when the query started. */
-    record ReportProgress(long ticket, Place position, long queryNumber) implements Effect {}
+    record ReportEventProgress(long ticket, Place position, long queryNumber) implements Effect {}
 
-    /** The response to {@link Input.Sync}. */
+    /** The response to {@link Input.SyncSubscription}. */
     record CompleteSync(long ticket, long syncTicket, Place position) implements Effect {}
 
     /**
@@ -69,7 +69,7 @@ public sealed interface Effect {
     record EndSubscription(long ticket, Events.Availability reason, Place position) implements Effect {}
 
     /** Ends a subscription whose start position lies beyond {@code clusterPosition}, the cluster's current position. */
-    record SubscriptionAhead(long ticket, Place clusterPosition) implements Effect {}
+    record StartAheadOfCluster(long ticket, Place clusterPosition) implements Effect {}
 
     /** Ends a subscription at {@code position} because a quorum of replicas keeps rejecting this client's key. */
     record SubscriptionRejected(long ticket, Place position) implements Effect {}
@@ -81,7 +81,7 @@ public sealed interface Effect {
      * Requests a new session because the replicas rejected the current one. The driver responds with {@link
      * Input.SessionStarted}, and new operations are queued until then.
      *
-     * @param millis the timestamp for the new epoch, because the local time would be rejected again
+     * @param timestampMillis the timestamp for the new epoch, because the local time would be rejected again
      */
-    record BeginSession(Outcome reason, long millis) implements Effect {}
+    record RequestNewSession(Outcome reason, long timestampMillis) implements Effect {}
 }

@@ -24,8 +24,8 @@ public sealed interface Input {
      */
     record Read(long ticket, Bytes operation, boolean linearizable) implements Input {}
 
-    /** Abandons a call that has timed out or was cancelled. The core responds with {@link Effect.Fail}. */
-    record Abandon(long ticket) implements Input {}
+    /** Abandons a call that has timed out or was cancelled. The core responds with {@link Effect.FailCall}. */
+    record AbandonCall(long ticket) implements Input {}
 
     /** An input for one subscription. */
     sealed interface SubscriptionInput extends Input {
@@ -51,7 +51,7 @@ public sealed interface Input {
      *
      * @param syncTicket identifies this request
      */
-    record Sync(long ticket, long syncTicket) implements SubscriptionInput {}
+    record SyncSubscription(long ticket, long syncTicket) implements SubscriptionInput {}
 
     /** Ends a subscription. No further effects are emitted for it. */
     record Unsubscribe(long ticket) implements SubscriptionInput {}
@@ -60,11 +60,11 @@ public sealed interface Input {
     record Received(Verified<?> message) implements Input {}
 
     /** Reports that the connection to a replica went up or down. The core initially assumes that it is up. */
-    record Connection(int replica, boolean up) implements Input {}
+    record ConnectionChanged(int replica, boolean up) implements Input {}
 
     /**
      * Reports a new membership. Outstanding requests remain valid across eras, and are sent to the new members under
-     * the same numbers. All members count as disconnected until a {@link Connection} reports otherwise.
+     * the same numbers. All members count as disconnected until a {@link ConnectionChanged} reports otherwise.
      *
      * @param era the number of the new era
      * @param parameters the parameters of that era
@@ -78,7 +78,7 @@ public sealed interface Input {
     record Tick() implements Input {}
 
     /**
-     * Starts a new session, in response to {@link Effect.BeginSession} or whenever no operation is outstanding. The
+     * Starts a new session, in response to {@link Effect.RequestNewSession} or whenever no operation is outstanding. The
      * driver does the latter after an idle period, because replicas retain only a client's most recently used sessions.
      *
      * @param epoch must exceed the previous epoch, unless that one was rejected as being in the future

@@ -4,9 +4,9 @@ package io.pbft.client.core;
 final class Invariants {
     private Invariants() {}
 
-    static void check(boolean holds, String what) {
+    static void check(boolean holds, String message) {
         if (!holds) {
-            throw new IllegalStateException("the client's internal state is inconsistent: " + what);
+            throw new IllegalStateException("the client's internal state is inconsistent: " + message);
         }
     }
 }

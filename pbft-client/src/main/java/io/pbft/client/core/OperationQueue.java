@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The operations that are waiting to be sent for ordering, in ticket order. Not thread-safe. */
 final class OperationQueue {
-    /** @param read whether this is a read that fell back to ordering */
-    record QueuedOperation(long ticket, Bytes operation, boolean read) {}
+    /** @param isFallbackRead whether this is a read that fell back to ordering */
+    record QueuedOperation(long ticket, Bytes operation, boolean isFallbackRead) {}
 
     private final TreeMap<Long, QueuedOperation> queue = new TreeMap<>();
 
@@ -46,7 +46,7 @@ final class OperationQueue {
     }
 
     /** Removes as many operations as fit into one request, up to {@code operationsMax}. */
-    List<QueuedOperation> take(int operationsMax) {
+    List<QueuedOperation> pollRequestBatch(int operationsMax) {
         List<QueuedOperation> taken = new ArrayList<>();
         long takenBytes = 0;
         Iterator<QueuedOperation> waiting = queue.values().iterator();

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * them. Not thread-safe.
  */
 final class OutstandingOperations {
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ResultFetches fetches;
     private final TreeMap<Long, PendingOperation> operations = new TreeMap<>();
     private final TreeMap<Long, Long> numberOfTicket = new TreeMap<>();
@@ -26,15 +26,15 @@ final class OutstandingOperations {
     private long nextNumber = 1;
 
     /** Whether requests that were sent under the limits of an earlier era may still be outstanding. */
-    private boolean mayExceedLimits;
+    private boolean mayExceedNewLimits;
 
-    OutstandingOperations(Supplier<Config> config, ResultFetches fetches) {
+    OutstandingOperations(Supplier<ClientCoreConfig> config, ResultFetches fetches) {
         this.config = config;
         this.fetches = fetches;
     }
 
     /** Restarts the numbering. */
-    void beginSession() {
+    void restartNumbering() {
         nextNumber = 1;
     }
 
@@ -48,8 +48,8 @@ final class OutstandingOperations {
     }
 
     /** Returns how many more numbers fit into the window. */
-    long windowCapacity() {
-        return config.get().window() - (nextNumber - lowestNumber());
+    long freeWindowSlots() {
+        return config.get().sessionWindow() - (nextNumber - lowestNumber());
     }
 
     int size() {
@@ -82,16 +82,16 @@ final class OutstandingOperations {
 
     /** Returns the request in flight that contains this number, or null. */
     @Nullable
-    RequestInFlight request(long number) {
+    RequestInFlight requestContaining(long number) {
         Map.Entry<Long, RequestInFlight> entry = requests.floorEntry(number);
         return entry == null || number > entry.getValue().request.lastNumber() ? null : entry.getValue();
     }
 
     /** Returns the number of operations in flight that have not been abandoned. */
-    int awaitedCount() {
+    int unabandonedCount() {
         int awaited = 0;
         for (RequestInFlight inFlight : requests.values()) {
-            awaited += inFlight.awaitedCount;
+            awaited += inFlight.unabandonedCount;
         }
         return awaited;
     }
@@ -108,19 +108,19 @@ final class OutstandingOperations {
     }
 
     /** Returns whether one more request may be sent. Drops abandoned operations if that frees capacity. */
-    boolean ensureCapacity(Effects out) {
-        while (windowCapacity() <= 0) {
+    boolean tryFreeCapacity(Effects out) {
+        while (freeWindowSlots() <= 0) {
             PendingOperation first = operations.firstEntry().getValue();
             if (!first.isAbandoned()) {
                 return false;
             }
             drop(first, out);
         }
-        if (requests.size() < config.get().requestsMax()) {
+        if (requests.size() < config.get().requestsInFlightMax()) {
             return true;
         }
         for (RequestInFlight inFlight : requests.values()) {
-            if (inFlight.awaitedCount == 0) {
+            if (inFlight.unabandonedCount == 0) {
                 Request request = inFlight.request;
                 dropAbandoned(operations.subMap(request.firstNumber(), request.lastNumber() + 1), out);
                 return true;
@@ -143,8 +143,8 @@ final class OutstandingOperations {
     }
 
     private void drop(PendingOperation operation, Effects out) {
-        if (!operation.read) {
-            out.add(new Effect.Fail(operation.ticket, Failure.GIVEN_UP));
+        if (!operation.isFallbackRead) {
+            out.add(new Effect.FailCall(operation.ticket, CallFailure.GIVEN_UP));
         }
         remove(operation, out);
     }
@@ -155,19 +155,19 @@ final class OutstandingOperations {
             if (operation.isAbandoned()) {
                 drop(operation, out);
             } else {
-                Failure failure = operation.read ? Failure.READ_UNANSWERED : Failure.SESSION_LOST;
-                out.add(new Effect.Fail(operation.ticket, failure));
+                CallFailure failure = operation.isFallbackRead ? CallFailure.READ_UNANSWERED : CallFailure.SESSION_LOST;
+                out.add(new Effect.FailCall(operation.ticket, failure));
                 remove(operation, out);
             }
         }
     }
 
     private void remove(PendingOperation operation, Effects out) {
-        RequestInFlight inFlight = operation.inFlight;
+        RequestInFlight inFlight = operation.parentRequest;
         if (!operation.isAgreed()) {
             inFlight.unagreedCount--;
             if (!operation.isAbandoned()) {
-                inFlight.awaitedCount--;
+                inFlight.unabandonedCount--;
             }
         }
         untrack(operation);
@@ -182,14 +182,14 @@ final class OutstandingOperations {
         operations.remove(operation.number);
         fetches.remove(operation);
         numberOfTicket.remove(operation.ticket);
-        mayExceedLimits &= !operations.isEmpty();
+        mayExceedNewLimits &= !operations.isEmpty();
     }
 
     /** Stops retransmitting a request, and returns whether it was in flight. */
     boolean closeRequest(RequestInFlight inFlight, Effects out) {
         boolean wasOpen = requests.remove(inFlight.request.firstNumber()) != null;
         if (wasOpen) {
-            out.add(new Effect.ReleaseRequest(inFlight.request.firstNumber()));
+            out.add(new Effect.DiscardSignedRequest(inFlight.request.firstNumber()));
         }
         return wasOpen;
     }
@@ -200,12 +200,12 @@ final class OutstandingOperations {
         for (RequestInFlight inFlight : requests.values()) {
             inFlight.switchMembership();
             if (inFlight.request.lastNumber() - inFlight.request.lowestUnacked()
-                    >= config.get().window()) {
-                inFlight.oversized = true;
+                    >= config.get().sessionWindow()) {
+                inFlight.exceedsWindow = true;
                 inFlight.retransmitAtTick = tick + config.get().retransmitTicks();
             }
         }
-        mayExceedLimits = true;
+        mayExceedNewLimits = true;
     }
 
     /**
@@ -217,27 +217,27 @@ final class OutstandingOperations {
     @Nullable
     RequestInFlight splitOversized(long tick, Effects out) {
         long first = lowestNumber();
-        RequestInFlight whole = mayExceedLimits ? request(first) : null;
+        RequestInFlight whole = mayExceedNewLimits ? requestContaining(first) : null;
         if (whole == null
-                || !whole.oversized
+                || !whole.exceedsWindow
                 || operations.firstEntry().getValue().isAgreed()) {
             return null;
         }
-        if (whole.mayBeQueued && first == whole.request.firstNumber() && tick < whole.retransmitAtTick) {
+        if (whole.mayBeQueuedAtReplicas && first == whole.request.firstNumber() && tick < whole.retransmitAtTick) {
             // A replica throttles a client that has two different requests with the same first number queued.
             return null;
         }
         closeRequest(whole, out);
-        long last = Math.min(whole.request.lastNumber(), first + config.get().window() - 1);
+        long last = Math.min(whole.request.lastNumber(), first + config.get().sessionWindow() - 1);
         if (last < whole.request.lastNumber()) {
-            RequestInFlight rest = createPart(whole, last + 1, whole.request.lastNumber(), tick);
-            rest.oversized = true;
-            rest.mayBeQueued = false;
+            RequestInFlight remainder = createSubrequest(whole, last + 1, whole.request.lastNumber(), tick);
+            remainder.exceedsWindow = true;
+            remainder.mayBeQueuedAtReplicas = false;
         }
-        return createPart(whole, first, last, tick);
+        return createSubrequest(whole, first, last, tick);
     }
 
-    private RequestInFlight createPart(RequestInFlight whole, long first, long last, long tick) {
+    private RequestInFlight createSubrequest(RequestInFlight whole, long first, long last, long tick) {
         Request old = whole.request;
         List<Bytes> payloads =
                 old.operations().subList((int) (first - old.firstNumber()), (int) (last + 1 - old.firstNumber()));
@@ -246,13 +246,13 @@ final class OutstandingOperations {
                 tick,
                 config.get().retransmitTicks());
         part.era = whole.era;
-        part.broadcast = true;
+        part.sentToAll = true;
         part.unagreedCount = 0;
-        part.awaitedCount = 0;
+        part.unabandonedCount = 0;
         for (PendingOperation operation : operations.subMap(first, last + 1).values()) {
-            operation.inFlight = part;
+            operation.parentRequest = part;
             part.unagreedCount += operation.isAgreed() ? 0 : 1;
-            part.awaitedCount += operation.isAgreed() || operation.isAbandoned() ? 0 : 1;
+            part.unabandonedCount += operation.isAgreed() || operation.isAbandoned() ? 0 : 1;
         }
         if (part.unagreedCount > 0) {
             add(part);
@@ -262,10 +262,11 @@ final class OutstandingOperations {
 
     void checkInvariants() {
         Invariants.check(
-                mayExceedLimits || windowCapacity() >= 0,
+                mayExceedNewLimits || freeWindowSlots() >= 0,
                 "more operations are outstanding than the session window allows");
         Invariants.check(
-                mayExceedLimits || requests.size() <= config.get().requestsMax(), "too many requests in flight");
+                mayExceedNewLimits || requests.size() <= config.get().requestsInFlightMax(),
+                "too many requests in flight");
         Invariants.check(operations.size() == numberOfTicket.size(), "a ticket without an operation");
         Invariants.check(!operations.isEmpty() || requests.isEmpty(), "a request in flight without an operation");
     }

@@ -28,10 +28,10 @@ final class PendingOperation {
     final long ticket;
 
     /** The request that carries this operation. It changes only if that request is split. */
-    RequestInFlight inFlight;
+    RequestInFlight parentRequest;
 
     /** Whether this is a read that fell back to ordering. */
-    final boolean read;
+    final boolean isFallbackRead;
 
     private final Digest operationDigest;
     private Vote[] votes;
@@ -51,15 +51,15 @@ final class PendingOperation {
     PendingOperation(
             long number,
             long ticket,
-            boolean read,
-            RequestInFlight inFlight,
+            boolean isFallbackRead,
+            RequestInFlight parentRequest,
             Digest operationDigest,
             int places,
             ResultBufferBudget resultBuffers) {
         this.number = number;
         this.ticket = ticket;
-        this.read = read;
-        this.inFlight = inFlight;
+        this.isFallbackRead = isFallbackRead;
+        this.parentRequest = parentRequest;
         this.operationDigest = operationDigest;
         this.votes = new Vote[places];
         this.resultBuffers = resultBuffers;
@@ -78,7 +78,7 @@ final class PendingOperation {
     }
 
     /** Records a replica's reply, or returns the reason for ignoring it. */
-    Optional<Ignored> offer(Signed<ReplyRoot> root, Reply.Item item) {
+    Optional<Ignored> recordReply(Signed<ReplyRoot> root, Reply.Item item) {
         int replica = root.statement().replica();
         ReplyLeaf leaf = item.leaf();
         if (!leaf.operation().equals(operationDigest)) {
@@ -92,7 +92,7 @@ final class PendingOperation {
         }
         Vote vote = votes[replica];
         if (vote != null && agreedLeaf == null && supersedesRejection(vote.leaf, leaf)) {
-            release(replica, vote);
+            releaseVoteResult(replica, vote);
             vote = null;
         }
         boolean first = vote == null;
@@ -105,7 +105,7 @@ final class PendingOperation {
         if (item.result().isEmpty() || vote.result != null || result != null) {
             return first ? Optional.empty() : Optional.of(Ignored.REPEATED);
         }
-        return offerResult(replica, vote, item.result().get());
+        return recordResult(replica, vote, item.result().get());
     }
 
     private static boolean supersedesRejection(ReplyLeaf earlier, ReplyLeaf later) {
@@ -116,7 +116,7 @@ final class PendingOperation {
     }
 
     /** The verifier has already checked that the bytes match the digest in the leaf. */
-    private Optional<Ignored> offerResult(int replica, Vote vote, Bytes bytes) {
+    private Optional<Ignored> recordResult(int replica, Vote vote, Bytes bytes) {
         if (agreedLeaf != null) {
             if (vote.leaf.result().equals(agreedLeaf.result())) {
                 result = bytes;
@@ -183,12 +183,12 @@ final class PendingOperation {
         for (int i = 0; i < votes.length; i++) {
             Vote vote = votes[i];
             if (vote != null) {
-                release(i, vote);
+                releaseVoteResult(i, vote);
             }
         }
     }
 
-    private void release(int replica, Vote vote) {
+    private void releaseVoteResult(int replica, Vote vote) {
         if (vote.result != null) {
             resultBuffers.release(replica, vote.result.size());
             vote.result = null;
@@ -214,7 +214,7 @@ final class PendingOperation {
     }
 
     /** Returns whether the replica signed the agreed leaf, in which case it has the result if it is correct. */
-    boolean signedAgreedLeaf(int replica) {
+    boolean hasSignedAgreedLeaf(int replica) {
         Vote vote = votesFrozen ? null : votes[replica];
         return vote != null && agreedLeaf != null && vote.leaf.equals(agreedLeaf);
     }

@@ -25,7 +25,7 @@ final class ReadInFlight {
     final long sentAtTick;
 
     /** The replica that sends the full result, or -1 if all replicas do. */
-    final int replier;
+    final int fullResultReplica;
 
     private final int requiredReplies;
     private final ReadReply[] replies;
@@ -36,7 +36,7 @@ final class ReadInFlight {
             long ticket,
             Bytes operation,
             boolean linearizable,
-            int replier,
+            int fullResultReplica,
             long nowTick,
             Members members,
             ResultBufferBudget resultBuffers) {
@@ -44,7 +44,7 @@ final class ReadInFlight {
         this.ticket = ticket;
         this.operation = operation;
         this.linearizable = linearizable;
-        this.replier = replier;
+        this.fullResultReplica = fullResultReplica;
         this.sentAtTick = nowTick;
         this.requiredReplies =
                 linearizable ? members.quorum().quorum() : members.quorum().weak();
@@ -53,28 +53,28 @@ final class ReadInFlight {
     }
 
     boolean sendsFullResult(int replica) {
-        return replier < 0 || replier == replica;
+        return fullResultReplica < 0 || fullResultReplica == replica;
     }
 
     boolean hasReplyFrom(int replica) {
         return replies[replica] != null;
     }
 
-    Optional<Ignored> offer(int replica, ReadReply answer) {
+    Optional<Ignored> recordReply(int replica, ReadReply reply) {
         if (replies[replica] != null) {
-            return Optional.of(replies[replica].equals(answer) ? Ignored.REPEATED : Ignored.CONTRADICTION);
+            return Optional.of(replies[replica].equals(reply) ? Ignored.REPEATED : Ignored.CONTRADICTION);
         }
-        if (answer.result().isEmpty()) {
-            replies[replica] = answer;
+        if (reply.result().isEmpty()) {
+            replies[replica] = reply;
             return Optional.empty();
         }
-        Bytes result = answer.result().get();
+        Bytes result = reply.result().get();
         if (!resultBuffers.tryReserve(replica, result.size())) {
             replies[replica] = new ReadReply(
-                    nonce, answer.seq(), answer.timeMillis(), answer.outcome(), answer.digest(), Optional.empty());
+                    nonce, reply.seq(), reply.timeMillis(), reply.outcome(), reply.digest(), Optional.empty());
             return Optional.of(Ignored.TOO_MUCH_HELD);
         }
-        replies[replica] = answer;
+        replies[replica] = reply;
         return Optional.empty();
     }
 
@@ -93,8 +93,8 @@ final class ReadInFlight {
                 return Optional.of(new AgreedRead(
                         candidate.outcome(),
                         candidate.result().get(),
-                        weakQuorumValue(candidate, quorum, true),
-                        weakQuorumValue(candidate, quorum, false)));
+                        attestedSeqOrTime(candidate, quorum, true),
+                        attestedSeqOrTime(candidate, quorum, false)));
             }
         }
         return Optional.empty();
@@ -123,34 +123,34 @@ final class ReadInFlight {
         return best == null ? !fullMissing || missing < requiredReplies : bestCount + missing < requiredReplies;
     }
 
-    private boolean hasResultBytes(ReadReply answer) {
+    private boolean hasResultBytes(ReadReply reply) {
         return Arrays.stream(replies)
-                .anyMatch(other -> other != null && other.result().isPresent() && isSameResult(other, answer));
+                .anyMatch(other -> other != null && other.result().isPresent() && isSameResult(other, reply));
     }
 
-    private int countMatching(ReadReply answer) {
+    private int countMatching(ReadReply reply) {
         int count = 0;
         for (ReadReply other : replies) {
-            if (other != null && isSameResult(other, answer)) {
+            if (other != null && isSameResult(other, reply)) {
                 count++;
             }
         }
         return count;
     }
 
-    private static boolean isSameResult(ReadReply one, ReadReply other) {
-        return one.outcome() == other.outcome() && one.digest().equals(other.digest());
+    private static boolean isSameResult(ReadReply first, ReadReply other) {
+        return first.outcome() == other.outcome() && first.digest().equals(other.digest());
     }
 
     /**
      * Returns the highest sequence number or time that f + 1 of the matching replies have reached. Matching replies may
      * come from different sequence numbers, and faulty replicas may claim any value.
      */
-    private long weakQuorumValue(ReadReply answer, Quorum quorum, boolean seq) {
+    private long attestedSeqOrTime(ReadReply reply, Quorum quorum, boolean seq) {
         long[] claimed = new long[replies.length];
         int count = 0;
         for (ReadReply other : replies) {
-            if (other != null && isSameResult(other, answer)) {
+            if (other != null && isSameResult(other, reply)) {
                 claimed[count++] = seq ? other.seq() : other.timeMillis();
             }
         }

@@ -18,17 +18,17 @@ public final class ReplicaTracker {
     private Members members;
     private long era;
     private final int smallResultBytes;
-    private int replier;
+    private int lastReplier;
 
     /** The moving average of the result size in bytes, scaled by eight. */
     private long scaledMeanResultBytes;
 
-    ReplicaTracker(Config config, int firstReplier) {
+    ReplicaTracker(ClientCoreConfig config, int firstReplier) {
         this.members = config.members();
         this.era = config.era();
         this.connected = new boolean[members.idLimit()];
         this.smallResultBytes = config.smallResultBytes();
-        this.replier = firstReplier;
+        this.lastReplier = firstReplier;
         members.ids().forEach(replica -> connected[replica] = true);
     }
 
@@ -91,16 +91,16 @@ public final class ReplicaTracker {
     }
 
     /** Returns the next replica to send full results, or -1 for all. Small results come from all, to avoid a fetch. */
-    int nextReplier() {
+    int nextFullResultReplica() {
         if (scaledMeanResultBytes < 8L * smallResultBytes) {
             return -1;
         }
         for (int i = 0; i < connected.length; i++) {
-            replier = (replier + 1) % connected.length;
-            if (connected[replier]) {
+            lastReplier = (lastReplier + 1) % connected.length;
+            if (connected[lastReplier]) {
                 break;
             }
         }
-        return replier;
+        return lastReplier;
     }
 }

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * them from the other replicas one at a time.
  */
 final class ReplyCollector {
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
     private final ViewEstimator viewEstimator;
     private final Session session;
@@ -30,7 +30,7 @@ final class ReplyCollector {
     private final Consumer<Ignored> onIgnored;
 
     ReplyCollector(
-            Supplier<Config> config,
+            Supplier<ClientCoreConfig> config,
             ReplicaTracker replicas,
             ViewEstimator viewEstimator,
             Session session,
@@ -94,18 +94,18 @@ final class ReplyCollector {
             onIgnored.accept(outstanding.ignoreReason(leaf.number()));
             return;
         }
-        if (leaf.outcome() == Outcome.OUT_OF_WINDOW && Era.of(root.statement().view()) > operation.inFlight.era) {
+        if (leaf.outcome() == Outcome.OUT_OF_WINDOW && Era.of(root.statement().view()) > operation.parentRequest.era) {
             // This rejection is not final. Once the client receives the new window, it splits the request.
             onIgnored.accept(Ignored.WINDOW_REDUCED);
             return;
         }
-        operation.offer(root, item).ifPresent(onIgnored);
+        operation.recordReply(root, item).ifPresent(onIgnored);
         if (operation.tryAgree(replicas.quorum())) {
             onAgreed(operation, tick, out);
         }
-        Optional<AgreedReply> answer = operation.agreedReply(replicas.quorum());
-        if (answer.isPresent()) {
-            complete(operation, answer.get(), out);
+        Optional<AgreedReply> agreed = operation.agreedReply(replicas.quorum());
+        if (agreed.isPresent()) {
+            complete(operation, agreed.get(), out);
         } else if (operation.isAgreed()) {
             resultFetches.fetchWhenDue(operation, tick, out);
         }
@@ -113,10 +113,10 @@ final class ReplyCollector {
 
     /** Handles agreement by f + 1 replicas, after which this operation no longer needs retransmission. */
     private void onAgreed(PendingOperation operation, long tick, Effects out) {
-        RequestInFlight inFlight = operation.inFlight;
+        RequestInFlight inFlight = operation.parentRequest;
         inFlight.unagreedCount--;
         if (!operation.isAbandoned()) {
-            inFlight.awaitedCount--;
+            inFlight.unabandonedCount--;
         }
         if (inFlight.unagreedCount == 0) {
             sender.closeRequest(inFlight, tick, out);
@@ -124,13 +124,13 @@ final class ReplyCollector {
         resultFetches.add(operation, tick);
     }
 
-    private void complete(PendingOperation operation, AgreedReply answer, Effects out) {
+    private void complete(PendingOperation operation, AgreedReply agreed, Effects out) {
         outstanding.untrack(operation);
-        session.advanceAgreedTime(answer.leaf().timeMillis());
-        replicas.recordResultSize(answer.result().size());
-        session.endIfRejected(answer.leaf().outcome(), answer.leaf().timeMillis());
-        if (!operation.read || !operation.isAbandoned()) {
-            out.add(new Effect.Complete(operation.ticket, answer));
+        session.advanceAgreedTime(agreed.leaf().timeMillis());
+        replicas.recordResultSize(agreed.result().size());
+        session.endIfRejected(agreed.leaf().outcome(), agreed.leaf().timeMillis());
+        if (!operation.isFallbackRead || !operation.isAbandoned()) {
+            out.add(new Effect.CompleteOperation(operation.ticket, agreed));
         }
     }
 
@@ -144,7 +144,7 @@ final class ReplyCollector {
             session.onRefusal(from, refusal, out);
             return;
         }
-        RequestInFlight inFlight = outstanding.request(refusal.number());
+        RequestInFlight inFlight = outstanding.requestContaining(refusal.number());
         if (inFlight == null) {
             onIgnored.accept(outstanding.ignoreReason(refusal.number()));
             return;

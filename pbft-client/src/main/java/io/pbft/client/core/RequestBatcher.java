@@ -13,9 +13,9 @@ import java.util.function.Supplier;
  *
  * <p>All queued operations are sent as one request. The request is sent immediately if fewer than {@link
  * #LOW_LOAD_OPERATIONS} are in flight. Otherwise it is sent when the queue exceeds both the number in flight and {@link
- * #BATCH_OPERATIONS_MIN}, or after a whole tick without a request. At most {@link Config#requestsMax} requests are in
- * flight. An idle client therefore adds no delay, and a busy client signs many operations at a time. Concurrent
- * operations may be executed in any order.
+ * #BATCH_OPERATIONS_MIN}, or after a whole tick without a request. At most {@link ClientCoreConfig#requestsInFlightMax}
+ * requests are in flight. An idle client therefore adds no delay, and a busy client signs many operations at a time.
+ * Concurrent operations may be executed in any order.
  */
 final class RequestBatcher {
     /** While fewer operations are in flight, new ones are sent without batching delay. */
@@ -27,7 +27,7 @@ final class RequestBatcher {
      */
     static final int BATCH_OPERATIONS_MIN = 32;
 
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
     private final Session session;
     private final OperationQueue queue;
@@ -36,12 +36,12 @@ final class RequestBatcher {
     private final RequestSender sender;
 
     /** Whether this step ends a whole tick without a request, in which case the queue is flushed. */
-    private boolean overdue;
+    private boolean flushDue;
 
     private long lastSentTick;
 
     RequestBatcher(
-            Supplier<Config> config,
+            Supplier<ClientCoreConfig> config,
             ReplicaTracker replicas,
             Session session,
             OperationQueue queue,
@@ -58,21 +58,21 @@ final class RequestBatcher {
     }
 
     void tick(long tick) {
-        overdue = tick - lastSentTick > 1;
+        flushDue = tick - lastSentTick > 1;
     }
 
     /** Sends the requests that are due at the end of a step. */
     void sendDue(long tick, Effects out) {
         while (!queue.isEmpty()
                 && session.isOpen()
-                && (overdue || shouldSendNow())
-                && outstanding.ensureCapacity(out)) {
+                && (flushDue || shouldSendNow())
+                && outstanding.tryFreeCapacity(out)) {
             sendRequest(tick, out);
         }
     }
 
-    void endStep() {
-        overdue = false;
+    void clearFlushDue() {
+        flushDue = false;
     }
 
     /**
@@ -81,7 +81,7 @@ final class RequestBatcher {
      * operations than are in flight, so that two alternating groups of operations merge into one.
      */
     private boolean shouldSendNow() {
-        int inFlight = outstanding.awaitedCount();
+        int inFlight = outstanding.unabandonedCount();
         return inFlight < LOW_LOAD_OPERATIONS
                 || queue.size() > Math.min(Math.max(inFlight, BATCH_OPERATIONS_MIN), Limits.REQUEST_OPERATIONS_MAX - 1)
                 || queue.bytes() >= Limits.REQUEST_BYTES_MAX;
@@ -89,7 +89,7 @@ final class RequestBatcher {
 
     private void sendRequest(long tick, Effects out) {
         List<OperationQueue.QueuedOperation> taken =
-                queue.take((int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.windowCapacity()));
+                queue.pollRequestBatch((int) Math.min(Limits.REQUEST_OPERATIONS_MAX, outstanding.freeWindowSlots()));
         List<Bytes> operations = new ArrayList<>(taken.size());
         for (OperationQueue.QueuedOperation waiting : taken) {
             operations.add(waiting.operation());
@@ -99,7 +99,7 @@ final class RequestBatcher {
                 session.epoch(),
                 outstanding.lowestNumber(),
                 outstanding.nextNumber(),
-                replicas.nextReplier(),
+                replicas.nextFullResultReplica(),
                 operations);
         RequestInFlight inFlight = new RequestInFlight(request, tick, sender.retransmitTicks());
         inFlight.era = replicas.era();
@@ -109,7 +109,7 @@ final class RequestBatcher {
             outstanding.add(new PendingOperation(
                     outstanding.nextNumber(),
                     waiting.ticket(),
-                    waiting.read(),
+                    waiting.isFallbackRead(),
                     inFlight,
                     Digest.of(waiting.operation()),
                     replicas.idLimit(),

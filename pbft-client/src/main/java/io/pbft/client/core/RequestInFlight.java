@@ -11,10 +11,10 @@ final class RequestInFlight {
     int unagreedCount;
 
     /** The number of open operations that have not been abandoned. */
-    int awaitedCount;
+    int unabandonedCount;
 
     /** Whether the request was sent to all replicas rather than only to the primary. */
-    boolean broadcast;
+    boolean sentToAll;
 
     /** The era that the client knew when it first sent these operations. */
     long era;
@@ -23,10 +23,10 @@ final class RequestInFlight {
      * Whether it exceeds a reduced session window. It is then not sent again, but split: see
      * {@link OutstandingOperations#splitOversized}.
      */
-    boolean oversized;
+    boolean exceedsWindow;
 
     /** Whether replicas may still have a request with this first number queued. */
-    boolean mayBeQueued = true;
+    boolean mayBeQueuedAtReplicas = true;
 
     long retransmitAtTick;
     long retransmitTicks;
@@ -40,7 +40,7 @@ final class RequestInFlight {
         this.request = request;
         this.sentAtTick = nowTick;
         this.unagreedCount = request.operations().size();
-        this.awaitedCount = unagreedCount;
+        this.unabandonedCount = unagreedCount;
         this.retransmitTicks = retransmitTicks;
         this.retransmitAtTick = nowTick + retransmitTicks;
     }
@@ -49,7 +49,7 @@ final class RequestInFlight {
      * Prepares for a new membership: every member gets the request when it connects, and old rejections are cleared.
      */
     void switchMembership() {
-        broadcast = true;
+        sentToAll = true;
         overloadedReplicaBits = 0;
         expiredReplicaBits = 0;
     }

@@ -9,30 +9,30 @@ import java.util.function.Supplier;
  *
  * <p>A request goes to the primary that {@link ViewEstimator} identifies. If the reply times out or the connection to the
  * primary breaks, the same signed bytes are broadcast, which makes the backups monitor the primary. The timeout is four
- * times the recent latency, within the bounds in {@link Config}, and doubles with each retransmission.
+ * times the recent latency, within the bounds in {@link ClientCoreConfig}, and doubles with each retransmission.
  *
  * <p>When latency reaches the lower bound, one request in {@link #LATE_BROADCAST_INTERVAL} is broadcast immediately, so that the
- * backups can detect a slow primary. At a lower latency of at least a few ticks, one in {@link #SAMPLE_BROADCAST_INTERVAL} is
- * broadcast. A request of at least {@link Config#spreadBytes} is spread to all replicas instead of being sent to the
- * primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
+ * backups can detect a slow primary. At a lower latency of at least a few ticks, one in {@link #SLOW_BROADCAST_INTERVAL} is
+ * broadcast. A request of at least {@link ClientCoreConfig#broadcastBytesMin} is spread to all replicas instead of being
+ * sent to the primary. Spreading does not make the backups monitor the primary, so it does not count as a broadcast.
  */
 final class RequestSender {
     /** While latency is at least the minimum retransmission timeout, one in this many requests is broadcast. */
     static final int LATE_BROADCAST_INTERVAL = 4;
 
     /**
-     * The broadcast interval while latency is at least 1/{@link #SAMPLE_DIVISOR} of that timeout and at least {@link
-     * #SAMPLE_TICKS_MIN} ticks. Replicas cannot detect shorter delays.
+     * The broadcast interval while latency is at least 1/{@link #SLOW_TIMEOUT_DIVISOR} of that timeout and at least {@link
+     * #SLOW_LATENCY_TICKS_MIN} ticks. Replicas cannot detect shorter delays.
      */
-    static final int SAMPLE_BROADCAST_INTERVAL = 16;
+    static final int SLOW_BROADCAST_INTERVAL = 16;
 
-    private static final int SAMPLE_DIVISOR = 16;
-    private static final int SAMPLE_TICKS_MIN = 3;
+    private static final int SLOW_TIMEOUT_DIVISOR = 16;
+    private static final int SLOW_LATENCY_TICKS_MIN = 3;
 
     /** Larger requests are not sampled, because broadcasting them is too expensive. */
-    static final int SAMPLE_BYTES_MAX = 64 << 10;
+    static final int SLOW_BROADCAST_BYTES_MAX = 64 << 10;
 
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
     private final ViewEstimator viewEstimator;
     private final Session session;
@@ -46,7 +46,7 @@ final class RequestSender {
     private long retransmissions;
 
     RequestSender(
-            Supplier<Config> config,
+            Supplier<ClientCoreConfig> config,
             ReplicaTracker replicas,
             ViewEstimator viewEstimator,
             Session session,
@@ -65,9 +65,9 @@ final class RequestSender {
     /** Sends a request for the first time. */
     void send(RequestInFlight inFlight, Effects out) {
         Request request = inFlight.request;
-        if (replicas.connected[viewEstimator.primary()] && !shouldBroadcast(request)) {
+        if (replicas.connected[viewEstimator.primary()] && !shouldAlertBackups(request)) {
             out.add(
-                    config.get().shouldBroadcast(request)
+                    config.get().isLargeRequest(request)
                             ? new Effect.BroadcastLargeRequest(replicas.connectedIds(), request)
                             : new Effect.SendRequest(List.of(viewEstimator.primary()), request));
         } else {
@@ -75,19 +75,19 @@ final class RequestSender {
         }
     }
 
-    private boolean shouldBroadcast(Request request) {
+    private boolean shouldAlertBackups(Request request) {
         long latencyTicks = scaledMeanLatencyTicks / 8;
         if (latencyTicks >= config.get().retransmitTicks()) {
             return ++lateRequestCount % LATE_BROADCAST_INTERVAL == 0;
         }
         // Offset by the client ID, so that clients running in lockstep do not all broadcast at the same time.
-        return latencyTicks >= Math.max(SAMPLE_TICKS_MIN, config.get().retransmitTicks() / SAMPLE_DIVISOR)
-                && request.operationBytes() <= SAMPLE_BYTES_MAX
-                && (++slowRequestCount + config.get().client()) % SAMPLE_BROADCAST_INTERVAL == 0;
+        return latencyTicks >= Math.max(SLOW_LATENCY_TICKS_MIN, config.get().retransmitTicks() / SLOW_TIMEOUT_DIVISOR)
+                && request.operationBytes() <= SLOW_BROADCAST_BYTES_MAX
+                && (++slowRequestCount + config.get().client()) % SLOW_BROADCAST_INTERVAL == 0;
     }
 
     void sendToAll(RequestInFlight inFlight, Effects out) {
-        inFlight.broadcast = true;
+        inFlight.sentToAll = true;
         List<Integer> to = replicas.connectedIds();
         if (!to.isEmpty()) {
             out.add(new Effect.SendRequest(to, inFlight.request));
@@ -110,14 +110,14 @@ final class RequestSender {
 
     void tick(long tick, Effects out) {
         outstanding.requests().forEach(inFlight -> retransmitWhenDue(inFlight, tick, out));
-        RequestInFlight question = session.probeRequest();
-        if (question != null) {
-            retransmitWhenDue(question, tick, out);
+        RequestInFlight probe = session.probeRequest();
+        if (probe != null) {
+            retransmitWhenDue(probe, tick, out);
         }
     }
 
     private void retransmitWhenDue(RequestInFlight inFlight, long tick, Effects out) {
-        if (inFlight.retransmitAtTick <= tick && !inFlight.oversized) {
+        if (inFlight.retransmitAtTick <= tick && !inFlight.exceedsWindow) {
             backOff(inFlight, tick);
             inFlight.overloadedReplicaBits = 0;
             retransmissions++;
@@ -135,13 +135,13 @@ final class RequestSender {
     /** Resends the requests that the replica may have missed while it was disconnected. */
     void onReplicaConnected(int replica, Effects out) {
         for (RequestInFlight inFlight : outstanding.requests()) {
-            if (!inFlight.oversized && (inFlight.broadcast || replica == viewEstimator.primary())) {
+            if (!inFlight.exceedsWindow && (inFlight.sentToAll || replica == viewEstimator.primary())) {
                 out.add(new Effect.SendRequest(List.of(replica), inFlight.request));
             }
         }
-        RequestInFlight question = session.probeRequest();
-        if (question != null) {
-            out.add(new Effect.SendRequest(List.of(replica), question.request));
+        RequestInFlight probe = session.probeRequest();
+        if (probe != null) {
+            out.add(new Effect.SendRequest(List.of(replica), probe.request));
         }
     }
 
@@ -149,7 +149,7 @@ final class RequestSender {
     void onReplicaDisconnected(int replica, Effects out) {
         if (replica == viewEstimator.primary()) {
             for (RequestInFlight inFlight : outstanding.requests()) {
-                if (!inFlight.broadcast) {
+                if (!inFlight.sentToAll) {
                     retransmissions++;
                     sendToAll(inFlight, out);
                 }
@@ -161,7 +161,7 @@ final class RequestSender {
     void onNewPrimary(Effects out) {
         int primary = viewEstimator.primary();
         for (RequestInFlight inFlight : outstanding.requests()) {
-            if (!inFlight.broadcast) {
+            if (!inFlight.sentToAll) {
                 retransmissions++;
                 if (replicas.connected[primary]) {
                     out.add(new Effect.SendRequest(List.of(primary), inFlight.request));

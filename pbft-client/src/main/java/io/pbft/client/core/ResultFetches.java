@@ -11,7 +11,7 @@ import java.util.function.Supplier;
  * result, the client waits briefly for it. It then asks the replicas one at a time. Not thread-safe.
  */
 final class ResultFetches {
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
 
     /** Keyed by operation number. */
@@ -19,7 +19,7 @@ final class ResultFetches {
 
     private long sentCount;
 
-    ResultFetches(Supplier<Config> config, ReplicaTracker replicas) {
+    ResultFetches(Supplier<ClientCoreConfig> config, ReplicaTracker replicas) {
         this.config = config;
         this.replicas = replicas;
     }
@@ -31,7 +31,7 @@ final class ResultFetches {
 
     void add(PendingOperation operation, long tick) {
         awaitingResult.put(operation.number, operation);
-        int named = operation.inFlight.request.replier();
+        int named = operation.parentRequest.request.replier();
         boolean worthWaiting = named >= 0 && replicas.connected[named] && !operation.hasReplyFrom(named);
         operation.fetchAtTick = worthWaiting ? tick + config.get().fetchDelayTicks() : tick;
     }
@@ -49,7 +49,7 @@ final class ResultFetches {
     /** Fetches immediately the results that the disconnected replica was designated to send. */
     void onReplicaDisconnected(int replica, long tick, Effects out) {
         for (PendingOperation operation : awaitingResult.values()) {
-            if (operation.inFlight.request.replier() == replica && operation.fetchCount == 0) {
+            if (operation.parentRequest.request.replier() == replica && operation.fetchCount == 0) {
                 operation.fetchAtTick = tick;
                 fetchWhenDue(operation, tick, out);
             }
@@ -63,24 +63,25 @@ final class ResultFetches {
         if (operation.fetchAtTick > tick) {
             return;
         }
-        List<Integer> order = fetchOrder(operation);
+        List<Integer> order = replicasInFetchOrder(operation);
         int round = order.isEmpty() ? 0 : operation.fetchCount / order.size();
         long delayTicks = (long) config.get().fetchDelayTicks() << Math.min(round, 20);
         operation.fetchAtTick = tick + Math.min(delayTicks, config.get().retransmitTicksMax());
         if (!order.isEmpty()) {
             int replica = order.get(operation.fetchCount % order.size());
-            out.add(new Effect.Send(replica, new ReplyFetch(operation.inFlight.request.epoch(), operation.number)));
+            out.add(new Effect.SendUnsigned(
+                    replica, new ReplyFetch(operation.parentRequest.request.epoch(), operation.number)));
             operation.fetchCount++;
             sentCount++;
         }
     }
 
-    private List<Integer> fetchOrder(PendingOperation operation) {
+    private List<Integer> replicasInFetchOrder(PendingOperation operation) {
         List<Integer> order = new ArrayList<>();
-        int named = operation.inFlight.request.replier();
+        int named = operation.parentRequest.request.replier();
         for (int i = 1; i <= replicas.idLimit(); i++) {
             int replica = Math.floorMod(named + i, replicas.idLimit());
-            if (replicas.connected[replica] && operation.signedAgreedLeaf(replica) && replica != named) {
+            if (replicas.connected[replica] && operation.hasSignedAgreedLeaf(replica) && replica != named) {
                 order.add(replica);
             }
         }

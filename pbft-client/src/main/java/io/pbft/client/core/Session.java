@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * A session is probed only if the clock behind its epoch may be wrong. See {@link SessionProbe}.
  */
 final class Session {
-    private final Config config;
+    private final ClientCoreConfig config;
     private final ReplicaTracker replicas;
     private final ResultBufferBudget resultBuffers;
     private final SessionTimestampSearch timestampSearch = new SessionTimestampSearch();
@@ -46,7 +46,7 @@ final class Session {
     /** Whether the replicas accept epochs from this client's clock, so that no probe is needed. */
     private boolean clockAccepted = true;
 
-    Session(Config config, ReplicaTracker replicas, ResultBufferBudget resultBuffers, long epoch) {
+    Session(ClientCoreConfig config, ReplicaTracker replicas, ResultBufferBudget resultBuffers, long epoch) {
         this.config = config;
         this.replicas = replicas;
         this.resultBuffers = resultBuffers;
@@ -80,7 +80,7 @@ final class Session {
     /** Returns the probe request, or null if no probe is in progress. */
     @Nullable
     RequestInFlight probeRequest() {
-        return probe == null ? null : probe.inFlight;
+        return probe == null ? null : probe.probeRequest;
     }
 
     boolean isProbeReply(ReplyLeaf leaf) {
@@ -89,7 +89,7 @@ final class Session {
 
     void onReply(Signed<ReplyRoot> root, Reply.Item item, Effects out) {
         if (probe != null) {
-            probe.offer(root, item).ifPresent(leaf -> onProbeOutcome(leaf.outcome(), leaf.timeMillis(), out));
+            probe.recordReply(root, item).ifPresent(leaf -> onProbeOutcome(leaf.outcome(), leaf.timeMillis(), out));
         }
     }
 
@@ -116,7 +116,7 @@ final class Session {
         if (probe != null) {
             probe.releaseBuffers();
             probe = null;
-            out.add(new Effect.ReleaseRequest(SessionProbe.PROBE_NUMBER));
+            out.add(new Effect.DiscardSignedRequest(SessionProbe.PROBE_NUMBER));
         }
     }
 
@@ -139,36 +139,36 @@ final class Session {
     }
 
     /** Requests the next session once an ending session has drained. Abandoned operations are dropped, not awaited. */
-    void endWhenDrained(OutstandingOperations outstanding, Effects out) {
+    void requestNextWhenDrained(OutstandingOperations outstanding, Effects out) {
         if (endReason.isEmpty() || nextSessionRequested) {
             return;
         }
         outstanding.dropAbandoned(out);
         if (outstanding.isEmpty()) {
             nextSessionRequested = true;
-            out.add(new Effect.BeginSession(endReason.get(), nextSessionMillis));
+            out.add(new Effect.RequestNewSession(endReason.get(), nextSessionMillis));
         }
     }
 
     /** Starts the next session. The caller must send its {@link #probeRequest}, if there is one. */
     void begin(
-            Input.SessionStarted began,
+            Input.SessionStarted started,
             OutstandingOperations outstanding,
             long tick,
             long retransmitTicks,
             Effects out) {
         // The epoch may decrease only after a session that was in the future.
-        boolean earlier = endReason.equals(Optional.of(Outcome.SESSION_IN_FUTURE)) && began.epoch() < epoch;
-        if (!outstanding.isEmpty() || (began.epoch() <= epoch && !earlier)) {
-            throw new IllegalArgumentException("session " + began.epoch() + " after " + epoch + " with "
+        boolean earlier = endReason.equals(Optional.of(Outcome.SESSION_IN_FUTURE)) && started.epoch() < epoch;
+        if (!outstanding.isEmpty() || (started.epoch() <= epoch && !earlier)) {
+            throw new IllegalArgumentException("session " + started.epoch() + " after " + epoch + " with "
                     + outstanding.size() + " operations outstanding");
         }
         closeProbe(out);
-        epoch = began.epoch();
-        outstanding.beginSession();
+        epoch = started.epoch();
+        outstanding.restartNumbering();
         endReason = Optional.empty();
         nextSessionRequested = false;
-        if (began.needsProbe() || !clockAccepted) {
+        if (started.needsProbe() || !clockAccepted) {
             probe = new SessionProbe(config, replicas, epoch, resultBuffers, tick, retransmitTicks);
         }
     }

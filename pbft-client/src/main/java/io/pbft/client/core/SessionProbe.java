@@ -23,12 +23,12 @@ final class SessionProbe {
     /** An operation number that no session ever reaches. */
     static final long PROBE_NUMBER = 1L << 40;
 
-    final RequestInFlight inFlight;
+    final RequestInFlight probeRequest;
     private final PendingOperation probeOperation;
     private final ReplicaTracker replicas;
 
     SessionProbe(
-            Config config,
+            ClientCoreConfig config,
             ReplicaTracker replicas,
             long epoch,
             ResultBufferBudget held,
@@ -36,18 +36,18 @@ final class SessionProbe {
             long retransmitTicks) {
         this.replicas = replicas;
         Request request = new Request(config.client(), epoch, 1, PROBE_NUMBER, -1, List.of(Bytes.EMPTY));
-        this.inFlight = new RequestInFlight(request, tick, retransmitTicks);
+        this.probeRequest = new RequestInFlight(request, tick, retransmitTicks);
         this.probeOperation = new PendingOperation(
-                PROBE_NUMBER, 0, false, inFlight, Digest.of(Bytes.EMPTY), replicas.idLimit(), held);
+                PROBE_NUMBER, 0, false, probeRequest, Digest.of(Bytes.EMPTY), replicas.idLimit(), held);
     }
 
     boolean matches(ReplyLeaf leaf) {
-        return leaf.epoch() == inFlight.request.epoch() && leaf.number() == PROBE_NUMBER;
+        return leaf.epoch() == probeRequest.request.epoch() && leaf.number() == PROBE_NUMBER;
     }
 
     /** Records a reply, and returns the leaf once f + 1 replicas agree on it. */
-    Optional<ReplyLeaf> offer(Signed<ReplyRoot> root, Reply.Item item) {
-        probeOperation.offer(root, item);
+    Optional<ReplyLeaf> recordReply(Signed<ReplyRoot> root, Reply.Item item) {
+        probeOperation.recordReply(root, item);
         if (!probeOperation.tryAgree(replicas.quorum())) {
             return Optional.empty();
         }
@@ -57,14 +57,14 @@ final class SessionProbe {
 
     /** Records an unordered rejection of the session, and returns whether f + 1 replicas have sent one. */
     boolean recordRejection(int replica) {
-        inFlight.expiredReplicaBits |= 1 << replica;
-        return Integer.bitCount(inFlight.expiredReplicaBits)
+        probeRequest.expiredReplicaBits |= 1 << replica;
+        return Integer.bitCount(probeRequest.expiredReplicaBits)
                 >= replicas.quorum().weak();
     }
 
     void switchMembership() {
         probeOperation.switchMembership(replicas.idLimit());
-        inFlight.switchMembership();
+        probeRequest.switchMembership();
     }
 
     void releaseBuffers() {

@@ -12,15 +12,15 @@ final class SessionTimestampSearch {
 
     private static final long NONE = -1;
 
-    private long expiredMillis = NONE;
-    private long futureMillis = NONE;
+    private long lowerBoundMillis = NONE;
+    private long upperBoundMillis = NONE;
     private long stepMillis = FIRST_STEP_MILLIS;
 
     /** Resets the search after a session was accepted, and returns whether the first attempt succeeded. */
     boolean reset() {
-        boolean first = expiredMillis == NONE && futureMillis == NONE;
-        expiredMillis = NONE;
-        futureMillis = NONE;
+        boolean first = lowerBoundMillis == NONE && upperBoundMillis == NONE;
+        lowerBoundMillis = NONE;
+        upperBoundMillis = NONE;
         stepMillis = FIRST_STEP_MILLIS;
         return first;
     }
@@ -32,24 +32,26 @@ final class SessionTimestampSearch {
      */
     long nextAfterRejection(Outcome refusal, long refusedMillis, long agreedMillis) {
         if (refusal == Outcome.SESSION_IN_FUTURE) {
-            futureMillis = refusedMillis;
+            upperBoundMillis = refusedMillis;
         } else {
-            expiredMillis = Math.max(expiredMillis, refusedMillis);
+            lowerBoundMillis = Math.max(lowerBoundMillis, refusedMillis);
         }
-        if (futureMillis != NONE && expiredMillis != NONE && futureMillis - expiredMillis <= 1) {
+        if (upperBoundMillis != NONE && lowerBoundMillis != NONE && upperBoundMillis - lowerBoundMillis <= 1) {
             // The upper bound is outdated, because the agreed time has advanced since that rejection.
-            futureMillis = NONE;
+            upperBoundMillis = NONE;
             stepMillis = FIRST_STEP_MILLIS;
         }
-        if (futureMillis == NONE) {
-            long next = Math.max(expiredMillis + stepMillis, agreedMillis);
+        if (upperBoundMillis == NONE) {
+            long next = Math.max(lowerBoundMillis + stepMillis, agreedMillis);
             stepMillis *= 2;
             return next;
         }
         // Use the agreed time only if it is well past the expired timestamp; a slight advance would fail again.
-        if (agreedMillis >= expiredMillis + FIRST_STEP_MILLIS && agreedMillis < futureMillis) {
+        if (agreedMillis >= lowerBoundMillis + FIRST_STEP_MILLIS && agreedMillis < upperBoundMillis) {
             return agreedMillis;
         }
-        return expiredMillis == NONE ? futureMillis / 2 : expiredMillis + (futureMillis - expiredMillis) / 2;
+        return lowerBoundMillis == NONE
+                ? upperBoundMillis / 2
+                : lowerBoundMillis + (upperBoundMillis - lowerBoundMillis) / 2;
     }
 }

@@ -21,7 +21,7 @@ final class UnorderedReads {
 
     private record QueuedRead(Bytes operation, boolean linearizable) {}
 
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
     private final ResultBufferBudget resultBuffers;
     private final OrderingFallback orderingFallback;
@@ -29,17 +29,17 @@ final class UnorderedReads {
     private final TreeMap<Long, QueuedRead> queue = new TreeMap<>();
     private final TreeMap<Long, ReadInFlight> inFlight = new TreeMap<>();
     private final TreeMap<Long, Long> nonceOfTicket = new TreeMap<>();
-    private long nonce;
+    private long lastNonce;
     private long fallbackCount;
 
     UnorderedReads(
-            Supplier<Config> config,
+            Supplier<ClientCoreConfig> config,
             long nonceBefore,
             ReplicaTracker replicas,
             ResultBufferBudget resultBuffers,
             OrderingFallback orderingFallback) {
         this.config = config;
-        this.nonce = nonceBefore;
+        this.lastNonce = nonceBefore;
         this.replicas = replicas;
         this.resultBuffers = resultBuffers;
         this.orderingFallback = orderingFallback;
@@ -72,7 +72,7 @@ final class UnorderedReads {
 
     void sendQueued(long tick, Effects out) {
         int reachable = replicas.connectedIds().size();
-        while (!queue.isEmpty() && inFlight.size() < config.get().readsMax()) {
+        while (!queue.isEmpty() && inFlight.size() < config.get().readsInFlightMax()) {
             Map.Entry<Long, QueuedRead> entry = queue.pollFirstEntry();
             QueuedRead read = entry.getValue();
             int needed = read.linearizable()
@@ -83,18 +83,18 @@ final class UnorderedReads {
                 orderingFallback.order(entry.getKey(), read.operation());
                 continue;
             }
-            nonce++;
+            lastNonce++;
             ReadInFlight flight = new ReadInFlight(
-                    nonce,
+                    lastNonce,
                     entry.getKey(),
                     read.operation(),
                     read.linearizable(),
-                    replicas.nextReplier(),
+                    replicas.nextFullResultReplica(),
                     tick,
                     replicas.members(),
                     resultBuffers);
-            inFlight.put(nonce, flight);
-            nonceOfTicket.put(flight.ticket, nonce);
+            inFlight.put(lastNonce, flight);
+            nonceOfTicket.put(flight.ticket, lastNonce);
             for (int replica : replicas.connectedIds()) {
                 send(flight, replica, out);
             }
@@ -102,19 +102,19 @@ final class UnorderedReads {
     }
 
     private void send(ReadInFlight read, int replica, Effects out) {
-        out.add(new Effect.Send(
+        out.add(new Effect.SendUnsigned(
                 replica,
                 new ReadRequest(
                         read.nonce, read.linearizable, read.sendsFullResult(replica), read.operation, replicas.era())));
     }
 
     /** Processes a replica's reply, and returns the reason if it was ignored. */
-    Optional<Ignored> onReply(int from, ReadReply answer, Effects out) {
-        ReadInFlight read = inFlight.get(answer.nonce());
+    Optional<Ignored> onReply(int from, ReadReply reply, Effects out) {
+        ReadInFlight read = inFlight.get(reply.nonce());
         if (read == null) {
             return Optional.of(Ignored.UNKNOWN_READ);
         }
-        Optional<Ignored> ignored = read.offer(from, answer);
+        Optional<Ignored> ignored = read.recordReply(from, reply);
         Optional<AgreedRead> agreed = read.agreedRead(replicas.quorum());
         if (agreed.isPresent()) {
             removeInFlight(read.nonce);
@@ -172,6 +172,6 @@ final class UnorderedReads {
     /** Returns whether every read in flight has a ticket and their number is within the limit. */
     boolean isConsistent() {
         return inFlight.size() == nonceOfTicket.size()
-                && inFlight.size() <= config.get().readsMax();
+                && inFlight.size() <= config.get().readsInFlightMax();
     }
 }

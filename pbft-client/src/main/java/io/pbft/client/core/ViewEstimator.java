@@ -40,9 +40,9 @@ final class ViewEstimator {
         reportedViews[replica] = reported;
         long[] sorted = reportedViews.clone();
         Arrays.sort(sorted);
-        long vouched = sorted[sorted.length - members.quorum().weak()];
-        boolean changed = vouched > view;
-        view = vouched;
+        long attestedView = sorted[sorted.length - members.quorum().weak()];
+        boolean changed = attestedView > view;
+        view = attestedView;
         return changed;
     }
 }

@@ -33,35 +33,35 @@ public final class EraDiscovery {
     private EraDiscovery() {}
 
     /** Returns {@code known} with the current replicas. The clients and administrators are left unchanged. */
-    public static ClusterConfig refresh(ClusterConfig known, int client, Bytes privateKey) {
+    public static ClusterConfig withCurrentReplicas(ClusterConfig known, int client, Bytes privateKey) {
         return newestConfig(known, client, privateKey).with(known.administrators());
     }
 
     /** Returns the newest configuration that the replicas prove, or {@code known} if they prove no later era. */
     public static ClusterConfig newestConfig(ClusterConfig known, int client, Bytes privateKey) {
         return new ProofSearch(NodeId.client(client), privateKey, Bytes.EMPTY, 0, ProofSearch.TIMEOUT)
-                .run(known, known.replicas(), links -> true);
+                .run(known, known.replicas(), proofs -> true);
     }
 
     /** Works like {@link #newestConfig}, but also returns the proofs. */
-    public static ProvenConfig find(ClusterConfig known, int client, Bytes privateKey) {
-        return find(known, client, privateKey, known.era().number(), ProofSearch.TIMEOUT);
+    public static ProvenConfig findWithProofs(ClusterConfig known, int client, Bytes privateKey) {
+        return findWithProofs(known, client, privateKey, known.era().number(), ProofSearch.TIMEOUT);
     }
 
     /**
      * Waits on open connections for the next era, because repeated handshakes would slow down the replicas. Returns
      * {@code known} if no later era is proven in time, which may happen before the timeout if replicas are unreachable.
      */
-    public static ProvenConfig awaitNext(ClusterConfig known, int client, Bytes privateKey, Duration timeout) {
-        return find(known, client, privateKey, known.era().number() + 1, timeout);
+    public static ProvenConfig awaitNextEra(ClusterConfig known, int client, Bytes privateKey, Duration timeout) {
+        return findWithProofs(known, client, privateKey, known.era().number() + 1, timeout);
     }
 
-    private static ProvenConfig find(
+    private static ProvenConfig findWithProofs(
             ClusterConfig known, int client, Bytes privateKey, long awaitedEra, Duration timeout) {
         List<Link> all = new ArrayList<>();
         ClusterConfig newest = new ProofSearch(NodeId.client(client), privateKey, Bytes.EMPTY, awaitedEra, timeout)
-                .run(known, known.replicas(), links -> {
-                    all.addAll(links);
+                .run(known, known.replicas(), proofs -> {
+                    all.addAll(proofs);
                     return all.size() < PROOFS_MAX;
                 });
         return new ProvenConfig(newest, all);

@@ -24,7 +24,7 @@ import java.util.Optional;
  * may remove a new holder's lock, and if that happens within one batch, two holders get the same token.
  */
 public final class FencedValue {
-    private static final byte SPACE = ' ';
+    private static final byte TOKEN_SEPARATOR = ' ';
 
     private final KvClient client;
     private final Bytes key;
@@ -76,7 +76,7 @@ public final class FencedValue {
     private Written decode(Bytes found) {
         byte[] bytes = found.toByteArray();
         int digits = 0;
-        while (digits < bytes.length && bytes[digits] != SPACE) {
+        while (digits < bytes.length && bytes[digits] != TOKEN_SEPARATOR) {
             digits++;
         }
         try {

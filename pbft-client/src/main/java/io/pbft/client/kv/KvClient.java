@@ -152,8 +152,8 @@ public final class KvClient {
             }
 
             @Override
-            public void onEnd(PbftException why) {
-                follower.onEnd(why);
+            public void onEnd(PbftException cause) {
+                follower.onEnd(cause);
             }
         });
     }

@@ -30,7 +30,7 @@ public final class ClusterConfigTracker {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterConfigTracker.class);
 
     private final SignatureScheme scheme;
-    private final boolean followsEras;
+    private final boolean followsEraChanges;
     private volatile ClusterConfig current;
     private long unprovenClaimCount;
 
@@ -54,20 +54,20 @@ public final class ClusterConfigTracker {
      * The point to resume from for each replica whose last reply ended before the next era transition. See {@link
      * EraProofChain.ChainProgress#cursor}.
      */
-    private final Map<Integer, ClusterConfig> resumePoints = new TreeMap<>();
+    private final Map<Integer, ClusterConfig> proofCursors = new TreeMap<>();
 
     /** The era that each replica announced in a handshake with its key of {@link #current}. */
     private final Map<Integer, Long> announcedEras = new TreeMap<>();
 
-    private boolean confirmed;
+    private boolean eraConfirmed;
 
-    private ClusterConfig discoveryStart;
+    private ClusterConfig discoveryBaseConfig;
 
     /** @param client the client ID. Administrators do not follow era changes, because they choose the era themselves */
     public ClusterConfigTracker(ClusterConfig cluster, SignatureScheme scheme, int client) {
-        this.followsEras = cluster.administrators().exist() && client < Administrators.FIRST_ID;
+        this.followsEraChanges = cluster.administrators().exist() && client < Administrators.FIRST_ID;
         this.current = cluster;
-        this.discoveryStart = cluster;
+        this.discoveryBaseConfig = cluster;
         this.initialAdministrators = cluster.administrators();
         this.scheme = scheme;
     }
@@ -81,13 +81,13 @@ public final class ClusterConfigTracker {
      * Returns {@link #current} with the {@link #initialAdministrators} administrators, from which no key change can have
      * been omitted.
      */
-    public ClusterConfig discoveryStart() {
-        return discoveryStart;
+    public ClusterConfig discoveryBaseConfig() {
+        return discoveryBaseConfig;
     }
 
     /** Returns whether this client follows era changes. */
-    public boolean followsEras() {
-        return followsEras;
+    public boolean followsEraChanges() {
+        return followsEraChanges;
     }
 
     /** Adopts a configuration that was proven elsewhere, and returns it if it is newer than the known one. */
@@ -101,10 +101,10 @@ public final class ClusterConfigTracker {
      */
     public boolean usesExpiredKey(int sender, Message message, long nowMillis) {
         RecoveryPolicy policy = current.era().recovery();
-        return followsEras
-                && (policy.isExpired(sender, nowMillis)
+        return followsEraChanges
+                && (policy.isKeyExpired(sender, nowMillis)
                         || (message instanceof Reply reply
-                                && policy.isExpired(
+                                && policy.isKeyExpired(
                                         reply.root().statement().signer().index(), nowMillis)));
     }
 
@@ -115,9 +115,9 @@ public final class ClusterConfigTracker {
         }
     }
 
-    private static boolean hasSameKey(int replica, ClusterConfig one, ClusterConfig other) {
+    private static boolean hasSameKey(int replica, ClusterConfig first, ClusterConfig other) {
         NodeId node = NodeId.replica(replica);
-        return one.has(node) && other.has(node) && one.key(node).equals(other.key(node));
+        return first.has(node) && other.has(node) && first.key(node).equals(other.key(node));
     }
 
     /**
@@ -126,33 +126,33 @@ public final class ClusterConfigTracker {
      * are retired and leaked. Every quorum contains a correct, up-to-date replica unless a quorum of the keys is retired or
      * faulty, and such a replica announces the later era and proves it.
      */
-    public boolean isConfirmed() {
-        if (followsEras && !confirmed) {
+    public boolean isEraConfirmed() {
+        if (followsEraChanges && !eraConfirmed) {
             long confirming = announcedEras.values().stream()
                     .filter(era -> era <= current.era().number())
                     .count();
-            confirmed = confirming >= current.quorum().quorum();
+            eraConfirmed = confirming >= current.quorum().quorum();
         }
-        return confirmed || !followsEras;
+        return eraConfirmed || !followsEraChanges;
     }
 
     /** Returns the proof request for a newly connected replica, or empty if this client does not follow era changes. */
     public Optional<Bytes> proofRequest(int replica) {
-        resumePoints.remove(replica);
+        proofCursors.remove(replica);
         requeriedReplicas.remove(replica);
-        return followsEras ? Optional.of(EraProofChain.encodeRequest(current)) : Optional.empty();
+        return followsEraChanges ? Optional.of(EraProofChain.encodeRequest(current)) : Optional.empty();
     }
 
     /** Returns a proof request if the message shows that the replica has reached a new, unknown era. */
-    public Optional<Bytes> proofRequestAfter(int replica, Message message) {
-        boolean asks =
+    public Optional<Bytes> proofRequestIfNewEra(int replica, Message message) {
+        boolean needsProof =
                 isFromLaterEra(message) && !Objects.equals(latestEraByReplica.put(replica, era(message)), era(message));
-        return asks ? proofRequest(replica) : Optional.empty();
+        return needsProof ? proofRequest(replica) : Optional.empty();
     }
 
     /** Returns whether the message is from an unknown later era, in which its sender may have a different key. */
     public boolean isFromLaterEra(Message message) {
-        return followsEras && era(message) > current.era().number();
+        return followsEraChanges && era(message) > current.era().number();
     }
 
     /** Returns the era of the message, or 0 if the message does not carry one. */
@@ -170,25 +170,26 @@ public final class ClusterConfigTracker {
         public static final ProofOutcome NOTHING = new ProofOutcome(Optional.empty(), Optional.empty());
     }
 
-    public ProofOutcome onProofResponse(int replica, Bytes answer) {
-        ClusterConfig from = resumePoints.getOrDefault(replica, current);
+    public ProofOutcome onProofResponse(int replica, Bytes responseBytes) {
+        ClusterConfig from = proofCursors.getOrDefault(replica, current);
         try {
-            EraProofChain.ProofResponse shown = EraProofChain.decodeResponse(answer);
-            if (shown.proofs().stream()
-                    .allMatch(link -> link.plan().plan().era() <= current.era().number())) {
+            EraProofChain.ProofResponse response = EraProofChain.decodeResponse(responseBytes);
+            if (response.proofs().stream()
+                    .allMatch(
+                            proof -> proof.plan().plan().era() <= current.era().number())) {
                 // A different replica replied first, or only the administrators changed. Administrator changes are
                 // applied with the next era transition.
                 return ProofOutcome.NOTHING;
             }
-            EraProofChain.ChainProgress reached = EraProofChain.verifyChain(from, shown, scheme);
-            if (reached.proven().era().number() > current.era().number()) {
-                return new ProofOutcome(Optional.of(switchConfig(reached.proven())), Optional.empty());
+            EraProofChain.ChainProgress reached = EraProofChain.verifyChain(from, response, scheme);
+            if (reached.provenConfig().era().number() > current.era().number()) {
+                return new ProofOutcome(Optional.of(switchConfig(reached.provenConfig())), Optional.empty());
             }
             if (reached.isAheadOf(from)) {
-                return continueFrom(replica, reached.cursor());
+                return requestProofsFrom(replica, reached.cursor());
             }
             if (!current.administrators().equals(initialAdministrators) && requeriedReplicas.add(replica)) {
-                return continueFrom(replica, discoveryStart);
+                return requestProofsFrom(replica, discoveryBaseConfig);
             }
         } catch (MalformedMessage | ConfigException e) {
             LOG.debug("replica {} sent an invalid era transition proof: {}", replica, e.getMessage());
@@ -206,13 +207,13 @@ public final class ClusterConfigTracker {
         return ProofOutcome.NOTHING;
     }
 
-    private ProofOutcome continueFrom(int replica, ClusterConfig from) {
-        resumePoints.put(replica, from);
+    private ProofOutcome requestProofsFrom(int replica, ClusterConfig from) {
+        proofCursors.put(replica, from);
         return new ProofOutcome(Optional.empty(), Optional.of(EraProofChain.encodeRequest(from)));
     }
 
     private ClusterConfig switchConfig(ClusterConfig next) {
-        if (!confirmed && !current.replicas().equals(next.replicas())) {
+        if (!eraConfirmed && !current.replicas().equals(next.replicas())) {
             LOG.warn(
                     "The cluster has reached era {}, which is newer than this client's cluster.json. Update the file:"
                             + " until then, every start trusts the replica keys of the old era.",
@@ -224,8 +225,8 @@ public final class ClusterConfigTracker {
                 next.era().number());
         announcedEras.keySet().removeIf(replica -> !hasSameKey(replica, current, next));
         current = next;
-        discoveryStart = next.with(initialAdministrators);
-        resumePoints.clear();
+        discoveryBaseConfig = next.with(initialAdministrators);
+        proofCursors.clear();
         requeriedReplicas.clear();
         return next;
     }

@@ -15,7 +15,7 @@ public final class FrameBacklog {
 
     private final Network network;
     private final int replica;
-    private int frames;
+    private int frameCount;
     private long bytes;
     private boolean paused;
 
@@ -26,21 +26,21 @@ public final class FrameBacklog {
 
     /** Counts a frame, and pauses the connection if a limit is reached. */
     public synchronized void add(Bytes frame) {
-        frames++;
+        frameCount++;
         bytes += frame.size();
-        if (frames >= FRAMES_MAX || bytes >= BYTES_MAX) {
+        if (frameCount >= FRAMES_MAX || bytes >= BYTES_MAX) {
             paused = true;
-            network.pause(replica);
+            network.pauseReading(replica);
         }
     }
 
     /** Releases a frame, and resumes reading once the backlog has shrunk to half of both limits. */
     public synchronized void release(Bytes frame) {
-        frames--;
+        frameCount--;
         bytes -= frame.size();
-        if (paused && frames <= FRAMES_MAX / 2 && bytes <= BYTES_MAX / 2) {
+        if (paused && frameCount <= FRAMES_MAX / 2 && bytes <= BYTES_MAX / 2) {
             paused = false;
-            network.resume(replica);
+            network.resumeReading(replica);
         }
     }
 }

@@ -18,8 +18,8 @@ public interface Network extends AutoCloseable {
         /** Reports that a replica rejected this client's key. */
         default void onKeyRejected(int replica) {}
 
-        /** Reports the proven configuration that {@link #discover} found, which may not be new. */
-        default void onDiscovered(ClusterConfig proven) {}
+        /** Reports the proven configuration that {@link #discoverLaterEra} found, which may not be new. */
+        default void onConfigDiscovered(ClusterConfig proven) {}
     }
 
     /** Starts connecting. Called once. Every connection counts as down until the listener is notified. */
@@ -32,10 +32,10 @@ public interface Network extends AutoCloseable {
      * Stops delivering frames from a replica, so that further frames fill that replica's send queue. If the listener
      * calls this method, it takes effect after the current frame. It does nothing if the replica has not sent a frame.
      */
-    void pause(int replica);
+    void pauseReading(int replica);
 
     /** Resumes delivering frames from a replica, if delivery was paused. */
-    void resume(int replica);
+    void resumeReading(int replica);
 
     /**
      * Switches to the replicas of {@code next}, and retains the connections to replicas whose key and address are
@@ -44,7 +44,7 @@ public interface Network extends AutoCloseable {
     void switchMembership(ClusterConfig next);
 
     /** Looks for a later era in the background if unknown replica keys keep the client from reaching a quorum. */
-    public default void discover(ClusterConfig known) {}
+    public default void discoverLaterEra(ClusterConfig known) {}
 
     /** Returns a single network thread. The client also runs on it, so that frames need no thread handoff. */
     ScheduledExecutorService executor();

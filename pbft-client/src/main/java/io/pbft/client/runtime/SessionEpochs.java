@@ -45,8 +45,8 @@ public final class SessionEpochs {
     /** Returns an epoch at the given time after the replicas rejected the previous one, and retains the offset. */
     public long nextAt(long millis) {
         clockOffsetMillis = millis - wallMillis.getAsLong();
-        long drawn = randomEpochAt(millis);
-        lastEpoch = drawn == lastEpoch ? lastEpoch + 1 : drawn;
+        long randomEpoch = randomEpochAt(millis);
+        lastEpoch = randomEpoch == lastEpoch ? lastEpoch + 1 : randomEpoch;
         return lastEpoch;
     }
 

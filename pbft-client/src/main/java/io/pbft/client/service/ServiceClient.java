@@ -50,13 +50,13 @@ public final class ServiceClient<Q, R> {
     }
 
     /** Runs a query as a fast read, which is linearizable, and waits for the result. */
-    public R query(Q question) {
-        return toAnswer(client.query(service.encode(question), ReadMode.FAST)).value();
+    public R query(Q query) {
+        return toAnswer(client.query(service.encode(query), ReadMode.FAST)).value();
     }
 
     /** Submits a query asynchronously. */
-    public CompletableFuture<Answer<R>> read(Q question, ReadMode mode) {
-        return client.read(service.encode(question), mode).thenApply(this::toAnswer);
+    public CompletableFuture<Answer<R>> read(Q query, ReadMode mode) {
+        return client.read(service.encode(query), mode).thenApply(this::toAnswer);
     }
 
     /**
@@ -64,15 +64,15 @@ public final class ServiceClient<Q, R> {
      * run the {@code Bundles} layer.
      */
     public List<R> callAll(List<Q> operations) {
-        return decodeResults(client.call(bundle(operations)));
+        return decodeResults(client.call(encodeBundle(operations)));
     }
 
     /**
      * Runs several queries against the same state as one fast read, and waits for the results. The replicas must run
      * the {@code Bundles} layer, and the call fails if any query fails.
      */
-    public List<R> queryAll(List<Q> questions) {
-        return decodeResults(client.query(bundle(questions), ReadMode.FAST));
+    public List<R> queryAll(List<Q> queries) {
+        return decodeResults(client.query(encodeBundle(queries), ReadMode.FAST));
     }
 
     /**
@@ -98,8 +98,8 @@ public final class ServiceClient<Q, R> {
             }
 
             @Override
-            public void onEnd(PbftException why) {
-                follower.onEnd(why);
+            public void onEnd(PbftException failure) {
+                follower.onEnd(failure);
             }
         });
     }
@@ -109,7 +109,7 @@ public final class ServiceClient<Q, R> {
         return new Emitted(event.place(), event.timeMillis(), event.client(), key, event.body());
     }
 
-    private Bytes bundle(List<Q> operations) {
+    private Bytes encodeBundle(List<Q> operations) {
         return Bundle.of(operations.stream().map(service::encode).toList());
     }
 
@@ -128,8 +128,8 @@ public final class ServiceClient<Q, R> {
      *
      * @throws PbftException as described in {@link PbftClient#await}
      */
-    public static <R> Answer<R> await(CompletableFuture<Answer<R>> answer) {
-        return PbftClient.await(answer);
+    public static <R> Answer<R> await(CompletableFuture<Answer<R>> response) {
+        return PbftClient.await(response);
     }
 
     private Answer<R> toAnswer(Reply reply) {

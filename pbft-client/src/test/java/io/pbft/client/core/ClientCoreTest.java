@@ -14,7 +14,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.Outcome;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.ReplyLeaf;
-import io.pbft.protocol.Verdict;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Status;
@@ -41,7 +41,7 @@ class ClientCoreTest {
     private static final UnaryOperator<Bytes> MACHINE = TestCluster::reverse;
 
     private final TestCluster cluster = new TestCluster(4);
-    private final Config config = Config.of(0, cluster.quorum(), ProtocolParameters.DEFAULT);
+    private final ClientCoreConfig config = ClientCoreConfig.of(0, cluster.quorum(), ProtocolParameters.DEFAULT);
     private ClientCore core = new ClientCore(config, EPOCH);
     private final Effects effects = new Effects();
 
@@ -57,14 +57,15 @@ class ClientCoreTest {
 
     @Test
     void largeRequestIsSpreadOnceAndThenRetransmittedNormally() {
-        core = new ClientCore(Config.of(0, Members.initial(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
-        step(new Input.Connection(2, false));
+        core = new ClientCore(
+                ClientCoreConfig.of(0, Members.initial(4), 0, ProtocolParameters.DEFAULT, OP.size()), EPOCH);
+        step(new Input.ConnectionChanged(2, false));
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(OP));
         assertThat(submit(1, OP)).containsExactly(new Effect.BroadcastLargeRequest(List.of(0, 1, 3), request));
         assertThat(ticks(60)).containsExactly(new Effect.SendRequest(List.of(0, 1, 3), request));
 
         assertThat(submit(2, Bytes.utf8("o"))).singleElement().isInstanceOf(Effect.SendRequest.class);
-        step(new Input.Connection(0, false));
+        step(new Input.ConnectionChanged(0, false));
         assertThat(submit(3, OP))
                 .as("the backups are to watch the primary")
                 .singleElement()
@@ -91,15 +92,16 @@ class ClientCoreTest {
     void moderateLatencyBroadcastsASampleOfSmallRequests() {
         assertThat(sentToAll(2, OP)).isZero();
         assertThat(sentToAll(5, OP)).isEqualTo(2);
-        assertThat(sentToAll(5, large(RequestSender.SAMPLE_BYTES_MAX + 1, 1))).isZero();
+        assertThat(sentToAll(5, large(RequestSender.SLOW_BROADCAST_BYTES_MAX + 1, 1)))
+                .isZero();
     }
 
     /** Counts the broadcasts in two sampling periods, after the client has adapted to the given latency. */
     private int sentToAll(int latencyTicks, Bytes operation) {
         core = new ClientCore(config, EPOCH);
         int toAll = 0;
-        for (int i = 0; i < 3 * RequestSender.SAMPLE_BROADCAST_INTERVAL; i++) {
-            boolean counts = i >= RequestSender.SAMPLE_BROADCAST_INTERVAL;
+        for (int i = 0; i < 3 * RequestSender.SLOW_BROADCAST_INTERVAL; i++) {
+            boolean counts = i >= RequestSender.SLOW_BROADCAST_INTERVAL;
             List<Effect> out = submit(i, counts ? operation : OP);
             Request request = onlyRequest(out);
             toAll += counts && out.contains(new Effect.SendRequest(List.of(0, 1, 2, 3), request)) ? 1 : 0;
@@ -123,7 +125,7 @@ class ClientCoreTest {
     @Test
     void operationsQueuedAtTheRequestLimitShareTheNextRequest() {
         List<Request> inFlight = new ArrayList<>();
-        for (int i = 1; i <= config.requestsMax(); i++) {
+        for (int i = 1; i <= config.requestsInFlightMax(); i++) {
             inFlight.add(onlyRequest(submit(i, Bytes.utf8("op" + i))));
         }
         for (int i = 5; i <= 9; i++) {
@@ -197,12 +199,12 @@ class ClientCoreTest {
     @Test
     void fullQueueFailsOperationsAsOverloaded() {
         core = new ClientCore(
-                new Config(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
+                new ClientCoreConfig(0, Members.initial(4), 0, 1, 1, 1, 2, 50, 400, 2, 25, 1_024, 1 << 20, 0), EPOCH);
         submit(1, OP);
         submit(2, OP);
         submit(3, OP);
 
-        assertThat(submit(4, OP)).containsExactly(new Effect.Fail(4, Failure.OVERLOADED));
+        assertThat(submit(4, OP)).containsExactly(new Effect.FailCall(4, CallFailure.OVERLOADED));
     }
 
     @Test
@@ -226,8 +228,8 @@ class ClientCoreTest {
         assertThat(receive(2, cluster.reply(2, 0, request, 7, MACHINE, true))).isEmpty();
         List<Effect> out = receive(1, cluster.reply(1, 0, request, 7, MACHINE, true));
 
-        assertThat(out).first().isEqualTo(new Effect.ReleaseRequest(1));
-        Effect.Complete complete = (Effect.Complete) out.get(1);
+        assertThat(out).first().isEqualTo(new Effect.DiscardSignedRequest(1));
+        Effect.CompleteOperation complete = (Effect.CompleteOperation) out.get(1);
         assertThat(complete.ticket()).isEqualTo(1);
         assertThat(complete.reply().result()).isEqualTo(Bytes.utf8("po"));
         assertThat(complete.reply().leaf()).isEqualTo(leaf(request, 0, 7, Outcome.EXECUTED, Bytes.utf8("po")));
@@ -368,9 +370,9 @@ class ClientCoreTest {
                 List.of(new Reply.Item(item.leaf(), Optional.of(Bytes.utf8("x")), item.index(), item.path())));
 
         for (Reply bad : List.of(ofAnotherCluster, inAnothersName, wrongPath, wrongBytes)) {
-            assertThat(cluster.verify(1, bad)).isInstanceOf(Verdict.Rejected.class);
+            assertThat(cluster.verify(1, bad)).isInstanceOf(VerifierResult.Rejected.class);
         }
-        assertThat(cluster.verify(1, good)).isInstanceOf(Verdict.Accepted.class);
+        assertThat(cluster.verify(1, good)).isInstanceOf(VerifierResult.Accepted.class);
     }
 
     @Test
@@ -427,7 +429,7 @@ class ClientCoreTest {
         assertThat(toldAtOnce.subList(0, 6)).containsOnly(1);
         assertThat(toldAtOnce.subList(10, 14)).containsExactlyInAnyOrder(1, 1, 1, 4);
         assertThat(toldAtOnce.subList(14, 18)).containsExactlyInAnyOrder(1, 1, 1, 4);
-        assertThat(toldAtOnce.subList(28, 28 + RequestSender.SAMPLE_BROADCAST_INTERVAL))
+        assertThat(toldAtOnce.subList(28, 28 + RequestSender.SLOW_BROADCAST_INTERVAL))
                 .containsOnlyOnce(4);
         assertThat(toldAtOnce.subList(52, 80)).containsOnly(1);
     }
@@ -436,10 +438,11 @@ class ClientCoreTest {
     void losingThePrimarysConnectionBroadcastsImmediately() {
         Request request = onlyRequest(submit(1, OP));
 
-        assertThat(step(new Input.Connection(0, false)))
+        assertThat(step(new Input.ConnectionChanged(0, false)))
                 .containsExactly(new Effect.SendRequest(List.of(1, 2, 3), request));
-        assertThat(step(new Input.Connection(2, false))).isEmpty();
-        assertThat(step(new Input.Connection(2, true))).containsExactly(new Effect.SendRequest(List.of(2), request));
+        assertThat(step(new Input.ConnectionChanged(2, false))).isEmpty();
+        assertThat(step(new Input.ConnectionChanged(2, true)))
+                .containsExactly(new Effect.SendRequest(List.of(2), request));
         Request next = new Request(0, EPOCH, 1, 2, -1, List.of(OP));
         assertThat(submit(2, OP)).containsExactly(new Effect.SendRequest(List.of(1, 2, 3), next));
     }
@@ -447,15 +450,16 @@ class ClientCoreTest {
     @Test
     void operationAbandonedWhileDisconnectedIsNeverSent() {
         for (int replica = 0; replica < 4; replica++) {
-            step(new Input.Connection(replica, false));
+            step(new Input.ConnectionChanged(replica, false));
         }
         assertThat(submit(1, OP)).isEmpty();
         assertThat(submit(2, Bytes.utf8("two"))).isEmpty();
 
-        assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.NOT_SENT));
+        assertThat(step(new Input.AbandonCall(1))).containsExactly(new Effect.FailCall(1, CallFailure.NOT_SENT));
 
         Request request = new Request(0, EPOCH, 1, 1, -1, List.of(Bytes.utf8("two")));
-        assertThat(step(new Input.Connection(0, true))).containsExactly(new Effect.SendRequest(List.of(0), request));
+        assertThat(step(new Input.ConnectionChanged(0, true)))
+                .containsExactly(new Effect.SendRequest(List.of(0), request));
     }
 
     @Test
@@ -534,15 +538,15 @@ class ClientCoreTest {
         assertThat(receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, false)))
                 .isEmpty();
         assertThat(receive(3, cluster.reply(3, 0, request, 7, TestCluster::reverse, false)))
-                .containsExactly(new Effect.ReleaseRequest(request.firstNumber()));
+                .containsExactly(new Effect.DiscardSignedRequest(request.firstNumber()));
         assertThat(core.report().lowest()).isEqualTo(request.firstNumber());
 
         List<Effect> asked = ticks(config.fetchDelayTicks());
 
-        assertThat(asked).containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, request.firstNumber())));
+        assertThat(asked).containsExactly(new Effect.SendUnsigned(3, new ReplyFetch(EPOCH, request.firstNumber())));
         assertThat(ticks(config.fetchDelayTicks()))
                 .as("then the second signer")
-                .containsExactly(new Effect.Send(0, new ReplyFetch(EPOCH, request.firstNumber())));
+                .containsExactly(new Effect.SendUnsigned(0, new ReplyFetch(EPOCH, request.firstNumber())));
         assertThat(completed(receive(0, cluster.reply(0, 0, request, 7, TestCluster::reverse, true))))
                 .extracting(AgreedReply::result)
                 .containsExactly(TestCluster.reverse(request.operations().get(0)));
@@ -554,15 +558,15 @@ class ClientCoreTest {
         receive(1, cluster.reply(1, 0, request, 7, TestCluster::reverse, false));
         assertThat(receive(3, cluster.reply(3, 0, request, 7, TestCluster::reverse, false)))
                 .containsExactly(
-                        new Effect.ReleaseRequest(request.firstNumber()),
-                        new Effect.Send(3, new ReplyFetch(EPOCH, request.firstNumber())));
+                        new Effect.DiscardSignedRequest(request.firstNumber()),
+                        new Effect.SendUnsigned(3, new ReplyFetch(EPOCH, request.firstNumber())));
 
         core = new ClientCore(config, EPOCH);
         Request again = requestWithReplier(1);
         receive(0, cluster.reply(0, 0, again, 7, TestCluster::reverse, false));
         receive(3, cluster.reply(3, 0, again, 7, TestCluster::reverse, false));
-        assertThat(step(new Input.Connection(1, false)))
-                .containsExactly(new Effect.Send(3, new ReplyFetch(EPOCH, again.firstNumber())));
+        assertThat(step(new Input.ConnectionChanged(1, false)))
+                .containsExactly(new Effect.SendUnsigned(3, new ReplyFetch(EPOCH, again.firstNumber())));
     }
 
     @Test
@@ -577,15 +581,15 @@ class ClientCoreTest {
 
         assertThat(out)
                 .containsExactly(
-                        new Effect.ReleaseRequest(request.firstNumber()),
-                        new Effect.Send(2, new ReplyFetch(EPOCH, request.firstNumber())));
+                        new Effect.DiscardSignedRequest(request.firstNumber()),
+                        new Effect.SendUnsigned(2, new ReplyFetch(EPOCH, request.firstNumber())));
         assertThat(core.report().heldBytes()).as("the wrong result is released").isZero();
     }
 
     @Test
     void unconfirmedResultsAreBufferedUpToALimit() {
         core = new ClientCore(
-                new Config(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
+                new ClientCoreConfig(0, Members.initial(4), 0, 64, 4, 1, 64, 50, 400, 2, 25, 1_024, 25_000, 0), EPOCH);
         List<Input> together = List.of(new Input.Submit(1, OP), new Input.Submit(2, OP), new Input.Submit(3, OP));
         core.step(together, effects);
         Request request = onlyRequest(effects.drain());
@@ -607,8 +611,8 @@ class ClientCoreTest {
         // An operation that timed out is retried with the same number, never with a new one.
         Request request = onlyRequest(submit(1, OP));
 
-        assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.UNKNOWN));
-        assertThat(step(new Input.Abandon(1))).as("once").isEmpty();
+        assertThat(step(new Input.AbandonCall(1))).containsExactly(new Effect.FailCall(1, CallFailure.UNKNOWN));
+        assertThat(step(new Input.AbandonCall(1))).as("once").isEmpty();
         assertThat(ticks(config.retransmitTicks()))
                 .containsExactly(new Effect.SendRequest(List.of(0, 1, 2, 3), request));
         assertThat(completed(answer(request, 0, 1))).hasSize(1);
@@ -618,14 +622,14 @@ class ClientCoreTest {
     void abandonedOperationYieldsItsSlotButNotItsNumber() {
         core = new ClientCore(withWindow(1), EPOCH);
         submit(1, OP);
-        step(new Input.Abandon(1));
+        step(new Input.AbandonCall(1));
 
         List<Effect> out = submit(2, Bytes.utf8("two"));
 
         assertThat(out)
                 .containsExactly(
-                        new Effect.Fail(1, Failure.GIVEN_UP),
-                        new Effect.ReleaseRequest(1),
+                        new Effect.FailCall(1, CallFailure.GIVEN_UP),
+                        new Effect.DiscardSignedRequest(1),
                         new Effect.SendRequest(
                                 List.of(0), new Request(0, EPOCH, 2, 2, -1, List.of(Bytes.utf8("two")))));
     }
@@ -634,7 +638,7 @@ class ClientCoreTest {
     void partlyAbandonedRequestStaysInFlight() {
         core.step(List.of(new Input.Submit(1, OP), new Input.Submit(2, Bytes.utf8("two"))), effects);
         Request request = onlyRequest(effects.drain());
-        step(new Input.Abandon(1));
+        step(new Input.AbandonCall(1));
 
         assertThat(ticks(config.retransmitTicks()))
                 .containsExactly(new Effect.SendRequest(List.of(0, 1, 2, 3), request));
@@ -643,14 +647,14 @@ class ClientCoreTest {
 
     @Test
     void abandonedRequestsAreDroppedForNewOnes() {
-        for (int i = 1; i <= config.requestsMax(); i++) {
+        for (int i = 1; i <= config.requestsInFlightMax(); i++) {
             submit(i, OP);
-            step(new Input.Abandon(i));
+            step(new Input.AbandonCall(i));
         }
 
         List<Effect> out = submit(9, OP);
 
-        assertThat(out).startsWith(new Effect.Fail(1, Failure.GIVEN_UP), new Effect.ReleaseRequest(1));
+        assertThat(out).startsWith(new Effect.FailCall(1, CallFailure.GIVEN_UP), new Effect.DiscardSignedRequest(1));
         assertThat(onlyRequest(out).lowestUnacked()).isEqualTo(2);
     }
 
@@ -668,7 +672,7 @@ class ClientCoreTest {
         assertThat(completed(out))
                 .extracting(answer -> answer.leaf().outcome())
                 .containsExactly(Outcome.SESSION_EXPIRED);
-        assertThat(out).endsWith(new Effect.BeginSession(Outcome.SESSION_EXPIRED, TestCluster.TIME + 9));
+        assertThat(out).endsWith(new Effect.RequestNewSession(Outcome.SESSION_EXPIRED, TestCluster.TIME + 9));
         assertThat(submit(2, OP)).as("waits for the session").isEmpty();
         Request asked = onlyRequest(step(new Input.SessionStarted(EPOCH + 1)));
         assertThat(asked).isEqualTo(asks(EPOCH + 1));
@@ -685,9 +689,9 @@ class ClientCoreTest {
         receive(0, cluster.reply(0, 0, List.of(future), full));
 
         List<Effect> out = receive(1, cluster.reply(1, 0, List.of(future), full));
-        assertThat(out).doesNotContain(new Effect.BeginSession(Outcome.SESSION_IN_FUTURE, 0));
+        assertThat(out).doesNotContain(new Effect.RequestNewSession(Outcome.SESSION_IN_FUTURE, 0));
 
-        assertThat(answer(second, 0, 1)).endsWith(new Effect.BeginSession(Outcome.SESSION_IN_FUTURE, 0));
+        assertThat(answer(second, 0, 1)).endsWith(new Effect.RequestNewSession(Outcome.SESSION_IN_FUTURE, 0));
     }
 
     @Test
@@ -707,7 +711,7 @@ class ClientCoreTest {
     void fPlusOneExpiryHintsFailAllOperationsOfTheSession() {
         submit(1, OP);
         submit(2, OP);
-        step(new Input.Abandon(2));
+        step(new Input.AbandonCall(2));
         Refusal refusal = new Refusal(EPOCH, 1, Refusal.Reason.SESSION_EXPIRED);
 
         assertThat(receive(3, refusal)).as("one replica may be faulty").isEmpty();
@@ -715,11 +719,11 @@ class ClientCoreTest {
 
         assertThat(receive(2, refusal))
                 .containsExactly(
-                        new Effect.Fail(1, Failure.SESSION_LOST),
-                        new Effect.ReleaseRequest(1),
-                        new Effect.Fail(2, Failure.GIVEN_UP),
-                        new Effect.ReleaseRequest(2),
-                        new Effect.BeginSession(Outcome.SESSION_EXPIRED, 1_000));
+                        new Effect.FailCall(1, CallFailure.SESSION_LOST),
+                        new Effect.DiscardSignedRequest(1),
+                        new Effect.FailCall(2, CallFailure.GIVEN_UP),
+                        new Effect.DiscardSignedRequest(2),
+                        new Effect.RequestNewSession(Outcome.SESSION_EXPIRED, 1_000));
     }
 
     private static Request asks(long epoch) {
@@ -750,11 +754,11 @@ class ClientCoreTest {
             }
         }
         List<Effect> out = answerOpening(asked, Outcome.OUT_OF_WINDOW);
-        assertThat(out).contains(new Effect.ReleaseRequest(SessionProbe.PROBE_NUMBER));
+        assertThat(out).contains(new Effect.DiscardSignedRequest(SessionProbe.PROBE_NUMBER));
         assertThat(onlyRequest(out).operations())
                 .as("the read timed out in the meantime")
                 .containsExactly(OP, OP);
-        assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.UNKNOWN));
+        assertThat(step(new Input.AbandonCall(1))).containsExactly(new Effect.FailCall(1, CallFailure.UNKNOWN));
     }
 
     @Test
@@ -763,13 +767,13 @@ class ClientCoreTest {
         submit(1, OP);
         assertThat(answerOpening(asked, Outcome.SESSION_IN_FUTURE))
                 .containsExactly(
-                        new Effect.ReleaseRequest(SessionProbe.PROBE_NUMBER),
-                        new Effect.BeginSession(Outcome.SESSION_IN_FUTURE, 1_000));
+                        new Effect.DiscardSignedRequest(SessionProbe.PROBE_NUMBER),
+                        new Effect.RequestNewSession(Outcome.SESSION_IN_FUTURE, 1_000));
         // An earlier epoch may follow. The replicas reject this one as expired.
         step(new Input.SessionStarted(1_000L << 20));
         Refusal refusal = new Refusal(1_000L << 20, SessionProbe.PROBE_NUMBER, Refusal.Reason.SESSION_EXPIRED);
         assertThat(receive(2, refusal)).isEmpty();
-        assertThat(receive(3, refusal)).endsWith(new Effect.BeginSession(Outcome.SESSION_EXPIRED, 1_500));
+        assertThat(receive(3, refusal)).endsWith(new Effect.RequestNewSession(Outcome.SESSION_EXPIRED, 1_500));
         asked = onlyRequest(step(new Input.SessionStarted(1_500L << 20)));
         assertThat(onlyRequest(answerOpening(asked, Outcome.OUT_OF_WINDOW)).operations())
                 .containsExactly(OP);
@@ -782,7 +786,7 @@ class ClientCoreTest {
         List<Effect> asked = step(new Input.Read(1, OP, true));
         assertThat(asked)
                 .containsExactlyElementsOf(IntStream.range(0, 4)
-                        .<Effect>mapToObj(i -> new Effect.Send(i, new ReadRequest(NONCE + 1, true, true, OP)))
+                        .<Effect>mapToObj(i -> new Effect.SendUnsigned(i, new ReadRequest(NONCE + 1, true, true, OP)))
                         .toList());
 
         assertThat(receive(0, read(1, 5, "value"))).isEmpty();
@@ -811,7 +815,8 @@ class ClientCoreTest {
     /** If ordering needs a new member, that member cannot be started without the result of this read. */
     @Test
     void administratorReadToleratesSlowReplies() {
-        Config slow = Config.of(Administrators.FIRST_ID, cluster.quorum(), ProtocolParameters.DEFAULT);
+        ClientCoreConfig slow =
+                ClientCoreConfig.of(Administrators.FIRST_ID, cluster.quorum(), ProtocolParameters.DEFAULT);
         core = new ClientCore(slow, EPOCH);
         step(new Input.Read(1, OP, false));
         for (int tick = 0; tick < 2 * config.readTimeoutTicks(); tick++) {
@@ -825,7 +830,7 @@ class ClientCoreTest {
     void processesThatShareAKeyIgnoreEachOthersReadReplies() {
         ClientCore other = new ClientCore(config, EPOCH + 1);
         other.step(new Input.Read(1, Bytes.utf8("another question"), true), effects);
-        long foreign = ((ReadRequest) ((Effect.Send) effects.drain().get(0)).message()).nonce();
+        long foreign = ((ReadRequest) ((Effect.SendUnsigned) effects.drain().get(0)).message()).nonce();
         step(new Input.Read(1, OP, true));
 
         for (int replica = 0; replica < 4; replica++) {
@@ -863,9 +868,9 @@ class ClientCoreTest {
 
     @Test
     void readIsOrderedImmediatelyIfTooFewReplicasAreConnected() {
-        step(new Input.Connection(2, false));
+        step(new Input.ConnectionChanged(2, false));
         step(new Input.Read(1, OP, true));
-        assertThat(onlyRequest(step(new Input.Connection(3, false))).operations())
+        assertThat(onlyRequest(step(new Input.ConnectionChanged(3, false))).operations())
                 .containsExactly(OP);
 
         assertThat(onlyRequest(step(new Input.Read(2, OP, true))).operations()).containsExactly(OP);
@@ -874,7 +879,7 @@ class ClientCoreTest {
     @Test
     void staleReadNeedsFPlusOneRepliesAndBoundsItsSequenceNumber() {
         List<Effect> asked = step(new Input.Read(1, OP, false));
-        assertThat(asked).contains(new Effect.Send(3, new ReadRequest(NONCE + 1, false, true, OP)));
+        assertThat(asked).contains(new Effect.SendUnsigned(3, new ReadRequest(NONCE + 1, false, true, OP)));
         receive(0, read(1, 900, "lie"));
         receive(1, read(1, 7, "value"));
 
@@ -889,10 +894,10 @@ class ClientCoreTest {
         List<Effect> asked = step(new Input.Read(50, OP, true));
         assertThat(asked)
                 .containsExactly(
-                        new Effect.Send(0, new ReadRequest(NONCE + 1, true, false, OP)),
-                        new Effect.Send(1, new ReadRequest(NONCE + 1, true, false, OP)),
-                        new Effect.Send(2, new ReadRequest(NONCE + 1, true, true, OP)),
-                        new Effect.Send(3, new ReadRequest(NONCE + 1, true, false, OP)));
+                        new Effect.SendUnsigned(0, new ReadRequest(NONCE + 1, true, false, OP)),
+                        new Effect.SendUnsigned(1, new ReadRequest(NONCE + 1, true, false, OP)),
+                        new Effect.SendUnsigned(2, new ReadRequest(NONCE + 1, true, true, OP)),
+                        new Effect.SendUnsigned(3, new ReadRequest(NONCE + 1, true, false, OP)));
         ReadReply digestOnly = new ReadReply(
                 NONCE + 1, 7, TestCluster.TIME, Outcome.EXECUTED, Digest.of(Bytes.utf8("value")), Optional.empty());
         receive(0, digestOnly);
@@ -906,11 +911,11 @@ class ClientCoreTest {
     @Test
     void abandonedReadFailsAsUnanswered() {
         step(new Input.Read(1, OP, true));
-        assertThat(step(new Input.Abandon(1))).containsExactly(new Effect.Fail(1, Failure.READ_UNANSWERED));
+        assertThat(step(new Input.AbandonCall(1))).containsExactly(new Effect.FailCall(1, CallFailure.READ_UNANSWERED));
 
         step(new Input.Read(2, OP, true));
         Request ordered = onlyRequest(ticks(config.readTimeoutTicks()));
-        assertThat(step(new Input.Abandon(2))).containsExactly(new Effect.Fail(2, Failure.READ_UNANSWERED));
+        assertThat(step(new Input.AbandonCall(2))).containsExactly(new Effect.FailCall(2, CallFailure.READ_UNANSWERED));
         assertThat(completed(answer(ordered, 0, 1)))
                 .as("the read was abandoned")
                 .isEmpty();
@@ -922,7 +927,7 @@ class ClientCoreTest {
     @Test
     void twoColludingReplicasOfSevenAreOutvoted() {
         TestCluster seven = new TestCluster(7);
-        core = new ClientCore(Config.of(0, seven.quorum(), ProtocolParameters.DEFAULT), EPOCH);
+        core = new ClientCore(ClientCoreConfig.of(0, seven.quorum(), ProtocolParameters.DEFAULT), EPOCH);
         Request request = onlyRequest(submit(1, OP));
         UnaryOperator<Bytes> lie = operation -> Bytes.utf8("lie");
         for (int liar : new int[] {0, 1}) {
@@ -974,7 +979,7 @@ class ClientCoreTest {
             }
             sent.addAll(requests(out));
             for (Effect effect : out) {
-                if (effect instanceof Effect.Complete complete) {
+                if (effect instanceof Effect.CompleteOperation complete) {
                     completions[(int) complete.ticket()]++;
                     assertThat(complete.reply().result())
                             .isEqualTo(MACHINE.apply(Bytes.utf8("operation " + complete.ticket())));
@@ -1006,7 +1011,7 @@ class ClientCoreTest {
                 ProtocolParameters.builder().sessionWindow(window).build()));
         List<Effect> out = new ArrayList<>();
         for (int replica = 0; replica < 4; replica++) {
-            out.addAll(step(new Input.Connection(replica, true)));
+            out.addAll(step(new Input.ConnectionChanged(replica, true)));
         }
         return out;
     }
@@ -1115,13 +1120,13 @@ class ClientCoreTest {
 
     private static List<AgreedReply> completed(List<Effect> out) {
         return out.stream()
-                .filter(Effect.Complete.class::isInstance)
-                .map(effect -> ((Effect.Complete) effect).reply())
+                .filter(Effect.CompleteOperation.class::isInstance)
+                .map(effect -> ((Effect.CompleteOperation) effect).reply())
                 .toList();
     }
 
-    private Config withWindow(int window) {
-        return new Config(
+    private ClientCoreConfig withWindow(int window) {
+        return new ClientCoreConfig(
                 0, Members.initial(4), 0, window, Math.min(4, window), 64, 64, 50, 400, 2, 25, 1_024, 1 << 20, 0);
     }
 }

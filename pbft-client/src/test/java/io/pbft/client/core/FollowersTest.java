@@ -24,7 +24,7 @@ class FollowersTest {
     private static final long TICKET = 9;
 
     private final TestCluster cluster = new TestCluster(4);
-    private final Config config = Config.of(0, new Quorum(4), ProtocolParameters.DEFAULT);
+    private final ClientCoreConfig config = ClientCoreConfig.of(0, new Quorum(4), ProtocolParameters.DEFAULT);
     private final ClientCore core = new ClientCore(config, 1_000);
     private final Effects effects = new Effects();
 
@@ -60,7 +60,8 @@ class FollowersTest {
             seen.add(effect);
             if (effect instanceof Effect.DeliverEvents tell) {
                 told.addAll(tell.events());
-            } else if (effect instanceof Effect.Send send && send.message() instanceof SubscribeRequest follow) {
+            } else if (effect instanceof Effect.SendUnsigned send
+                    && send.message() instanceof SubscribeRequest follow) {
                 SubscribeRequest[] last = follow.after().equals(Place.NOW) ? horizon : asked;
                 if (last[send.to()] == null || last[send.to()].nonce() <= follow.nonce()) {
                     last[send.to()] = follow;
@@ -273,7 +274,7 @@ class FollowersTest {
     void inflatedHorizonIsOutvotedDespiteASlowReplica() {
         say(source(), honest(source(), 3));
         say(other(1), honest(other(1), 3));
-        step(new Input.Sync(TICKET, 70));
+        step(new Input.SyncSubscription(TICKET, 70));
         SubscribeRequest first = horizon[3];
         for (int question = 0; question < 40; question++) {
             horizonAnswers(3, 1_000_000, 3);
@@ -302,14 +303,14 @@ class FollowersTest {
 
     private List<Place> quiet() {
         return seen.stream()
-                .filter(Effect.ReportProgress.class::isInstance)
-                .map(effect -> ((Effect.ReportProgress) effect).position())
+                .filter(Effect.ReportEventProgress.class::isInstance)
+                .map(effect -> ((Effect.ReportEventProgress) effect).position())
                 .toList();
     }
 
     @Test
     void syncWaitsForAHorizonQueryThatStartedAfterIt() {
-        step(new Input.Sync(TICKET, 70));
+        step(new Input.SyncSubscription(TICKET, 70));
         int source = source();
         int witness = other(1);
         say(source, honest(source, 3));
@@ -358,11 +359,11 @@ class FollowersTest {
         horizonAnswers(3, 3, 3, 3);
         assertThat(seen)
                 .as("that question is older than the subscriptions")
-                .noneMatch(Effect.SubscriptionAhead.class::isInstance);
+                .noneMatch(Effect.StartAheadOfCluster.class::isInstance);
         horizonAnswers(0, 3, 4);
         assertThat(seen)
-                .filteredOn(Effect.SubscriptionAhead.class::isInstance)
-                .containsExactly(new Effect.SubscriptionAhead(TICKET + 2, Place.endOf(3)));
+                .filteredOn(Effect.StartAheadOfCluster.class::isInstance)
+                .containsExactly(new Effect.StartAheadOfCluster(TICKET + 2, Place.endOf(3)));
     }
 
     @Test
@@ -372,7 +373,7 @@ class FollowersTest {
         tick(config.retransmitTicksMax());
         step(new Input.KeyRejected(2));
         tick(config.retransmitTicksMax() - 1);
-        step(new Input.Connection(2, true));
+        step(new Input.ConnectionChanged(2, true));
         tick(config.retransmitTicksMax());
         assertThat(core.hasSubscriptions()).isTrue();
         step(new Input.KeyRejected(3));

@@ -92,7 +92,7 @@ class PromisesTest {
             this.commitSent = new int[n];
             this.executed = new int[n];
             this.barrier = new int[n];
-            this.core = new ClientCore(Config.of(0, cluster.quorum(), ProtocolParameters.DEFAULT), EPOCH);
+            this.core = new ClientCore(ClientCoreConfig.of(0, cluster.quorum(), ProtocolParameters.DEFAULT), EPOCH);
         }
 
         /** Returns the last write that a correct replica executed. With f Byzantine replies, that write is complete. */
@@ -128,7 +128,7 @@ class PromisesTest {
             long nonce = 0;
             List<Integer> asked = new ArrayList<>();
             for (Effect effect : effects.drain()) {
-                Effect.Send send = (Effect.Send) effect;
+                Effect.SendUnsigned send = (Effect.SendUnsigned) effect;
                 nonce = ((ReadRequest) send.message()).nonce();
                 asked.add(send.to());
             }
@@ -183,14 +183,14 @@ class PromisesTest {
 
     /**
      * The designated replica, and those that are asked next, may fail to send a large result. Messages take one tick.
-     * Each failure may cost at most {@link Config#fetchDelayTicks}, 20 ms by default, plus one round trip.
+     * Each failure may cost at most {@link ClientCoreConfig#fetchDelayTicks}, 20 ms by default, plus one round trip.
      */
     @Test
     void largeResultArrivesPromptlyDespiteFaultyRepliers() {
         int roundTrip = 2;
         for (int n : new int[] {4, 7}) {
             TestCluster cluster = new TestCluster(n);
-            Config config = Config.of(0, cluster.quorum(), ProtocolParameters.DEFAULT);
+            ClientCoreConfig config = ClientCoreConfig.of(0, cluster.quorum(), ProtocolParameters.DEFAULT);
             int worst = 0;
             for (int first = 0; first < n; first++) {
                 for (boolean vouches : new boolean[] {false, true}) {
@@ -215,7 +215,7 @@ class PromisesTest {
         private int now;
         private boolean done;
 
-        LargeResult(TestCluster cluster, Config config, int firstFaulty, boolean vouches) {
+        LargeResult(TestCluster cluster, ClientCoreConfig config, int firstFaulty, boolean vouches) {
             this.cluster = cluster;
             this.core = new ClientCore(config, EPOCH);
             this.firstFaulty = firstFaulty;
@@ -258,9 +258,9 @@ class PromisesTest {
                         int replier = send.request().replier();
                         answer(replica, replier < 0 || replier == replica);
                     }
-                } else if (effect instanceof Effect.Send send && send.message() instanceof ReplyFetch) {
+                } else if (effect instanceof Effect.SendUnsigned send && send.message() instanceof ReplyFetch) {
                     answer(send.to(), true);
-                } else if (effect instanceof Effect.Complete) {
+                } else if (effect instanceof Effect.CompleteOperation) {
                     done = true;
                 }
             }

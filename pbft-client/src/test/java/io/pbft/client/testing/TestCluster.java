@@ -14,10 +14,10 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
@@ -124,7 +124,7 @@ public final class TestCluster {
         all.add(0, others);
         all.add(others);
         MerkleTree tree = MerkleTree.of(all.stream()
-                .map(leaf -> MerkleTree.leafHash(Codec.leafBytes(leaf)))
+                .map(leaf -> MerkleTree.leafHash(Codec.encodeLeaf(leaf)))
                 .toList());
         List<Reply.Item> items = new ArrayList<>();
         for (int i = 0; i < leaves.size(); i++) {
@@ -146,15 +146,15 @@ public final class TestCluster {
 
     /** Verifies a message as the client would, and fails the test if it is rejected. */
     public Verified<?> verified(int from, Message message) {
-        Verdict verdict = verify(from, message);
-        if (verdict instanceof Verdict.Accepted accepted) {
+        VerifierResult verdict = verify(from, message);
+        if (verdict instanceof VerifierResult.Accepted accepted) {
             return accepted.message();
         }
         throw new AssertionError(verdict.toString());
     }
 
     /** Verifies a message after encoding and decoding it. */
-    public Verdict verify(int from, Message message) {
+    public VerifierResult verify(int from, Message message) {
         return verifier.verify(NodeId.replica(from), Codec.decode(Codec.encode(message)));
     }
 

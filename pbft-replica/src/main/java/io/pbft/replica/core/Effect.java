@@ -111,7 +111,7 @@ public sealed interface Effect {
      * Takes a checkpoint of the current state, which is the state after {@code seq}, and responds with {@link
      * Input.SnapshotTaken}.
      *
-     * @param systemChanges see {@link io.pbft.checkpoint.store.StateStore#checkpoint}
+     * @param systemChanges see {@link io.pbft.checkpoint.store.StateStore#takeCheckpoint}
      */
     record TakeSnapshot(long seq, Map<Bytes, Optional<Bytes>> systemChanges) implements Effect {
         public TakeSnapshot {

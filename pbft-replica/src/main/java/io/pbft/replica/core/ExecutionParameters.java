@@ -38,7 +38,7 @@ public record ExecutionParameters(
         return other.withAfterSeq(afterSeq).equals(this);
     }
 
-    public ExecutionParameters withClients(int number) {
+    public ExecutionParameters withClientCount(int number) {
         return new ExecutionParameters(
                 afterSeq, number, clockSkewMillis, sessionWindow, sessionsPerClient, resultBytesMax, eventBytesMax);
     }
@@ -51,9 +51,9 @@ public record ExecutionParameters(
     /** Returns the parameters that apply when {@code seq} is executed. */
     public static ExecutionParameters activeAt(List<ExecutionParameters> ascending, long seq) {
         ExecutionParameters found = ascending.get(0);
-        for (ExecutionParameters terms : ascending) {
-            if (terms.afterSeq < seq) {
-                found = terms;
+        for (ExecutionParameters entry : ascending) {
+            if (entry.afterSeq < seq) {
+                found = entry;
             }
         }
         return found;

@@ -6,8 +6,8 @@ import io.pbft.protocol.ClientKeys;
 import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.Renewal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -41,7 +41,7 @@ public record GenesisRegistry(
     public static final long NOT_ACTIVATED = 1L << 62;
 
     /** The number of a cluster's initial configuration. */
-    public static final long FIRST_CONFIGURATION = 1;
+    public static final long FIRST_CONFIGURATION_NUMBER = 1;
 
     public GenesisRegistry {
         registrations = List.copyOf(registrations);
@@ -72,7 +72,7 @@ public record GenesisRegistry(
                 cluster.replicas().stream()
                         .map(ClusterConfig.ReplicaInfo::publicKey)
                         .toList());
-        boolean prunes = ClusterIds.generation(cluster.clusterId()) >= Renewal.PRUNING_GENERATION;
+        boolean prunes = ClusterIds.generation(cluster.clusterId()) >= KeyRenewal.PRUNING_GENERATION;
         return new GenesisRegistry(founders.requiredApprovals, founders.registrations, founders.replicaKeys, 0, prunes);
     }
 
@@ -93,7 +93,7 @@ public record GenesisRegistry(
     }
 
     private static Registration initialRegistration(int id, PublicKey key) {
-        return new Registration(id, key, "", Rights.ALL, true, FIRST_CONFIGURATION);
+        return new Registration(id, key, "", Rights.ALL, true, FIRST_CONFIGURATION_NUMBER);
     }
 
     /** Returns whether the cluster has administrators. If not, its clients are listed in {@code cluster.json}. */
@@ -105,9 +105,9 @@ public record GenesisRegistry(
      * Returns the keys to use until the registry is active. They include the administrators' keys, because an
      * administrator requests the activation.
      */
-    public ClientKeys keys() {
+    public ClientKeys preActivationKeys() {
         TreeMap<Integer, List<PublicKey>> keys = new TreeMap<>();
-        registrations.forEach(one -> keys.put(one.id(), List.of(one.key())));
+        registrations.forEach(registration -> keys.put(registration.id(), List.of(registration.key())));
         return client -> keys.getOrDefault(client, List.of());
     }
 }

@@ -20,10 +20,10 @@ import java.util.TreeMap;
  * highest view, or the null request if it has no certificate. A committed batch was prepared by a quorum, so at least
  * one of the VIEW-CHANGEs contains its certificate, and no certificate from a higher view can contradict it.
  *
- * @param stable the checkpoint at min-s
+ * @param stableCheckpoint the checkpoint at min-s
  * @param digests the proposed digests; element i belongs to sequence number min-s + 1 + i
  */
-public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
+public record NewViewPlan(CheckpointCertificate stableCheckpoint, List<Digest> digests) {
     /** The digest of the null request. */
     public static final Digest NULL_DIGEST = Codec.digest(Batch.NULL);
 
@@ -57,22 +57,22 @@ public record NewViewPlan(CheckpointCertificate stable, List<Digest> digests) {
         return new NewViewPlan(stable, digests);
     }
 
-    private static PreparedCertificate withHigherView(PreparedCertificate one, PreparedCertificate other) {
-        return other.view() > one.view() ? other : one;
+    private static PreparedCertificate withHigherView(PreparedCertificate first, PreparedCertificate other) {
+        return other.view() > first.view() ? other : first;
     }
 
     /** Returns min-s. */
     public long minSeq() {
-        return stable.seq();
+        return stableCheckpoint.seq();
     }
 
     /** Returns max-s, which equals min-s if nothing is re-proposed. */
     public long maxSeq() {
-        return stable.seq() + digests.size();
+        return stableCheckpoint.seq() + digests.size();
     }
 
     /** Returns the digest that the new view proposes for {@code seq}, which must be in (min-s, max-s]. */
     public Digest digest(long seq) {
-        return digests.get((int) (seq - stable.seq() - 1));
+        return digests.get((int) (seq - stableCheckpoint.seq() - 1));
     }
 }

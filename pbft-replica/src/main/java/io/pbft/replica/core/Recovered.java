@@ -64,11 +64,11 @@ public record Recovered(
      * stable}.
      */
     public static CheckpointCertificate lastStable(CheckpointCertificate stable, Optional<Signed<NewView>> newView) {
-        CheckpointCertificate begun = newView.map(
+        CheckpointCertificate newViewStable = newView.map(
                         view -> NewViewPlan.of(view.statement().viewChanges(), NewViewPlan.NULL_DIGEST)
-                                .stable())
+                                .stableCheckpoint())
                 .orElse(stable);
-        return begun.seq() > stable.seq() ? begun : stable;
+        return newViewStable.seq() > stable.seq() ? newViewStable : stable;
     }
 
     /** Creates an instance that cannot roll back to the last stable checkpoint. */

@@ -15,14 +15,15 @@ import java.nio.ByteBuffer;
 public record Reservation(long view, long upTo) {
     public static final Reservation NONE = new Reservation(0, 0);
 
-    private static final int BYTES = 2 * Long.BYTES;
+    private static final int ENCODED_BYTES = 2 * Long.BYTES;
 
     public boolean covers(long inView, long seq) {
         return inView == view && seq <= upTo;
     }
 
     public Bytes encode() {
-        return Bytes.wrap(ByteBuffer.allocate(BYTES).putLong(view).putLong(upTo).array());
+        return Bytes.wrap(
+                ByteBuffer.allocate(ENCODED_BYTES).putLong(view).putLong(upTo).array());
     }
 
     /**
@@ -32,10 +33,10 @@ public record Reservation(long view, long upTo) {
      */
     public static Reservation decode(Bytes content) {
         ByteBuffer in = content.asReadOnlyBuffer();
-        if (in.remaining() != BYTES) {
+        if (in.remaining() != ENCODED_BYTES) {
             throw new MalformedMessage(
-                    in.remaining() < BYTES ? Reason.TRUNCATED : Reason.TRAILING_BYTES,
-                    "a reservation of " + BYTES + " bytes expected, found " + in.remaining());
+                    in.remaining() < ENCODED_BYTES ? Reason.TRUNCATED : Reason.TRAILING_BYTES,
+                    "a reservation of " + ENCODED_BYTES + " bytes expected, found " + in.remaining());
         }
         Reservation reservation = new Reservation(in.getLong(), in.getLong());
         if (reservation.view < 0 || reservation.upTo < 0) {

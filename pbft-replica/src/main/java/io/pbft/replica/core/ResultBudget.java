@@ -47,7 +47,7 @@ public record ResultBudget(
     }
 
     /** Returns a meter for the results of one batch. */
-    public Meter meter() {
+    public Meter newMeter() {
         return new Meter(this);
     }
 

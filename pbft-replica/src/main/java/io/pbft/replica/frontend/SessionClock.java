@@ -81,8 +81,8 @@ public final class SessionClock {
      * @param timeMillis the agreed time of the operation
      * @throws IllegalStateException if there are too many speakers, or if the speaker belongs to a different client
      */
-    public void heartbeat(long speaker, long ownMillis, int client, long timeMillis) {
-        Optional<FrontEndRecord> known = state.get(key(speaker)).map(FrontEndRecord::decode);
+    public void heartbeat(long frontEndId, long ownMillis, int client, long timeMillis) {
+        Optional<FrontEndRecord> known = state.get(key(frontEndId)).map(FrontEndRecord::decode);
         if (known.isEmpty() && counters.frontEndCount >= FRONT_ENDS_MAX) {
             throw new IllegalStateException("there are " + FRONT_ENDS_MAX + " front ends, which is as many as may be");
         }
@@ -90,44 +90,45 @@ public final class SessionClock {
             throw new IllegalStateException("this front end is another client's");
         }
         if (known.isPresent()) {
-            long own = ownMillis - known.get().localMillis() + known.get().clockMillis() - counters.clockMillis;
+            long frontEndMillis =
+                    ownMillis - known.get().localMillis() + known.get().sessionClockMillis() - counters.clockMillis;
             long agreed = timeMillis - counters.lastHeartbeatMillis;
-            counters.clockMillis += Math.max(0, Math.min(STEP_MILLIS_MAX, Math.min(own, agreed)));
+            counters.clockMillis += Math.max(0, Math.min(STEP_MILLIS_MAX, Math.min(frontEndMillis, agreed)));
         } else {
             counters.frontEndCount++;
         }
         counters.lastHeartbeatMillis = timeMillis;
-        state.put(key(speaker), new FrontEndRecord(client, counters.clockMillis, ownMillis).encode());
+        state.put(key(frontEndId), new FrontEndRecord(client, counters.clockMillis, ownMillis).encode());
     }
 
     /** Returns whether the speaker has sent a heartbeat as this cluster client and has not been evicted since. */
-    public boolean isRegistered(long speaker, int client) {
-        return state.get(key(speaker))
+    public boolean isRegistered(long frontEndId, int client) {
+        return state.get(key(frontEndId))
                 .map(FrontEndRecord::decode)
                 .filter(known -> known.client() == client)
                 .isPresent();
     }
 
     /** Returns all registered speakers in the order of their keys. */
-    public List<FrontEndIdleTime> frontEnds() {
+    public List<FrontEndIdleTime> frontEndIdleTimes() {
         return state.scan(prefix, prefix, FRONT_ENDS_MAX).stream()
                 .map(entry -> new FrontEndIdleTime(
                         entry.key().getLong(prefix.size()),
                         counters.clockMillis
-                                - FrontEndRecord.decode(entry.value()).clockMillis()))
+                                - FrontEndRecord.decode(entry.value()).sessionClockMillis()))
                 .toList();
     }
 
     /** Removes a registered speaker. The caller must also discard the speaker's {@link Upload}. */
-    public void evict(long speaker) {
-        state.delete(key(speaker));
+    public void evictFrontEnd(long frontEndId) {
+        state.delete(key(frontEndId));
         counters.frontEndCount--;
     }
 
-    private Bytes key(long speaker) {
+    private Bytes key(long frontEndId) {
         WireWriter out = new WireWriter();
         out.raw(prefix);
-        out.i64(speaker);
+        out.i64(frontEndId);
         return out.toBytes();
     }
 }

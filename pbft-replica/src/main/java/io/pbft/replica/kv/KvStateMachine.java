@@ -19,7 +19,7 @@ import java.util.Optional;
  */
 public final class KvStateMachine implements StateMachine {
     /** The number of entries read at a time, because a scan may reach the result size limit before its entry limit. */
-    private static final int SCAN_CHUNK = 16;
+    private static final int SCAN_CHUNK_ENTRIES = 16;
 
     private static final int NUMBER_DIGITS_MAX = 20;
 
@@ -63,7 +63,7 @@ public final class KvStateMachine implements StateMachine {
 
     private static KvResult write(KvOperation operation, State state) {
         if (operation instanceof KvOperation.Put put) {
-            set(put.key(), put.value(), state);
+            putAndEmit(put.key(), put.value(), state);
             return new KvResult.Done();
         }
         if (operation instanceof KvOperation.Delete delete) {
@@ -76,14 +76,14 @@ public final class KvStateMachine implements StateMachine {
         if (operation instanceof KvOperation.CompareAndSet cas) {
             boolean equal = state.get(cas.key()).equals(cas.expected());
             if (equal) {
-                set(cas.key(), cas.value(), state);
+                putAndEmit(cas.key(), cas.value(), state);
             }
             return new KvResult.Swapped(equal);
         }
         return increment((KvOperation.Increment) operation, state);
     }
 
-    private static void set(Bytes key, Bytes value, State state) {
+    private static void putAndEmit(Bytes key, Bytes value, State state) {
         // The event ends with a copy of the value. Share it with the state to avoid a second copy.
         Bytes event = KvEvent.body(Optional.of(value));
         state.put(key, event.view(event.size() - value.size(), event.size()));
@@ -99,7 +99,7 @@ public final class KvStateMachine implements StateMachine {
         if (((before ^ sum) & (by ^ sum)) < 0) {
             throw new IllegalStateException(before + " + " + by + " leaves the range of a 64-bit number");
         }
-        set(increment.key(), Bytes.utf8(Long.toString(sum)), state);
+        putAndEmit(increment.key(), Bytes.utf8(Long.toString(sum)), state);
         return new KvResult.Incremented(sum);
     }
 
@@ -125,9 +125,9 @@ public final class KvStateMachine implements StateMachine {
         Optional<Bytes> after = scan.after();
         while (true) {
             // Read one entry beyond the limit to detect whether there are more.
-            int wanted = Math.min(SCAN_CHUNK - 1, scan.limit() - found.size()) + 1;
+            int wanted = Math.min(SCAN_CHUNK_ENTRIES - 1, scan.limit() - found.size()) + 1;
             List<StateView.Entry> chunk = state.scan(
-                    scan.prefix(), after.map(KvStateMachine::successorKey).orElse(Bytes.EMPTY), wanted);
+                    scan.prefix(), after.map(KvStateMachine::keyPlusZeroByte).orElse(Bytes.EMPTY), wanted);
             for (StateView.Entry entry : chunk) {
                 KvResult.Entry result = new KvResult.Entry(entry.key(), entry.value());
                 bytesLeft -= result.encodedBytes();
@@ -144,7 +144,7 @@ public final class KvStateMachine implements StateMachine {
     }
 
     /** Returns the immediate successor of {@code key} in sort order. */
-    private static Bytes successorKey(Bytes key) {
+    private static Bytes keyPlusZeroByte(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));
     }
 }

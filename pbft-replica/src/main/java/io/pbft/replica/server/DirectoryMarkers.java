@@ -9,7 +9,7 @@ public final class DirectoryMarkers {
     private DirectoryMarkers() {}
 
     /** Returns whether the replica has never started. */
-    public static boolean isNew(ReplicaFolder folder) {
+    public static boolean hasNeverStarted(ReplicaFolder folder) {
         return Files.exists(folder.neverStartedMarker());
     }
 
@@ -33,7 +33,7 @@ public final class DirectoryMarkers {
     }
 
     /** Records that the joining replica reports having the state, after which it may become a member. */
-    public static void setReady(ReplicaFolder folder) {
+    public static void markLearnerReady(ReplicaFolder folder) {
         DurableFile.createMarker(folder.readyMarker());
     }
 

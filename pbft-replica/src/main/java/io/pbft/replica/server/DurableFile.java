@@ -22,7 +22,7 @@ public final class DurableFile {
     private DurableFile() {}
 
     /** Runs {@code work}, which must be idempotent, and restarts it if an interrupt closes its channel. */
-    private static void runUninterruptibly(Path file, String what, FileAction work) {
+    private static void runUninterruptibly(Path file, String verb, FileAction work) {
         boolean interrupted = Thread.interrupted();
         try {
             while (true) {
@@ -35,7 +35,7 @@ public final class DurableFile {
             }
         } catch (IOException e) {
             throw new StorageFailure(
-                    file + " cannot be " + what + ": " + e
+                    file + " cannot be " + verb + ": " + e
                             + "; check that the directory is writable and the disk has free space",
                     e);
         } finally {
@@ -52,15 +52,15 @@ public final class DurableFile {
      */
     public static void createMarker(Path file) {
         runUninterruptibly(file, "written", () -> {
-            Path folder = file.toAbsolutePath().resolveSibling("");
-            if (!Files.isDirectory(folder)) {
-                Files.createDirectories(folder);
-                syncDirectory(folder);
+            Path directory = file.toAbsolutePath().resolveSibling("");
+            if (!Files.isDirectory(directory)) {
+                Files.createDirectories(directory);
+                syncParentDirectory(directory);
             }
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
                 channel.force(true);
             }
-            syncDirectory(file);
+            syncParentDirectory(file);
         });
     }
 
@@ -72,7 +72,7 @@ public final class DurableFile {
     public static void write(Path file, byte[] content) {
         runUninterruptibly(file, "written", () -> {
             replace(file, content);
-            syncDirectory(file);
+            syncParentDirectory(file);
         });
     }
 
@@ -81,7 +81,7 @@ public final class DurableFile {
         runUninterruptibly(file, "written", () -> {
             replace(file, content);
             replace(other, otherContent);
-            syncDirectory(file);
+            syncParentDirectory(file);
         });
     }
 
@@ -108,14 +108,14 @@ public final class DurableFile {
         runUninterruptibly(file, "removed", () -> {
             deleted[0] |= Files.deleteIfExists(file);
             if (deleted[0]) {
-                syncDirectory(file);
+                syncParentDirectory(file);
             }
         });
     }
 
-    private static void syncDirectory(Path file) throws IOException {
-        try (FileChannel folder = FileChannel.open(file.resolveSibling("."), StandardOpenOption.READ)) {
-            folder.force(true);
+    private static void syncParentDirectory(Path file) throws IOException {
+        try (FileChannel directory = FileChannel.open(file.resolveSibling("."), StandardOpenOption.READ)) {
+            directory.force(true);
         }
     }
 }

@@ -23,12 +23,12 @@ public final class EraStore {
     /** The number of proofs that a replica holds in memory. A peer that missed more eras fetches them from the disk. */
     static final int RECENT_PROOFS = 128;
 
-    private final ReplicaFolder folder;
+    private final ReplicaFolder directory;
     private final ProofFiles proofs;
 
-    public EraStore(ReplicaFolder folder) {
-        this.folder = folder;
-        this.proofs = new ProofFiles(folder.path());
+    public EraStore(ReplicaFolder directory) {
+        this.directory = directory;
+        this.proofs = new ProofFiles(directory.path());
     }
 
     /**
@@ -36,45 +36,46 @@ public final class EraStore {
      * come from {@code file}.
      */
     public ClusterConfig newestConfig(ClusterConfig file) {
-        if (!Files.exists(folder.eraCluster())) {
+        if (!Files.exists(directory.eraCluster())) {
             return file;
         }
-        ClusterConfig kept = ClusterConfig.read(folder.eraCluster(), new Ed25519());
-        return kept.era().number() <= file.era().number() || !kept.clusterId().equals(file.clusterId())
+        ClusterConfig stored = ClusterConfig.read(directory.eraCluster(), new Ed25519());
+        return stored.era().number() <= file.era().number()
+                        || !stored.clusterId().equals(file.clusterId())
                 ? file
                 : new ClusterConfig(
                         file.clusterId(),
-                        kept.replicas(),
+                        stored.replicas(),
                         file.clients(),
-                        kept.parameters(),
+                        stored.parameters(),
                         file.administrators(),
-                        kept.era());
+                        stored.era());
     }
 
     /**
      * Returns the configuration with which the era of {@code cluster} started, or {@code cluster} if it is not stored.
      */
     public ClusterConfig configAtEraStart(ClusterConfig cluster) {
-        if (!Files.exists(folder.eraCluster())) {
+        if (!Files.exists(directory.eraCluster())) {
             return cluster;
         }
-        ClusterConfig kept = ClusterConfig.read(folder.eraCluster(), new Ed25519());
-        return kept.era().equals(cluster.era()) ? kept : cluster;
+        ClusterConfig stored = ClusterConfig.read(directory.eraCluster(), new Ed25519());
+        return stored.era().equals(cluster.era()) ? stored : cluster;
     }
 
-    /** Durably moves this replica to the era that {@code link} leads to. */
-    public void storeEra(Link link, ClusterConfig next) {
+    /** Durably moves this replica to the era that {@code proof} leads to. */
+    public void storeEra(Link proof, ClusterConfig next) {
         // Peers also store the link, so it is harmless if a crash loses only that file.
         DurableFile.write(
-                proofs.singleFile(next.era().number()),
-                Codec.encode(link),
-                folder.eraCluster(),
+                proofs.singleProofFile(next.era().number()),
+                Codec.encode(proof),
+                directory.eraCluster(),
                 next.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
     /** Durably moves this replica to a later era, whose proofs are already stored. */
     void storeEra(ClusterConfig next) {
-        DurableFile.write(folder.eraCluster(), next.toJson().getBytes(StandardCharsets.UTF_8));
+        DurableFile.write(directory.eraCluster(), next.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
     /**
@@ -83,11 +84,11 @@ public final class EraStore {
      * @throws StorageFailure if a link cannot be read
      */
     public List<Link> recentProofs(long newest) {
-        List<Link> links = new ArrayList<>();
+        List<Link> eraProofs = new ArrayList<>();
         for (long number = Math.max(0, newest - RECENT_PROOFS) + 1; number <= newest; number++) {
-            proofs.read(number).ifPresent(links::add);
+            proofs.read(number).ifPresent(eraProofs::add);
         }
-        return links;
+        return eraProofs;
     }
 
     /** Lazily reads the links after {@code era}, up to the first missing one. */
@@ -98,8 +99,8 @@ public final class EraStore {
     /** Applies the stored links to {@code earlier} until it reaches {@code era} or a link is missing. */
     ClusterConfig configInEra(ClusterConfig earlier, long era) {
         ClusterConfig found = earlier;
-        for (Link link : proofs.proofsAfter(earlier.era().number(), era)) {
-            found = found.next(link);
+        for (Link proof : proofs.proofsAfter(earlier.era().number(), era)) {
+            found = found.next(proof);
         }
         return found;
     }

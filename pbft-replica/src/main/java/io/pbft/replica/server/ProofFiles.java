@@ -41,15 +41,15 @@ public record ProofFiles(Path directory) {
     /** Serializes the updates of segments, because each update reads the previous content. */
     private static final Object UPDATE_LOCK = new Object();
 
-    Path singleFile(long era) {
+    Path singleProofFile(long era) {
         return directory.resolve(SINGLE_FILE_PREFIX + era);
     }
 
     private Path segmentFile(long era) {
-        return directory.resolve("eras-" + segmentStart(era));
+        return directory.resolve("eras-" + firstEraOfSegment(era));
     }
 
-    private static long segmentStart(long era) {
+    private static long firstEraOfSegment(long era) {
         return era - Math.floorMod(era, SEGMENT_ERAS);
     }
 
@@ -61,8 +61,8 @@ public record ProofFiles(Path directory) {
     public Optional<Link> read(long era) {
         byte[] frame = readFrame(era);
         try {
-            return frame.length > 0 && Codec.decode(Bytes.wrap(frame)) instanceof Link link
-                    ? Optional.of(link)
+            return frame.length > 0 && Codec.decode(Bytes.wrap(frame)) instanceof Link proof
+                    ? Optional.of(proof)
                     : Optional.empty();
         } catch (MalformedMessage e) {
             throw readFailure(era, e);
@@ -91,20 +91,20 @@ public record ProofFiles(Path directory) {
     private byte[] readFrame(long era) {
         try {
             try {
-                return Files.readAllBytes(singleFile(era));
+                return Files.readAllBytes(singleProofFile(era));
             } catch (NoSuchFileException e) {
                 // A merge writes the segment before it deletes the single file.
-                return Files.exists(segmentFile(era)) ? fromSegment(era) : new byte[0];
+                return Files.exists(segmentFile(era)) ? readFromSegment(era) : new byte[0];
             }
         } catch (IOException e) {
             throw readFailure(era, e);
         }
     }
 
-    private byte[] fromSegment(long era) throws IOException {
+    private byte[] readFromSegment(long era) throws IOException {
         try (RandomAccessFile file = new RandomAccessFile(segmentFile(era).toFile(), "r")) {
             byte[] offsets = new byte[2 * Integer.BYTES];
-            file.seek((era - segmentStart(era)) * Integer.BYTES);
+            file.seek((era - firstEraOfSegment(era)) * Integer.BYTES);
             file.readFully(offsets);
             int from = ByteBuffer.wrap(offsets).getInt();
             int to = ByteBuffer.wrap(offsets).getInt(Integer.BYTES);
@@ -120,7 +120,7 @@ public record ProofFiles(Path directory) {
 
     private StorageFailure readFailure(long era, Exception cause) {
         return new StorageFailure(
-                (Files.exists(singleFile(era)) ? singleFile(era) : segmentFile(era)) + " cannot be read: "
+                (Files.exists(singleProofFile(era)) ? singleProofFile(era) : segmentFile(era)) + " cannot be read: "
                         + cause.getMessage()
                         + "; copy it from another replica's data directory, or delete it. It is"
                         + " only served to nodes that missed an era change",
@@ -128,15 +128,15 @@ public record ProofFiles(Path directory) {
     }
 
     /** Durably adds proofs, with one write for each segment. */
-    public void add(List<Link> links) {
+    public void add(List<Link> proofs) {
         Map<Long, Map<Long, byte[]>> bySegment = new TreeMap<>();
-        for (Link link : links) {
-            long era = link.plan().plan().era();
+        for (Link proof : proofs) {
+            long era = proof.plan().plan().era();
             bySegment
-                    .computeIfAbsent(segmentStart(era), start -> new TreeMap<>())
-                    .put(era, Codec.encode(link));
+                    .computeIfAbsent(firstEraOfSegment(era), start -> new TreeMap<>())
+                    .put(era, Codec.encode(proof));
         }
-        bySegment.forEach(this::update);
+        bySegment.forEach(this::rewriteSegment);
     }
 
     /**
@@ -144,15 +144,15 @@ public record ProofFiles(Path directory) {
      *
      * @throws StorageFailure if a file cannot be read or written
      */
-    public void merge(long newest) {
+    public void mergeIntoSegments(long newest) {
         try {
-            for (long start : unmergedSegments().headSet(segmentStart(newest))) {
+            for (long start : unmergedSegments().headSet(firstEraOfSegment(newest))) {
                 if (Thread.currentThread().isInterrupted()) {
                     return;
                 }
-                update(start, Map.of());
+                rewriteSegment(start, Map.of());
                 for (long era = start; era < start + SEGMENT_ERAS; era++) {
-                    Files.deleteIfExists(singleFile(era));
+                    Files.deleteIfExists(singleProofFile(era));
                 }
             }
         } catch (IOException e) {
@@ -167,7 +167,7 @@ public record ProofFiles(Path directory) {
             for (Path file : files) {
                 String number = file.getFileName().toString().substring(SINGLE_FILE_PREFIX.length());
                 if (number.matches("[0-9]{1,18}")) {
-                    starts.add(segmentStart(Long.parseLong(number)));
+                    starts.add(firstEraOfSegment(Long.parseLong(number)));
                 }
             }
         }
@@ -180,20 +180,20 @@ public record ProofFiles(Path directory) {
         for (long start = 0; start <= newest; start += SEGMENT_ERAS) {
             Path copy = target.resolve(segmentFile(start).getFileName());
             if (unmerged.contains(start)) {
-                DurableFile.write(copy, encode(start, Map.of()));
+                DurableFile.write(copy, encodeSegment(start, Map.of()));
             } else if (Files.exists(segmentFile(start))) {
                 DurableFile.write(copy, Files.readAllBytes(segmentFile(start)));
             }
         }
     }
 
-    private void update(long start, Map<Long, byte[]> added) {
+    private void rewriteSegment(long start, Map<Long, byte[]> added) {
         synchronized (UPDATE_LOCK) {
-            DurableFile.write(segmentFile(start), encode(start, added));
+            DurableFile.write(segmentFile(start), encodeSegment(start, added));
         }
     }
 
-    private byte[] encode(long start, Map<Long, byte[]> added) {
+    private byte[] encodeSegment(long start, Map<Long, byte[]> added) {
         List<byte[]> frames = LongStream.range(start, start + SEGMENT_ERAS)
                 .mapToObj(era -> Optional.ofNullable(added.get(era)).orElseGet(() -> readFrame(era)))
                 .toList();

@@ -39,10 +39,10 @@ public final class ReplicaServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
     private final int id;
-    private final ReplicaFolder folder;
+    private final ReplicaFolder replicaDirectory;
     private final StateMachine stateMachine;
     private final Storage storage;
-    private final Object lifecycle = new Object();
+    private final Object lifecycleLock = new Object();
 
     @GuardedBy("lifecycle")
     private ServerOptions options;
@@ -52,10 +52,10 @@ public final class ReplicaServer implements AutoCloseable {
 
     private volatile EraServer currentServer;
     private final ProtocolUpgradeWatcher upgradeWatcher;
-    private final ProofMerger merger;
+    private final ProofMerger proofMerger;
 
     /** Stays open on the same port across eras. */
-    private final AdminEndpoint admin;
+    private final AdminEndpoint adminEndpoint;
 
     /** Starts replica {@code id} of the cluster in {@code directory} with {@link ServerOptions#DEFAULT}. */
     public static ReplicaServer fromDirectory(Path directory, int id, StateMachine stateMachine) {
@@ -107,41 +107,41 @@ public final class ReplicaServer implements AutoCloseable {
     private ReplicaServer(
             ClusterConfig cluster,
             int id,
-            ReplicaFolder folder,
+            ReplicaFolder replicaDirectory,
             StateMachine stateMachine,
             ServerOptions options,
             Storage storage) {
         this.id = id;
-        this.folder = folder;
+        this.replicaDirectory = replicaDirectory;
         this.stateMachine = stateMachine;
         this.options = options;
         this.storage = storage;
-        this.merger = new ProofMerger(id, new ProofFiles(folder.path()));
-        synchronized (lifecycle) {
-            this.currentServer = open(cluster, options, null);
-            merger.onEra(cluster.era().number());
+        this.proofMerger = new ProofMerger(id, new ProofFiles(replicaDirectory.path()));
+        synchronized (lifecycleLock) {
+            this.currentServer = startEraServer(cluster, options, null);
+            proofMerger.startMergeIfDue(cluster.era().number());
         }
-        this.upgradeWatcher = new ProtocolUpgradeWatcher(folder, this::cluster, this::onEraEnded);
-        this.admin = openAdminEndpoint(options);
+        this.upgradeWatcher = new ProtocolUpgradeWatcher(replicaDirectory, this::cluster, this::onEraEnded);
+        this.adminEndpoint = openAdminEndpoint(options);
     }
 
     private AdminEndpoint openAdminEndpoint(ServerOptions chosen) {
         try {
             return AdminEndpoint.open(
-                    folder.admin(),
+                    replicaDirectory.admin(),
                     ProcessHandle.current().pid(),
                     chosen.admin(),
                     new AdminEndpoint.Sources(
-                            () -> currentServer.sources().status().get(),
-                            () -> currentServer.sources().metrics().get(),
-                            () -> currentServer.sources().healthReport().get(),
-                            () -> currentServer.sources().cluster().get(),
-                            () -> currentServer.sources().checkpoint().get(),
-                            () -> currentServer.sources().activity().get()));
+                            () -> currentServer.adminSources().status().get(),
+                            () -> currentServer.adminSources().metrics().get(),
+                            () -> currentServer.adminSources().healthReport().get(),
+                            () -> currentServer.adminSources().clusterHealth().get(),
+                            () -> currentServer.adminSources().checkpoint().get(),
+                            () -> currentServer.adminSources().activity().get()));
         } catch (IOException e) {
             stop();
             throw new StorageFailure(
-                    "cannot write " + folder.admin() + ": " + e
+                    "cannot write " + replicaDirectory.admin() + ": " + e
                             + "; check that the directory is writable and the disk has free space",
                     e);
         } catch (RuntimeException | Error e) {
@@ -150,9 +150,17 @@ public final class ReplicaServer implements AutoCloseable {
         }
     }
 
-    private EraServer open(ClusterConfig cluster, ServerOptions chosen, @Nullable EraHandoff before) {
+    private EraServer startEraServer(ClusterConfig cluster, ServerOptions chosen, @Nullable EraHandoff before) {
         return new EraServer(
-                cluster, id, folder, stateMachine, chosen, storage, before, this::onEraEnded, this::skipToEra);
+                cluster,
+                id,
+                replicaDirectory,
+                stateMachine,
+                chosen,
+                storage,
+                before,
+                this::onEraEnded,
+                this::skipToEra);
     }
 
     private ClusterConfig cluster() {
@@ -177,13 +185,13 @@ public final class ReplicaServer implements AutoCloseable {
 
     private void switchEra(ClusterConfig next, boolean skips) {
         try {
-            synchronized (lifecycle) {
+            synchronized (lifecycleLock) {
                 // The core and the search for missed eras may both request a switch.
                 long era = cluster().era().number();
                 boolean isOutdated = era > 0 && next.era().number() <= era;
                 if (!closed && !isOutdated && !(skips && status().halted() != null)) {
                     currentServer = startNextEra(currentServer, next, skips);
-                    merger.onEra(next.era().number());
+                    proofMerger.startMergeIfDue(next.era().number());
                 }
             }
         } catch (RuntimeException | Error cause) {
@@ -194,12 +202,12 @@ public final class ReplicaServer implements AutoCloseable {
                     String.valueOf(cause.getMessage()),
                     cause);
             // Call outside the lock, because a handler that exits the process waits for this server to close.
-            onHalt().accept(cause);
+            haltHandler().accept(cause);
         }
     }
 
-    private Consumer<Throwable> onHalt() {
-        synchronized (lifecycle) {
+    private Consumer<Throwable> haltHandler() {
+        synchronized (lifecycleLock) {
             return options.onHalt();
         }
     }
@@ -208,25 +216,25 @@ public final class ReplicaServer implements AutoCloseable {
     @GuardedBy("lifecycle")
     private EraServer startNextEra(EraServer before, ClusterConfig next, boolean skips) {
         InetSocketAddress listening = before.listenAddress();
-        boolean stays =
-                ReplicaIdentity.address(before.cluster(), id, folder).equals(ReplicaIdentity.address(next, id, folder));
+        boolean keepsAddress = ReplicaIdentity.address(before.cluster(), id, replicaDirectory)
+                .equals(ReplicaIdentity.address(next, id, replicaDirectory));
         // A protocol upgrade for administrators restarts in the same era and hands nothing over.
         boolean endsEra = next.era().number() > before.cluster().era().number();
         @Nullable EraHandoff crossing = null;
-        if (stays && endsEra && !skips) {
+        if (keepsAddress && endsEra && !skips) {
             crossing = before.handOffToNextEra(next.era().base());
         } else {
             before.close();
         }
         if (skips) {
             // The closed core can no longer overwrite this with an earlier era.
-            new EraStore(folder).storeEra(next);
+            new EraStore(replicaDirectory).storeEra(next);
         }
         // The rejoin option applies only to the first start. Keep the bound port, because peers already use it.
         options = options.withRejoin(false);
         try {
-            EraServer after = open(next, stays ? options.withListen(listening) : options, crossing);
-            after.recentEvents().inherit(before.recentEvents());
+            EraServer after = startEraServer(next, keepsAddress ? options.withListen(listening) : options, crossing);
+            after.recentEvents().addEarlierEvents(before.recentEvents());
             LOG.info(
                     "replica {} entered era {} with replicas {}",
                     id,
@@ -248,7 +256,7 @@ public final class ReplicaServer implements AutoCloseable {
 
     /** Returns the port of the loopback admin endpoint; see {@link AdminEndpoint}. */
     public int adminPort() {
-        return admin.port();
+        return adminEndpoint.port();
     }
 
     /** Returns the address on which the replica accepts connections from replicas and clients. */
@@ -259,17 +267,17 @@ public final class ReplicaServer implements AutoCloseable {
     /** Shuts the replica down gracefully. All its promises are durable when this method returns. Idempotent. */
     @Override
     public void close() {
-        admin.close();
+        adminEndpoint.close();
         stop();
     }
 
     private void stop() {
-        synchronized (lifecycle) {
+        synchronized (lifecycleLock) {
             closed = true;
             upgradeWatcher.close();
             currentServer.handOverPrimaryRole();
             currentServer.close();
-            merger.close();
+            proofMerger.close();
         }
     }
 }

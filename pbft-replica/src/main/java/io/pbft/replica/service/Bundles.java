@@ -34,12 +34,12 @@ public final class Bundles implements StateMachine {
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        return runEach(operation, one -> inner.apply(one, state));
+        return runEach(operation, single -> inner.apply(single, state));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return runEach(operation, one -> inner.query(one, state));
+        return runEach(operation, single -> inner.query(single, state));
     }
 
     @Override

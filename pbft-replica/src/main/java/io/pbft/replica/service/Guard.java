@@ -76,17 +76,17 @@ public final class Guard implements StateMachine {
 
         @Override
         public void put(Bytes key, Bytes value) {
-            writable(key).put(key, value);
+            requireWritable(key).put(key, value);
         }
 
         @Override
         public boolean delete(Bytes key) {
-            return writable(key).delete(key);
+            return requireWritable(key).delete(key);
         }
 
         @Override
         public void emit(Bytes key, Bytes body) {
-            writable(key).emit(key, body);
+            requireWritable(key).emit(key, body);
         }
 
         @Override
@@ -94,7 +94,7 @@ public final class Guard implements StateMachine {
             return writable == null ? SizeLimit.NONE : writable.sizeLimit();
         }
 
-        private State writable(Bytes key) {
+        private State requireWritable(Bytes key) {
             requirePermitted(key);
             if (writable == null) {
                 throw new IllegalStateException("a query changes nothing");

@@ -19,7 +19,7 @@ final class ServiceState implements State {
     /** The key prefix reserved for named services and layers. */
     private static final Bytes RESERVED_PREFIX = Bytes.wrap(new byte[] {Service.NAMED});
 
-    private static final Bytes ZERO = Bytes.wrap(new byte[1]);
+    private static final Bytes ZERO_BYTE = Bytes.wrap(new byte[1]);
     private static final int FIRST_PAGE_ENTRIES = 4;
 
     private final StateView state;
@@ -49,11 +49,11 @@ final class ServiceState implements State {
     }
 
     /** Returns a read-only view of all keys that do not start with {@code foreign}. */
-    static ServiceState hiding(StateView state, Bytes foreign) {
+    static ServiceState hidingPrefix(StateView state, Bytes foreign) {
         return new ServiceState(state, null, Bytes.EMPTY, foreign, false);
     }
 
-    static ServiceState hiding(State state, Bytes foreign) {
+    static ServiceState hidingPrefix(State state, Bytes foreign) {
         return new ServiceState(state, state, Bytes.EMPTY, foreign, false);
     }
 
@@ -88,7 +88,7 @@ final class ServiceState implements State {
             if (page.size() < wanted || entries.size() == limit) {
                 return entries;
             }
-            next = page.get(wanted - 1).key().concat(ZERO);
+            next = page.get(wanted - 1).key().concat(ZERO_BYTE);
             if (next.compareTo(VersionedService.ACTIVE_VERSION_KEY) > 0) {
                 return entries;
             }
@@ -97,17 +97,17 @@ final class ServiceState implements State {
 
     @Override
     public void put(Bytes key, Bytes value) {
-        writable(key).put(prefixedKey(key), value);
+        requireWritable(key).put(prefixedKey(key), value);
     }
 
     @Override
     public boolean delete(Bytes key) {
-        return writable(key).delete(prefixedKey(key));
+        return requireWritable(key).delete(prefixedKey(key));
     }
 
     @Override
     public void emit(Bytes key, Bytes body) {
-        writable(key).emit(prefix.concat(key), body);
+        requireWritable(key).emit(prefix.concat(key), body);
     }
 
     @Override
@@ -115,7 +115,7 @@ final class ServiceState implements State {
         return writable == null ? SizeLimit.NONE : writable.sizeLimit();
     }
 
-    private State writable(Bytes key) {
+    private State requireWritable(Bytes key) {
         if (writable == null) {
             throw new IllegalStateException("a query changes nothing");
         }

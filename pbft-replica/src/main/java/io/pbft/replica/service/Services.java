@@ -79,27 +79,27 @@ public final class Services implements StateMachine {
     }
 
     private List<VersionedService> versionedServices(Bytes prefix) {
-        return machine(prefix).versionedServices().stream()
+        return machineForPrefix(prefix).versionedServices().stream()
                 .map(service -> service.within(state -> ServiceState.ofService(state, prefix, unnamedIsVersioned)))
                 .toList();
     }
 
     @Override
     public Bytes apply(Operation operation, State state) {
-        Bytes prefix = prefix(operation.payloadView());
-        return machine(prefix)
+        Bytes prefix = servicePrefix(operation.payloadView());
+        return machineForPrefix(prefix)
                 .apply(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        Bytes prefix = prefix(operation.payloadView());
-        return machine(prefix)
+        Bytes prefix = servicePrefix(operation.payloadView());
+        return machineForPrefix(prefix)
                 .query(stripPrefix(prefix, operation), ServiceState.ofService(state, prefix, unnamedIsVersioned));
     }
 
     /** Returns the service prefix of a payload, which is empty for the unnamed service. */
-    private static Bytes prefix(Bytes payload) {
+    private static Bytes servicePrefix(Bytes payload) {
         if (payload.isEmpty() || payload.get(0) != Service.NAMED) {
             return Bytes.EMPTY;
         }
@@ -107,7 +107,7 @@ public final class Services implements StateMachine {
         return payload.slice(0, Math.max(end, 1));
     }
 
-    private StateMachine machine(Bytes prefix) {
+    private StateMachine machineForPrefix(Bytes prefix) {
         StateMachine machine = prefix.isEmpty() ? unnamed : named.get(prefix);
         if (machine == null) {
             throw new IllegalArgumentException("this cluster has no service of that name");

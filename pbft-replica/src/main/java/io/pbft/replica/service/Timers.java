@@ -49,12 +49,12 @@ public final class Timers implements StateMachine {
         // Each timer is checked against the size limit separately. Otherwise a timer that grows the state would make
         // every
         // later operation fail, including the deletes that free space.
-        state.sizeLimit().exempt(() -> fireDue(operation, state));
-        return run(operation, state);
+        state.sizeLimit().exempt(() -> fireDueTimers(operation, state));
+        return dispatchOperation(operation, state);
     }
 
     /** Returns the bytes that timers have emitted in this batch. */
-    private int fireDue(Operation operation, State state) {
+    private int fireDueTimers(Operation operation, State state) {
         TimerTable table = new TimerTable(state);
         List<TimerTable.DueTimer> all = table.dueTimers(operation.timeMillis(), FIRED_PER_OPERATION_MAX);
         int before = all.isEmpty() ? 0 : table.emittedBytes(operation.seq());
@@ -65,7 +65,7 @@ public final class Timers implements StateMachine {
             }
             Optional<TimerTable.Entry> timer = table.removeDue(due);
             if (timer.isPresent()) {
-                emitted += execute(due, timer.get(), operation, state);
+                emitted += fireTimer(due, timer.get(), operation, state);
             }
         }
         if (emitted > before) {
@@ -77,12 +77,12 @@ public final class Timers implements StateMachine {
     @Override
     public List<VersionedService> versionedServices() {
         return inner.versionedServices().stream()
-                .map(service -> service.within(state -> ServiceState.hiding(state, TimerTable.KEY_PREFIX)))
+                .map(service -> service.within(state -> ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX)))
                 .toList();
     }
 
     /** Runs a timer's operation and returns the bytes that it emitted. */
-    private int execute(TimerTable.DueTimer due, TimerTable.Entry timer, Operation now, State state) {
+    private int fireTimer(TimerTable.DueTimer due, TimerTable.Entry timer, Operation now, State state) {
         NestedTransaction attempt = new NestedTransaction(state, TIMER_EMITTED_BYTES_MAX);
         // The result is discarded, so no client's result budget applies.
         Operation scheduled = now.withPayload(timer.content())
@@ -90,7 +90,7 @@ public final class Timers implements StateMachine {
                 .withRights(timer.rights())
                 .withResultBytesMax(Limits.RESULT_BYTES_MAX);
         try {
-            state.sizeLimit().enforce(() -> run(scheduled, attempt));
+            state.sizeLimit().enforce(() -> dispatchOperation(scheduled, attempt));
         } catch (Exception e) {
             attempt.rollBack();
             new TimerTable(state).recordFailure(due, FailureText.describe(e));
@@ -99,33 +99,33 @@ public final class Timers implements StateMachine {
         return attempt.commit();
     }
 
-    private Bytes run(Operation operation, State state) {
+    private Bytes dispatchOperation(Operation operation, State state) {
         if (!Timer.is(operation.payloadView())) {
-            return inner.apply(operation, ServiceState.hiding(state, TimerTable.KEY_PREFIX));
+            return inner.apply(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
-        Timer asked = Timer.SERVICE.operations().decode(operation.payloadView());
-        Standing standing = TimerTable.status(state, operation.client(), asked.name());
-        if (asked instanceof Timer.Cancel) {
-            new TimerTable(state).remove(operation.client(), asked.name());
-        } else if (asked instanceof Timer.Set set) {
+        Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
+        Standing status = TimerTable.status(state, operation.client(), requested.name());
+        if (requested instanceof Timer.Cancel) {
+            new TimerTable(state).remove(operation.client(), requested.name());
+        } else if (requested instanceof Timer.Set set) {
             if (operation.rights().readOnly()) {
                 throw new IllegalStateException("client " + operation.client() + " may only read");
             }
-            standing = new TimerTable(state).set(set, operation);
+            status = new TimerTable(state).set(set, operation);
         }
-        return Timer.SERVICE.results().encode(standing);
+        return Timer.SERVICE.results().encode(status);
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
         if (!Timer.is(operation.payloadView())) {
-            return inner.query(operation, ServiceState.hiding(state, TimerTable.KEY_PREFIX));
+            return inner.query(operation, ServiceState.hidingPrefix(state, TimerTable.KEY_PREFIX));
         }
-        Timer asked = Timer.SERVICE.operations().decode(operation.payloadView());
-        if (!(asked instanceof Timer.Ask)) {
+        Timer requested = Timer.SERVICE.operations().decode(operation.payloadView());
+        if (!(requested instanceof Timer.Ask)) {
             throw new IllegalArgumentException(
                     "this operation changes a timer, so it must be ordered: send it as a write");
         }
-        return Timer.SERVICE.results().encode(TimerTable.status(state, operation.client(), asked.name()));
+        return Timer.SERVICE.results().encode(TimerTable.status(state, operation.client(), requested.name()));
     }
 }

@@ -24,12 +24,12 @@ public abstract class TypedStateMachine<Q, R> implements StateMachine {
      * Executes an ordered operation. It must also handle reads, because a client orders a read if it does not receive
      * enough matching replies.
      *
-     * @param operation the execution context; {@code asked} was decoded from its payload
+     * @param operation the execution context; {@code query} was decoded from its payload
      */
-    protected abstract R apply(Q asked, Operation operation, State state);
+    protected abstract R apply(Q query, Operation operation, State state);
 
     /** Runs a read-only query. */
-    protected abstract R query(Q asked, Operation operation, StateView state);
+    protected abstract R query(Q query, Operation operation, StateView state);
 
     @Override
     public final Bytes apply(Operation operation, State state) {

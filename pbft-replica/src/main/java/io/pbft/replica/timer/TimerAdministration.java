@@ -26,8 +26,8 @@ public final class TimerAdministration {
     /** Limits the bytes that one operation reads. A timer can hold an operation of 256 KiB. */
     private static final int READ_BYTES_MAX = 4 << 20;
 
-    private static final int TIMERS_MAX = 1_024;
-    private static final int SCAN_CHUNK = 16;
+    private static final int TIMERS_READ_MAX = 1_024;
+    private static final int SCAN_CHUNK_ENTRIES = 16;
 
     /** Limits the search for named services in a state where clients can create arbitrary keys. */
     private static final int SERVICES_MAX = 1_024;
@@ -54,19 +54,19 @@ public final class TimerAdministration {
      *
      * @param pageBytes the approximate size of the page; it has at least one timer if any is left
      */
-    public AdminResult.Timers list(Bytes from, long pageBytes) {
+    public AdminResult.TimerPage list(Bytes from, long pageBytes) {
         List<TimerInfo> page = new ArrayList<>();
         WireWriter encoded = new WireWriter();
-        for (Table table : tables()) {
-            Optional<Bytes> next = visit(table, TimerTable.BY_NAME_PREFIX, from, timer -> {
+        for (Table table : findTimerTables()) {
+            Optional<Bytes> next = visitTimers(table, TimerTable.BY_NAME_PREFIX, from, timer -> {
                 timer.info().put(encoded);
                 return (page.isEmpty() || encoded.size() + timer.key().size() <= pageBytes) && page.add(timer.info());
             });
             if (next.isPresent()) {
-                return new AdminResult.Timers(page, next.get());
+                return new AdminResult.TimerPage(page, next.get());
             }
         }
-        return new AdminResult.Timers(page, Bytes.EMPTY);
+        return new AdminResult.TimerPage(page, Bytes.EMPTY);
     }
 
     /**
@@ -75,10 +75,10 @@ public final class TimerAdministration {
     public int cancel(TimerCancellation order) {
         Bytes keys = TimerTable.key(order.client(), order.name());
         int cancelled = 0;
-        for (Table table : tables()) {
+        for (Table table : findTimerTables()) {
             List<StoredTimer> found = new ArrayList<>();
             // The scan also finds longer names that start with the given one. They sort after it.
-            visit(
+            visitTimers(
                     table,
                     keys,
                     Bytes.EMPTY,
@@ -101,20 +101,22 @@ public final class TimerAdministration {
      *
      * @return the key of the first timer that was not accepted, if there is one
      */
-    private Optional<Bytes> visit(Table table, Bytes keys, Bytes from, Predicate<StoredTimer> visitor) {
+    private Optional<Bytes> visitTimers(Table table, Bytes keys, Bytes from, Predicate<StoredTimer> visitor) {
         Bytes prefix = table.prefix().concat(keys);
         Bytes next = from;
         while (true) {
-            List<StateView.Entry> chunk = state.scan(prefix, next, SCAN_CHUNK);
+            List<StateView.Entry> chunk = state.scan(prefix, next, SCAN_CHUNK_ENTRIES);
             for (StateView.Entry entry : chunk) {
-                if (timersRead == TIMERS_MAX || bytesRead >= READ_BYTES_MAX || !visitor.test(parse(table, entry))) {
+                if (timersRead == TIMERS_READ_MAX
+                        || bytesRead >= READ_BYTES_MAX
+                        || !visitor.test(parse(table, entry))) {
                     return Optional.of(entry.key());
                 }
                 timersRead++;
                 bytesRead += entry.value().size();
                 next = entry.key().concat(Bytes.wrap(new byte[1]));
             }
-            if (chunk.size() < SCAN_CHUNK) {
+            if (chunk.size() < SCAN_CHUNK_ENTRIES) {
                 return Optional.empty();
             }
         }
@@ -130,7 +132,7 @@ public final class TimerAdministration {
     }
 
     /** Returns the tables that contain timers, in key order. */
-    private List<Table> tables() {
+    private List<Table> findTimerTables() {
         List<Table> candidates = new ArrayList<>();
         Bytes from = NAMED_SERVICE_PREFIX.concat(Bytes.wrap(new byte[] {1}));
         for (int i = 0; i < SERVICES_MAX; i++) {

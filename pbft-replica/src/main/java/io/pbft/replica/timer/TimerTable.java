@@ -74,7 +74,7 @@ public final class TimerTable {
             boolean failed = in.bool("failed");
             long timeMillis = in.i64("timeMillis");
             boolean readOnly = in.bool("readOnly");
-            int count = in.count("prefixes", bytes.size(), Integer.BYTES);
+            int count = in.elementCount("prefixes", bytes.size(), Integer.BYTES);
             List<Bytes> prefixes = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
                 prefixes.add(in.bytes("prefix", Limits.KEY_BYTES_MAX));

@@ -24,12 +24,12 @@ final class MissingNodeTracker {
     private static final int BACKOFF_DOUBLINGS_MAX = 5;
 
     private static final class MissingNode {
-        /** The sources that are not retried before {@link #untilTick}. */
+        /** The sources that are not retried before {@link #backoffUntilTick}. */
         final BitSet sourcesInBackoff = new BitSet();
 
         final BitSet sourcesThatLacked = new BitSet();
-        int rounds;
-        long untilTick;
+        int backoffRounds;
+        long backoffUntilTick;
     }
 
     private final int sourceCount;
@@ -37,10 +37,10 @@ final class MissingNodeTracker {
     private final TreeMap<Bytes, MissingNode> byPath = new TreeMap<>();
 
     /** The paths for which every source is in backoff. */
-    private final Set<Bytes> unavailablePaths = new HashSet<>();
+    private final Set<Bytes> pathsInBackoff = new HashSet<>();
 
     /** The paths that every source has lacked at some point and that have not arrived since. */
-    private final Set<Bytes> lostPaths = new TreeSet<>();
+    private final Set<Bytes> pathsAllSourcesLacked = new TreeSet<>();
 
     /** Creates a tracker for {@code sourceCount} sources with an initial backoff of {@code backoffTicks}. */
     MissingNodeTracker(int sourceCount, long backoffTicks) {
@@ -50,12 +50,12 @@ final class MissingNodeTracker {
 
     void clear() {
         byPath.clear();
-        unavailablePaths.clear();
-        lostPaths.clear();
+        pathsInBackoff.clear();
+        pathsAllSourcesLacked.clear();
     }
 
-    Set<Bytes> lostPaths() {
-        return Collections.unmodifiableSet(lostPaths);
+    Set<Bytes> pathsAllSourcesLacked() {
+        return Collections.unmodifiableSet(pathsAllSourcesLacked);
     }
 
     /**
@@ -69,13 +69,14 @@ final class MissingNodeTracker {
             MissingNode missed = byPath.computeIfAbsent(path, first -> new MissingNode());
             missed.sourcesThatLacked.set(replica);
             if (missed.sourcesThatLacked.cardinality() == sourceCount) {
-                lostPaths.add(path);
+                pathsAllSourcesLacked.add(path);
             }
             if (hasOthers) {
                 missed.sourcesInBackoff.set(replica);
-                missed.untilTick = tick + (backoffTicks << Math.min(missed.rounds, BACKOFF_DOUBLINGS_MAX));
+                missed.backoffUntilTick =
+                        tick + (backoffTicks << Math.min(missed.backoffRounds, BACKOFF_DOUBLINGS_MAX));
                 if (missed.sourcesInBackoff.cardinality() == sourceCount) {
-                    unavailablePaths.add(path);
+                    pathsInBackoff.add(path);
                 }
             }
         }
@@ -83,28 +84,28 @@ final class MissingNodeTracker {
 
     void onArrived(Bytes path) {
         byPath.remove(path);
-        unavailablePaths.remove(path);
-        lostPaths.remove(path);
+        pathsInBackoff.remove(path);
+        pathsAllSourcesLacked.remove(path);
     }
 
     /** Ends the backoffs that have expired. */
     void tick(long tick) {
         byPath.forEach((path, missed) -> {
-            if (!missed.sourcesInBackoff.isEmpty() && tick >= missed.untilTick) {
+            if (!missed.sourcesInBackoff.isEmpty() && tick >= missed.backoffUntilTick) {
                 missed.sourcesInBackoff.clear();
-                missed.rounds++;
-                unavailablePaths.remove(path);
+                missed.backoffRounds++;
+                pathsInBackoff.remove(path);
             }
         });
     }
 
-    /** Returns the paths that must not be requested: {@code underWay} and those that no source has. */
-    Set<Bytes> excludedPaths(Set<Bytes> underWay) {
-        if (unavailablePaths.isEmpty()) {
-            return underWay;
+    /** Returns the paths that must not be requested: {@code inFlight} and those that no source has. */
+    Set<Bytes> excludedPaths(Set<Bytes> inFlight) {
+        if (pathsInBackoff.isEmpty()) {
+            return inFlight;
         }
-        Set<Bytes> both = new HashSet<>(underWay);
-        both.addAll(unavailablePaths);
+        Set<Bytes> both = new HashSet<>(inFlight);
+        both.addAll(pathsInBackoff);
         return both;
     }
 
@@ -115,8 +116,8 @@ final class MissingNodeTracker {
         for (Iterator<Bytes> each = wanted.iterator(); each.hasNext(); ) {
             Bytes path = each.next();
             MissingNode missed = byPath.get(path);
-            boolean may = missed == null || !missed.sourcesInBackoff.get(replica);
-            (may && taken.size() < max ? taken : left).add(path);
+            boolean mayRequest = missed == null || !missed.sourcesInBackoff.get(replica);
+            (mayRequest && taken.size() < max ? taken : left).add(path);
         }
         wanted.clear();
         wanted.addAll(left);

@@ -97,18 +97,18 @@ public final class StateRepair {
     }
 
     /** Handles a peer's response. */
-    public void onNodes(int from, StateNodes answer) {
+    public void onNodes(int from, StateNodes response) {
         refreshLostNodes();
-        if (answer.seq() != lostNodes.seq() || bannedSources.contains(from)) {
+        if (response.seq() != lostNodes.seq() || bannedSources.contains(from)) {
             return;
         }
-        for (StateNodes.Node node : answer.nodes()) {
+        for (StateNodes.Node node : response.nodes()) {
             Digest wanted = lostNodes.nodes().get(node.path());
             if (wanted == null || receivedPaths.contains(node.path())) {
                 continue;
             }
             if (!StateStore.digest(node).equals(wanted)) {
-                ban(from, node.path());
+                banSource(from, node.path());
                 return;
             }
             receivedPaths.add(node.path());
@@ -116,12 +116,13 @@ public final class StateRepair {
         }
     }
 
-    private void ban(int liar, Bytes path) {
+    private void banSource(int faultyReplica, Bytes path) {
         eventListener.onEvent(
                 CoreEvent.STATE_SOURCE_BANNED,
                 lostNodes.seq(),
-                "replica " + liar + " sent a node at path '" + path + "' that does not belong to this checkpoint");
-        bannedSources.add(liar);
+                "replica " + faultyReplica + " sent a node at path '" + path
+                        + "' that does not belong to this checkpoint");
+        bannedSources.add(faultyReplica);
         // At most f peers are faulty. If all appear to be, the error is local, so lift all bans.
         if (bannedSources.size() == members.ids().size() - 1) {
             bannedSources.clear();

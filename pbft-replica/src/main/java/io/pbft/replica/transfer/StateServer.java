@@ -37,19 +37,19 @@ import java.util.function.BiFunction;
  * <p>Not thread-safe; used only on the driver's thread.
  */
 public final class StateServer {
-    /** The rate limit. Each node lookup is charged {@link #BYTES_PER_NODE} in addition to the node's size. */
+    /** The rate limit. Each node lookup is charged {@link #NODE_LOOKUP_COST_BYTES} in addition to the node's size. */
     static final int BYTES_PER_SECOND = 32 << 20;
 
-    static final int BYTES_PER_NODE = 256;
+    static final int NODE_LOOKUP_COST_BYTES = 256;
 
     /** The maximum number of queued requests per peer. */
     static final int QUEUED_REQUESTS_MAX = 8;
 
     /** A response ends with the node that reaches this size. */
-    static final int RESPONSE_BYTES = 512 << 10;
+    static final int RESPONSE_TARGET_BYTES = 512 << 10;
 
     /** How long a checkpoint is retained after the last request for it. */
-    static final int IDLE_MILLIS = 2_000;
+    static final int IDLE_RETENTION_MILLIS = 2_000;
 
     /** The maximum time that a checkpoint is retained after the first request for it. */
     static final int RETENTION_MILLIS_MAX = 30_000;
@@ -57,12 +57,12 @@ public final class StateServer {
     private final StateStore store;
     private final Outbox outbox;
     private final long bytesPerTick;
-    private final long idleTicks;
+    private final long idleRetentionTicks;
     private final long retentionTicksMax;
 
     private final TreeMap<Integer, Deque<StateFetch>> queuedRequests = new TreeMap<>();
     private int lastServedPeer = -1;
-    private long bytesLeft;
+    private long budgetBytesLeft;
     private long tick;
 
     /** The ticks of the first and the last request for a checkpoint. */
@@ -74,15 +74,15 @@ public final class StateServer {
         this.store = store;
         this.outbox = outbox;
         this.bytesPerTick = Math.max(1, (long) BYTES_PER_SECOND * tickMillis / 1_000);
-        this.idleTicks = Math.max(1, IDLE_MILLIS / tickMillis);
+        this.idleRetentionTicks = Math.max(1, IDLE_RETENTION_MILLIS / tickMillis);
         this.retentionTicksMax = Math.max(1, RETENTION_MILLIS_MAX / tickMillis);
-        this.bytesLeft = bytesPerTick;
+        this.budgetBytesLeft = bytesPerTick;
     }
 
     public void onFetch(int from, StateFetch request) {
-        Deque<StateFetch> own = queuedRequests.computeIfAbsent(from, replica -> new ArrayDeque<>());
-        if (own.size() < QUEUED_REQUESTS_MAX) {
-            own.add(request);
+        Deque<StateFetch> queue = queuedRequests.computeIfAbsent(from, replica -> new ArrayDeque<>());
+        if (queue.size() < QUEUED_REQUESTS_MAX) {
+            queue.add(request);
             serveQueued();
         }
     }
@@ -90,25 +90,25 @@ public final class StateServer {
     public void tick() {
         tick++;
         // An overdraft is charged to the next tick, but unused budget does not accumulate.
-        bytesLeft = Math.min(bytesPerTick, bytesLeft + bytesPerTick);
+        budgetBytesLeft = Math.min(bytesPerTick, budgetBytesLeft + bytesPerTick);
         serveQueued();
     }
 
     /** Releases the checkpoints below {@code stable}, whose state must be present, except those being served. */
-    public void release(CheckpointCertificate stable) {
+    public void releaseOldCheckpoints(CheckpointCertificate stable) {
         store.markCertified(stable.seq(), stable.state());
-        servedCheckpoints.values().removeIf(use -> tick - use.lastTick() > idleTicks);
+        servedCheckpoints.values().removeIf(use -> tick - use.lastTick() > idleRetentionTicks);
         TreeSet<Long> inUse = new TreeSet<>();
         servedCheckpoints.forEach((seq, use) -> {
             if (tick - use.firstTick() <= retentionTicksMax) {
                 inUse.add(seq);
             }
         });
-        store.release(stable.seq(), inUse);
+        store.markStable(stable.seq(), inUse);
     }
 
     private void serveQueued() {
-        while (bytesLeft > 0 && !queuedRequests.isEmpty()) {
+        while (budgetBytesLeft > 0 && !queuedRequests.isEmpty()) {
             Map.Entry<Integer, Deque<StateFetch>> next = queuedRequests.higherEntry(lastServedPeer);
             if (next == null) {
                 next = queuedRequests.firstEntry();
@@ -130,7 +130,7 @@ public final class StateServer {
                     new CheckpointUse(tick, tick),
                     (before, now) -> new CheckpointUse(before.firstTick(), tick));
         }
-        bytesLeft -= BYTES_PER_NODE;
+        budgetBytesLeft -= NODE_LOOKUP_COST_BYTES;
         outbox.send(NodeId.replica(to), new StateNodes(request.seq(), held || !nodes.isEmpty(), nodes));
     }
 
@@ -141,8 +141,8 @@ public final class StateServer {
         int bytes = 0;
         for (Bytes path : request.paths()) {
             Optional<StateNodes.Node> node = source.apply(request.seq(), path);
-            bytesLeft -=
-                    BYTES_PER_NODE + node.map(found -> found.content().size()).orElse(0);
+            budgetBytesLeft -= NODE_LOOKUP_COST_BYTES
+                    + node.map(found -> found.content().size()).orElse(0);
             if (node.isEmpty()) {
                 continue;
             }
@@ -152,7 +152,7 @@ public final class StateServer {
             }
             nodes.add(node.get());
             bytes += size;
-            if (bytes >= RESPONSE_BYTES) {
+            if (bytes >= RESPONSE_TARGET_BYTES) {
                 break;
             }
         }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** Tracks the requests to one source of a {@link StateSync} and how the source has responded. Not thread-safe. */
 final class StateSource {
     /** A new round-trip sample has a weight of one eighth in the moving average, as in RFC 6298. */
-    static final int MEAN_WEIGHT = 8;
+    static final int ROUND_TRIP_SCALE = 8;
 
     /** The maximum number of timed-out requests whose responses are still accepted. */
     private static final int TIMED_OUT_REQUESTS_MAX = 2 * StateSync.REQUESTS_PER_SOURCE_MAX;
@@ -27,16 +27,16 @@ final class StateSource {
      */
     record SentRequest(long seq, List<Bytes> paths, long tick, boolean retransmitted) {
         /** Returns the paths that the source lacks. Paths after the last returned node may simply not have fit. */
-        List<Bytes> skippedPaths(StateNodes answer) {
-            if (answer.nodes().isEmpty()) {
+        List<Bytes> skippedPaths(StateNodes response) {
+            if (response.nodes().isEmpty()) {
                 return List.of();
             }
-            Set<Bytes> came = new TreeSet<>();
-            answer.nodes().forEach(node -> came.add(node.path()));
+            Set<Bytes> receivedPaths = new TreeSet<>();
+            response.nodes().forEach(node -> receivedPaths.add(node.path()));
             int last = paths.lastIndexOf(
-                    answer.nodes().get(answer.nodes().size() - 1).path());
+                    response.nodes().get(response.nodes().size() - 1).path());
             return paths.subList(0, Math.max(0, last)).stream()
-                    .filter(path -> !came.contains(path))
+                    .filter(path -> !receivedPaths.contains(path))
                     .toList();
         }
     }
@@ -64,14 +64,14 @@ final class StateSource {
     int consecutiveMisses;
 
     /** The position of the latest request to this source among the requests to all sources, or 0 for none. */
-    long lastRequest;
+    long lastRequestOrdinal;
 
     /** Whether the last response was late. */
     boolean lastResponseLate;
 
     long bytesReceived;
 
-    /** The mean round trip in ticks, multiplied by {@link #MEAN_WEIGHT}. Negative until the first sample. */
+    /** The mean round trip in ticks, multiplied by {@link #ROUND_TRIP_SCALE}. Negative until the first sample. */
     long scaledRoundTripTicks = -1;
 
     StateSource(int replica) {
@@ -87,11 +87,11 @@ final class StateSource {
 
     void recordRoundTrip(long ticks) {
         scaledRoundTripTicks = scaledRoundTripTicks < 0
-                ? MEAN_WEIGHT * ticks
-                : scaledRoundTripTicks - scaledRoundTripTicks / MEAN_WEIGHT + ticks;
+                ? ROUND_TRIP_SCALE * ticks
+                : scaledRoundTripTicks - scaledRoundTripTicks / ROUND_TRIP_SCALE + ticks;
     }
 
-    String state(long tick) {
+    String statusLabel(long tick) {
         if (banned) {
             return "BANNED";
         }
@@ -101,13 +101,13 @@ final class StateSource {
         return "ASKED";
     }
 
-    /** Removes and returns the request that matches {@code answer}, if there is one. */
-    static @Nullable SentRequest removeMatching(Iterable<SentRequest> requests, StateNodes answer) {
+    /** Removes and returns the request that matches {@code response}, if there is one. */
+    static @Nullable SentRequest removeMatching(Iterable<SentRequest> requests, StateNodes response) {
         for (Iterator<SentRequest> each = requests.iterator(); each.hasNext(); ) {
             SentRequest request = each.next();
-            boolean matches = request.seq() == answer.seq()
-                    && (answer.nodes().isEmpty()
-                            || request.paths().contains(answer.nodes().get(0).path()));
+            boolean matches = request.seq() == response.seq()
+                    && (response.nodes().isEmpty()
+                            || request.paths().contains(response.nodes().get(0).path()));
             if (matches) {
                 each.remove();
                 return request;

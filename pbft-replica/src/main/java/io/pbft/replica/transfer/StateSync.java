@@ -55,8 +55,9 @@ import org.jspecify.annotations.Nullable;
  * sources in rotation. A probe counts as a request that has already timed out. It reserves no node and leaves the backoff
  * unchanged, so a silent source delays nothing, and a response has the same effect as any late response.
  *
- * <p><b>Limits.</b> A request names as many nodes as are expected to fit into {@link #REQUEST_BYTES}. A response
- * exceeds {@link StateServer#RESPONSE_BYTES} by at most one node. At most {@link #REQUESTS_MAX} requests are in flight.
+ * <p><b>Limits.</b> A request names as many nodes as are expected to fit into {@link #RESPONSE_TARGET_BYTES}. A response
+ * exceeds {@link StateServer#RESPONSE_TARGET_BYTES} by at most one node. At most {@link #REQUESTS_IN_FLIGHT_MAX} requests
+ * are in flight.
  *
  * <p><b>Changing targets</b> (rule: moving target). The core sets a new target when the peers advance. Nodes that have
  * arrived are not fetched again, and responses in flight are used if they fit the new target. The new target is
@@ -70,7 +71,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateSync {
     /** The target size of a response. */
-    static final int REQUEST_BYTES = 256 << 10;
+    static final int RESPONSE_TARGET_BYTES = 256 << 10;
 
     /**
      * The target size while the transfer is throttled to one request per source. CPU is scarce then, and a source reads
@@ -78,7 +79,7 @@ public final class StateSync {
      * milliseconds. This size applies only to nearby sources, because round trips would otherwise dominate the transfer
      * time.
      */
-    static final int SMALL_REQUEST_BYTES = 32 << 10;
+    static final int THROTTLED_RESPONSE_BYTES = 32 << 10;
 
     /** Sources count as nearby if their typical round trip is shorter than this. */
     static final int NEARBY_ROUND_TRIP_MILLIS = 30;
@@ -89,12 +90,12 @@ public final class StateSync {
     static final int PATHS_PER_REQUEST_MAX = 256;
 
     /** The assumed node size before the first node arrives. */
-    private static final int INITIAL_NODE_BYTES = 1 << 10;
+    private static final int ASSUMED_NODE_BYTES = 1 << 10;
 
     /** The maximum number of requests in flight to one source. */
     static final int REQUESTS_PER_SOURCE_MAX = 4;
 
-    static final int REQUESTS_MAX = 24;
+    static final int REQUESTS_IN_FLIGHT_MAX = 24;
 
     /** The upper bound of the request timeout, unless {@link #DISTANT_TIMEOUT_FACTOR} typical round trips take longer. */
     static final int TIMEOUT_MILLIS = 500;
@@ -157,13 +158,13 @@ public final class StateSync {
 
     private final MissingNodeTracker missingNodes;
 
-    private @Nullable StateInstall install;
+    private @Nullable StateInstall currentInstall;
 
     /** Whether all nodes have arrived and are being written to disk. */
     private boolean installing;
 
     /** The tick at which the store started installing. It may have had to finish other writes first. */
-    private long installTick;
+    private long installStartTick;
 
     /** The deferred target, if any. */
     private @Nullable CheckpointCertificate deferredTarget;
@@ -224,8 +225,8 @@ public final class StateSync {
     }
 
     /** Sets a new target, which replaces the current one either immediately or after a delay. */
-    public void start(CheckpointCertificate target) {
-        StateInstall current = install;
+    public void startOrRetarget(CheckpointCertificate target) {
+        StateInstall current = currentInstall;
         urgency.onTargetAnnounced(tick);
         if (installing || (current != null && target.seq() > current.seq() && shouldKeepTarget(current))) {
             deferredTarget = target;
@@ -240,19 +241,19 @@ public final class StateSync {
         }
         for (StateSource source : sources) {
             source.lacksCheckpoint = false;
-            if (install == null) {
+            if (currentInstall == null) {
                 source.bytesReceived = 0;
                 source.backoffUntilTick = tick;
             }
         }
-        if (install == null) {
+        if (currentInstall == null) {
             startedTick = tick;
             nextProbeTick = tick + timeoutTicks;
         }
         missingNodes.clear();
         stallReportTick = tick + stallTicks;
         // Checkpoint 0 has no votes, so its certificate contains no root.
-        install = store.install(target.seq(), target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state());
+        currentInstall = store.install(target.seq(), target.seq() == 0 ? StateStore.INITIAL_ROOT : target.state());
         fetchOrInstall();
     }
 
@@ -265,7 +266,7 @@ public final class StateSync {
                 .filter(source ->
                         source.lastSuppliedSeq == current.seq() && source.stillHasCheckpoint && !source.banned)
                 .count();
-        return urgency.mayKeepTarget(tick, Math.max(0, medianRoundTrip()) / StateSource.MEAN_WEIGHT)
+        return urgency.mayKeepTarget(tick, Math.max(0, scaledMedianRoundTrip()) / StateSource.ROUND_TRIP_SCALE)
                 && holders > faultyMax;
     }
 
@@ -276,33 +277,33 @@ public final class StateSync {
 
     /** Returns whether the peers have advanced past the current target, so that a further fetch must follow. */
     public boolean isTargetOutdated() {
-        return install != null && deferredTarget != null;
+        return currentInstall != null && deferredTarget != null;
     }
 
     /** Returns whether a state is being fetched or installed. */
     public boolean isActive() {
-        return install != null;
+        return currentInstall != null;
     }
 
     /** Handles a source's response. */
-    public void onNodes(int from, StateNodes answer) {
-        StateInstall current = install;
+    public void onNodes(int from, StateNodes response) {
+        StateInstall current = currentInstall;
         Optional<StateSource> known =
                 sources.stream().filter(source -> source.replica == from).findFirst();
         if (current == null || installing || known.isEmpty()) {
             return;
         }
         StateSource source = known.get();
-        StateSource.SentRequest request = removeMatchingRequest(source, answer);
+        StateSource.SentRequest request = removeMatchingRequest(source, response);
         if (request == null || source.banned) {
             return;
         }
-        if (!answer.nodes().isEmpty()) {
+        if (!response.nodes().isEmpty()) {
             recordResponseTime(source, request);
         }
-        if (!answer.available()) {
-            source.stillHasCheckpoint &= answer.seq() != current.seq();
-            if (answer.seq() == current.seq()) {
+        if (!response.available()) {
+            source.stillHasCheckpoint &= response.seq() != current.seq();
+            if (response.seq() == current.seq()) {
                 boolean hasOthers = source.lastSuppliedSeq == current.seq();
                 missingNodes.recordMissing(source.replica, request.paths(), tick, hasOthers);
                 if (!hasOthers) {
@@ -311,32 +312,32 @@ public final class StateSync {
                     cancelRequests(source);
                 }
             }
-        } else if (answer.seq() == current.seq()) {
-            acceptNodes(source, answer, current);
-            missingNodes.recordMissing(source.replica, request.skippedPaths(answer), tick, true);
+        } else if (response.seq() == current.seq()) {
+            acceptNodes(source, response, current);
+            missingNodes.recordMissing(source.replica, request.skippedPaths(response), tick, true);
         } else {
             // The response is for an earlier target. Use the nodes that also belong to the current one.
-            answer.nodes().forEach(current::offer);
+            response.nodes().forEach(current::offerNode);
         }
         fetchOrInstall();
     }
 
-    /** Removes and returns the request that matches {@code answer}. Timed-out requests are older and match first. */
-    private StateSource.@Nullable SentRequest removeMatchingRequest(StateSource source, StateNodes answer) {
-        StateSource.SentRequest late = StateSource.removeMatching(source.timedOutRequests, answer);
+    /** Removes and returns the request that matches {@code response}. Timed-out requests are older and match first. */
+    private StateSource.@Nullable SentRequest removeMatchingRequest(StateSource source, StateNodes response) {
+        StateSource.SentRequest late = StateSource.removeMatching(source.timedOutRequests, response);
         if (late != null) {
             return late;
         }
-        StateSource.SentRequest request = StateSource.removeMatching(source.requestsInFlight, answer);
+        StateSource.SentRequest request = StateSource.removeMatching(source.requestsInFlight, response);
         if (request != null) {
             request.paths().forEach(pathsInFlight::remove);
         }
         return request;
     }
 
-    private void acceptNodes(StateSource source, StateNodes answer, StateInstall current) {
-        for (StateNodes.Node node : answer.nodes()) {
-            if (!current.offer(node)) {
+    private void acceptNodes(StateSource source, StateNodes response, StateInstall current) {
+        for (StateNodes.Node node : response.nodes()) {
+            if (!current.offerNode(node)) {
                 source.banned = true;
                 cancelRequests(source);
                 eventListener.onEvent(
@@ -355,21 +356,21 @@ public final class StateSync {
             nodeBytesReceived += node.content().size();
             source.bytesReceived += node.content().size();
         }
-        if (answer.nodes().isEmpty()) {
+        if (response.nodes().isEmpty()) {
             cancelRequests(source);
-            reportSlowSource(source, current, "has none of the requested nodes");
+            backOffAndReportSource(source, current, "has none of the requested nodes");
             return;
         }
     }
 
     /** Records the round trip of a response and whether it was late. */
     private void recordResponseTime(StateSource source, StateSource.SentRequest request) {
-        long took = tick - request.tick();
+        long elapsedTicks = tick - request.tick();
         if (!request.retransmitted()) {
-            source.recordRoundTrip(took);
+            source.recordRoundTrip(elapsedTicks);
         }
         // Use the updated timeout, because this response may be the first sign that all sources are distant.
-        source.lastResponseLate = request.retransmitted() || took >= requestTimeoutTicks();
+        source.lastResponseLate = request.retransmitted() || elapsedTicks >= requestTimeoutTicks();
         source.consecutiveMisses = source.lastResponseLate ? 1 : 0;
         source.backoffUntilTick = tick;
         source.lacksCheckpoint = false;
@@ -377,10 +378,10 @@ public final class StateSync {
 
     public void tick() {
         tick++;
-        StateInstall current = install;
+        StateInstall current = currentInstall;
         if (current != null && installing) {
             if (current.commitProgress() == 0) {
-                installTick = tick;
+                installStartTick = tick;
             }
             // Notify the installing thread whether the transfer has become urgent.
             throttle.onInstallTick(urgency.isUnthrottled(tick, bytesReceived()));
@@ -389,20 +390,20 @@ public final class StateSync {
             return;
         }
         missingNodes.tick(tick);
-        if (tick >= stallReportTick && !missingNodes.lostPaths().isEmpty()) {
-            current.describeGap(missingNodes.lostPaths())
+        if (tick >= stallReportTick && !missingNodes.pathsAllSourcesLacked().isEmpty()) {
+            current.describeGap(missingNodes.pathsAllSourcesLacked())
                     .filter(gap -> !gap.descriptions().isEmpty())
                     .ifPresent(gap -> reportLostNodes(current, gap));
         }
-        long patience = requestTimeoutTicks();
+        long timeout = requestTimeoutTicks();
         for (StateSource source : sources) {
-            if (source.requestsInFlight.stream().anyMatch(request -> tick - request.tick() >= patience)) {
-                onRequestTimeout(source, current, patience);
+            if (source.requestsInFlight.stream().anyMatch(request -> tick - request.tick() >= timeout)) {
+                onRequestTimeout(source, current, timeout);
             }
         }
         CheckpointCertificate later = deferredTarget;
         if (later != null && !shouldKeepTarget(current)) {
-            start(later);
+            startOrRetarget(later);
             return;
         }
         // At most f sources are faulty. If all are banned, the error is local, so lift all bans.
@@ -410,13 +411,13 @@ public final class StateSync {
             sources.forEach(source -> source.banned = false);
         }
         if (tick >= nextProbeTick) {
-            probe(current);
+            probeSourceInBackoff(current);
         }
         fetchOrInstall();
     }
 
     /** Requests one missing node, which may already be in flight, from the next source in a long backoff. */
-    private void probe(StateInstall current) {
+    private void probeSourceInBackoff(StateInstall current) {
         nextProbeTick = tick + timeoutTicks;
         for (int i = 0; i < sources.size(); i++) {
             lastProbedIndex = (lastProbedIndex + 1) % sources.size();
@@ -448,11 +449,11 @@ public final class StateSync {
     }
 
     /**
-     * Returns the median of the sources' mean round trips, multiplied by {@link StateSource#MEAN_WEIGHT}, or -1 if
+     * Returns the median of the sources' mean round trips, multiplied by {@link StateSource#ROUND_TRIP_SCALE}, or -1 if
      * there are no samples. Faulty sources must not raise the timeout, so the f highest means never count. If there are
      * no others, the result can only lower the timeout from its initial value.
      */
-    private long medianRoundTrip() {
+    private long scaledMedianRoundTrip() {
         long[] means = sources.stream()
                 .filter(source -> source.scaledRoundTripTicks >= 0)
                 .mapToLong(source -> source.scaledRoundTripTicks)
@@ -463,45 +464,46 @@ public final class StateSync {
         }
         return means.length == 0
                 ? -1
-                : Math.min(means[0], timeoutTicks * StateSource.MEAN_WEIGHT / DISTANT_TIMEOUT_FACTOR);
+                : Math.min(means[0], timeoutTicks * StateSource.ROUND_TRIP_SCALE / DISTANT_TIMEOUT_FACTOR);
     }
 
     /** Returns the request timeout, which is derived from the typical round trip. */
     private long requestTimeoutTicks() {
-        long usual = medianRoundTrip();
+        long usual = scaledMedianRoundTrip();
         if (usual < 0) {
             return timeoutTicks;
         }
-        long patience = Math.max(timeoutTicks, DISTANT_TIMEOUT_FACTOR * usual / StateSource.MEAN_WEIGHT);
-        return Math.max(timeoutTicksMin, Math.min(patience, NEARBY_TIMEOUT_FACTOR * usual / StateSource.MEAN_WEIGHT));
+        long timeout = Math.max(timeoutTicks, DISTANT_TIMEOUT_FACTOR * usual / StateSource.ROUND_TRIP_SCALE);
+        return Math.max(
+                timeoutTicksMin, Math.min(timeout, NEARBY_TIMEOUT_FACTOR * usual / StateSource.ROUND_TRIP_SCALE));
     }
 
-    private void onRequestTimeout(StateSource source, StateInstall current, long patience) {
+    private void onRequestTimeout(StateSource source, StateInstall current, long timeout) {
         source.requestsInFlight.forEach(source::addTimedOut);
         releaseRequests(source);
         if (source.lastResponseLate && source.consecutiveMisses <= 1) {
             // The source is alive and has already been reported as slow.
             startBackoff(source);
         } else {
-            reportSlowSource(source, current, "has not responded for " + patience + " ticks");
+            backOffAndReportSource(source, current, "has not responded for " + timeout + " ticks");
         }
     }
 
     /** Starts the source's backoff and returns its length in ticks. */
     private long startBackoff(StateSource source) {
-        long rest = timeoutTicks << Math.min(source.consecutiveMisses, BACKOFF_DOUBLINGS_MAX);
+        long backoffTicks = timeoutTicks << Math.min(source.consecutiveMisses, BACKOFF_DOUBLINGS_MAX);
         source.consecutiveMisses++;
-        source.backoffUntilTick = tick + rest;
+        source.backoffUntilTick = tick + backoffTicks;
         source.lacksCheckpoint = false;
-        return rest;
+        return backoffTicks;
     }
 
-    private void reportSlowSource(StateSource source, StateInstall current, String how) {
-        long rest = startBackoff(source);
+    private void backOffAndReportSource(StateSource source, StateInstall current, String problem) {
+        long backoffTicks = startBackoff(source);
         eventListener.onEvent(
                 CoreEvent.STATE_SOURCE_SLOW,
                 current.seq(),
-                "replica " + source.replica + " " + how + "; it is skipped for " + rest + " ticks");
+                "replica " + source.replica + " " + problem + "; it is skipped for " + backoffTicks + " ticks");
     }
 
     /** Allows the nodes requested from this source to be requested from other sources. */
@@ -517,14 +519,14 @@ public final class StateSync {
     }
 
     private void fetchOrInstall() {
-        StateInstall current = install;
+        StateInstall current = currentInstall;
         if (current == null) {
             return;
         }
         requestMissingNodes(current);
         if (current.isComplete()) {
             installing = true;
-            installTick = tick;
+            installStartTick = tick;
             sources.forEach(this::cancelRequests);
             current.commit(this::onInstallEnded);
         }
@@ -532,29 +534,30 @@ public final class StateSync {
 
     /** Stops fetching. An installation in progress is not reported when it completes. */
     public void stop() {
-        install = null;
+        currentInstall = null;
         deferredTarget = null;
     }
 
     /** Handles the end of an installation. {@code whole} is true if the complete state is present. */
     private void onInstallEnded(boolean whole) {
-        if (install == null) {
+        if (currentInstall == null) {
             return;
         }
         installing = false;
         CheckpointCertificate target = deferredTarget;
         deferredTarget = null;
         if (whole) {
-            install = null;
+            currentInstall = null;
             urgency.onTransferFinished(tick);
-            onInstalled.accept(new Input.StateInstalled(store.seq(), store.root(), store.systemEntries()));
-            if (install != null) {
+            onInstalled.accept(
+                    new Input.StateInstalled(store.durableSeq(), store.durableRoot(), store.systemEntries()));
+            if (currentInstall != null) {
                 // The callback has already started a transfer of a later checkpoint.
                 return;
             }
         }
         if (target != null) {
-            start(target);
+            startOrRetarget(target);
         } else {
             fetchOrInstall();
         }
@@ -564,10 +567,10 @@ public final class StateSync {
     private void requestMissingNodes(StateInstall current) {
         int perSource = Math.min(
                 REQUESTS_PER_SOURCE_MAX, throttle.requestsPerSource(urgency.isUnthrottled(tick, bytesReceived())));
-        long nodeBytes = nodesReceived == 0 ? INITIAL_NODE_BYTES : nodeBytesReceived / nodesReceived + 1;
-        boolean isSmall =
-                perSource == 1 && medianRoundTrip() * tickMillis < NEARBY_ROUND_TRIP_MILLIS * StateSource.MEAN_WEIGHT;
-        long fitting = (isSmall ? SMALL_REQUEST_BYTES : REQUEST_BYTES) / nodeBytes;
+        long nodeBytes = nodesReceived == 0 ? ASSUMED_NODE_BYTES : nodeBytesReceived / nodesReceived + 1;
+        boolean isSmall = perSource == 1
+                && scaledMedianRoundTrip() * tickMillis < NEARBY_ROUND_TRIP_MILLIS * StateSource.ROUND_TRIP_SCALE;
+        long fitting = (isSmall ? THROTTLED_RESPONSE_BYTES : RESPONSE_TARGET_BYTES) / nodeBytes;
         int perRequest = (int) Math.max(PATHS_PER_REQUEST_MIN, Math.min(PATHS_PER_REQUEST_MAX, fitting));
         if (perSource == 0) {
             return;
@@ -576,21 +579,21 @@ public final class StateSync {
         int requests = 0;
         for (StateSource source : sources) {
             requests += source.requestsInFlight.size();
-            boolean rests = source.banned || source.backoffUntilTick > tick;
-            if (!rests && source.requestsInFlight.size() < perSource) {
+            boolean isInBackoff = source.banned || source.backoffUntilTick > tick;
+            if (!isInBackoff && source.requestsInFlight.size() < perSource) {
                 free.add(source);
             }
         }
-        free.sort(Comparator.comparingLong(source -> source.lastRequest));
-        int room = Math.min(free.size(), REQUESTS_MAX - requests);
+        free.sort(Comparator.comparingLong(source -> source.lastRequestOrdinal));
+        int capacity = Math.min(free.size(), REQUESTS_IN_FLIGHT_MAX - requests);
         List<Bytes> wanted = new ArrayList<>(
-                current.missingPaths(missingNodes.excludedPaths(pathsInFlight), Math.max(0, room) * perRequest));
+                current.missingPaths(missingNodes.excludedPaths(pathsInFlight), Math.max(0, capacity) * perRequest));
         int share = Math.min(
-                perRequest, Math.max(PATHS_PER_REQUEST_MIN, -Math.floorDiv(-wanted.size(), Math.max(1, room))));
+                perRequest, Math.max(PATHS_PER_REQUEST_MIN, -Math.floorDiv(-wanted.size(), Math.max(1, capacity))));
         for (StateSource source : free) {
             // After a timeout, a source gets one request at a time until it recovers.
-            boolean onTrial = source.consecutiveMisses > 0 && !source.requestsInFlight.isEmpty();
-            List<Bytes> paths = onTrial ? List.of() : missingNodes.takePathsFor(source.replica, wanted, share);
+            boolean isOnProbation = source.consecutiveMisses > 0 && !source.requestsInFlight.isEmpty();
+            List<Bytes> paths = isOnProbation ? List.of() : missingNodes.takePathsFor(source.replica, wanted, share);
             if (paths.isEmpty()) {
                 continue;
             }
@@ -601,10 +604,10 @@ public final class StateSync {
 
     /** Sends a request, which replaces the timed-out requests to the same source that it overlaps. */
     private StateSource.SentRequest send(StateSource source, StateInstall current, List<Bytes> paths) {
-        Set<Bytes> these = new TreeSet<>(paths);
+        Set<Bytes> pathSet = new TreeSet<>(paths);
         boolean again = source.timedOutRequests.removeIf(
-                request -> request.paths().stream().anyMatch(these::contains));
-        source.lastRequest = ++requestsSent;
+                request -> request.paths().stream().anyMatch(pathSet::contains));
+        source.lastRequestOrdinal = ++requestsSent;
         outbox.send(NodeId.replica(source.replica), new StateFetch(current.seq(), paths));
         return new StateSource.SentRequest(current.seq(), paths, tick, again);
     }
@@ -613,14 +616,14 @@ public final class StateSync {
     private long secondsLeft(StateInstall current, StateInstall.Progress progress) {
         double done = installing ? current.commitProgress() : bytesReceived();
         double left = installing ? 1 - done : progress.bytesExpected() - progress.bytesReceived();
-        long millis = (tick - (installing ? installTick : startedTick)) * tickMillis;
+        long millis = (tick - (installing ? installStartTick : startedTick)) * tickMillis;
         boolean isKnown = installing ? done >= INSTALLED_FRACTION_MIN : done > 0;
         return !isKnown || left <= 0 ? 0 : 1 + Math.round(millis * left / done / 1_000);
     }
 
     /** Returns the progress of the transfer, or empty if there is none. */
     public Optional<TransferReport> report() {
-        StateInstall current = install;
+        StateInstall current = currentInstall;
         if (current == null) {
             return Optional.empty();
         }
@@ -628,7 +631,7 @@ public final class StateSync {
         TransferReport.Source[] byReplica = new TransferReport.Source[members.idLimit()];
         for (StateSource source : sources) {
             byReplica[source.replica] =
-                    new TransferReport.Source(source.replica, source.state(tick), source.bytesReceived);
+                    new TransferReport.Source(source.replica, source.statusLabel(tick), source.bytesReceived);
         }
         return Optional.of(new TransferReport(
                 current.seq(),

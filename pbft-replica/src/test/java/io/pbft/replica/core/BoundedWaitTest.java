@@ -50,7 +50,7 @@ class BoundedWaitTest {
         assertThat(world.node(1).report().lastExecuted()).isEqualTo(4);
         assertThat(world.node(2).report().lastExecuted()).isEqualTo(3);
 
-        world.tick(ticks(world, 2 * PrimaryMonitor.LAGGING_TIMEOUTS));
+        world.tick(ticks(world, 2 * PrimaryMonitor.LAGGING_TIMEOUT_FACTOR));
         for (int id = 1; id < 4; id++) {
             assertThat(world.node(id).executed).endsWith("op4", "op5");
             assertThat(world.node(id).report().view()).isEqualTo(1);
@@ -90,7 +90,7 @@ class BoundedWaitTest {
         world.link = letter -> letter.message().type() != MessageType.PROPOSAL
                 || !letter.from().equals(PRIMARY);
         world.submit(0, 4, "op4", 0, 1);
-        world.tick(ticks(world, PrimaryMonitor.LAGGING_TIMEOUTS) - 2);
+        world.tick(ticks(world, PrimaryMonitor.LAGGING_TIMEOUT_FACTOR) - 2);
         assertThat(world.node(1).report().view()).isEqualTo(1);
         assertThat(world.node(2).report().view()).isZero();
         world.tick(ticks(world, 1));

@@ -119,7 +119,7 @@ class BoundsTest {
     @Test
     @DisplayName("One vote is stored per sender and view, and only for the sender's highest views")
     void votesForManyViewsEvictOnlyTheSameSendersVotes() {
-        Slot slot = new ReplicaState(world.config(0), Recovered.nothing()).log.slot(1);
+        Slot slot = new ReplicaState(world.config(0), Recovered.nothing()).log.getOrCreateSlot(1);
         VoteTable<Prepare> votes = slot.prepares;
         assertThat(slot.addPrepare(world.prepare(1, 0, 1, batch))).isNull();
         for (int view = 0; view < 1_000; view++) {

@@ -187,12 +187,12 @@ class CheckpointTest {
         for (int i = 1; i <= 1_000; i++) {
             votes.add(world.checkpoint(3, 4L * i, state));
         }
-        assertThat(votes.of(3, 4)).isNull();
+        assertThat(votes.votesOf(3, 4)).isNull();
         votes.add(world.checkpoint(0, 4, state));
         assertThat(votes.certificate(4, 3)).isNotNull();
         int kept = 0;
         for (int i = 1; i <= 1_000; i++) {
-            kept += votes.of(3, 4L * i) == null ? 0 : 1;
+            kept += votes.votesOf(3, 4L * i) == null ? 0 : 1;
         }
         assertThat(kept).isEqualTo(CheckpointVotes.PER_SENDER_MAX);
     }

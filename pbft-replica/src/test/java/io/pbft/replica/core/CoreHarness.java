@@ -16,10 +16,10 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Sealer;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Checkpoint;
@@ -389,8 +389,8 @@ public final class CoreHarness {
 
     /** Verifies a message and fails the test if it is rejected. */
     public Verified<?> verified(NodeId from, Message message) {
-        Verdict verdict = verifier.verify(from, message);
-        if (verdict instanceof Verdict.Accepted accepted) {
+        VerifierResult verdict = verifier.verify(from, message);
+        if (verdict instanceof VerifierResult.Accepted accepted) {
             return accepted.message();
         }
         throw new AssertionError("not accepted: " + verdict);
@@ -429,20 +429,20 @@ public final class CoreHarness {
         if (to.era.number() == 0 && Era.of(letter.message()) <= 0 && nodes.size() == n) {
             step(letter.to(), new Input.Received(verified(letter.from(), letter.message())));
         } else if (verifiers.get(to.era.number()).verify(letter.from(), letter.message())
-                instanceof Verdict.Accepted accepted) {
+                instanceof VerifierResult.Accepted accepted) {
             step(letter.to(), new Input.Received(accepted.message()));
         }
     }
 
     /** Delivers a request unless the recipient does not know its client or its key. */
     private void request(Envelope letter) {
-        if (verdict(letter, node(letter.to()).publishedKeys) instanceof Verdict.Accepted accepted) {
+        if (verdict(letter, node(letter.to()).publishedKeys) instanceof VerifierResult.Accepted accepted) {
             step(letter.to(), new Input.Received(accepted.message()));
         }
     }
 
     /** Verifies a message as its recipient would with the given client keys. */
-    public Verdict verdict(Envelope letter, Map<Integer, PublicKey> served) {
+    public VerifierResult verdict(Envelope letter, Map<Integer, PublicKey> served) {
         return verifiers
                 .get(node(letter.to()).era.number())
                 .withClientsInState(client -> served.containsKey(client) ? List.of(served.get(client)) : List.of())
@@ -513,7 +513,7 @@ public final class CoreHarness {
         } else if (effect instanceof Effect.Broadcast broadcast) {
             post(node.id, broadcast.message());
         } else if (effect instanceof Effect.VerifyProposal verify) {
-            if (verifier.verify(verify.from(), verify.proposal()) instanceof Verdict.Accepted accepted) {
+            if (verifier.verify(verify.from(), verify.proposal()) instanceof VerifierResult.Accepted accepted) {
                 node.inputs.add(new Input.Received(accepted.message()));
             }
         } else if (effect instanceof Effect.SubmitRequest ask) {

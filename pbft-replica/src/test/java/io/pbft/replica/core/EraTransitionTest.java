@@ -79,7 +79,7 @@ class EraTransitionTest extends ReconfigurableCluster {
         ask();
         world.deliver();
         int request = world.parameters.requestTimeoutMillis() / world.parameters.tickMillis();
-        world.tick(PrimaryMonitor.UNCONNECTED_TIMEOUTS * request - 2);
+        world.tick(PrimaryMonitor.UNCONNECTED_TIMEOUT_FACTOR * request - 2);
         assertThat(world.node(3).report().view()).isEqualTo(view);
         world.link = letter -> true;
         world.tick(request / 2);
@@ -115,7 +115,7 @@ class EraTransitionTest extends ReconfigurableCluster {
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 4, 5))).isEqualTo(Verdict.TOO_FEW_STAY);
         // Both plans are executed before the boundary is reached.
         send(plan(1, world.parameters, 0, 0, 1, 2, 4));
-        assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 5))).isEqualTo(Verdict.BORDER_AHEAD);
+        assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 5))).isEqualTo(Verdict.BOUNDARY_PENDING);
         tickUntil(20, () -> inEra(1, 0, 1, 2));
         assertThat(adopt(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.OUTDATED);
     }

@@ -28,7 +28,7 @@ class FollowQuotaTest {
     private final EventSubscriptions followers = new EventSubscriptions(state);
 
     FollowQuotaTest() {
-        state.events.setRetention(16 << 20, 1);
+        state.eventLog.setRetention(16 << 20, 1);
         for (int i = 0; i < BATCHES; i++) {
             execute(Collections.nCopies(100, event("other")));
         }
@@ -40,7 +40,7 @@ class FollowQuotaTest {
 
     private void execute(List<Input.Event> events) {
         state.markExecuted(state.lastExecuted() + 1);
-        state.events.add(state.lastExecuted(), 1, 0, events);
+        state.eventLog.add(state.lastExecuted(), 1, 0, events);
     }
 
     private List<Effect.Send> follow(int client, long id, Place after) {
@@ -67,7 +67,7 @@ class FollowQuotaTest {
         for (int id = 0; id < 25; id++) {
             follow(1, id, Place.START);
         }
-        assertThat(state.events.decodedBytes()).isBetween(ONE_TURN, ResponseQuota.BURST_BYTES + ONE_TURN);
+        assertThat(state.eventLog.decodedBytes()).isBetween(ONE_TURN, ResponseQuota.BURST_BYTES + ONE_TURN);
         assertThat(follow(2, 0, Place.START)).as("a second client is served").hasSize(1);
     }
 
@@ -77,7 +77,7 @@ class FollowQuotaTest {
         for (int client = 0; client < 30; client++) {
             follow(client, 0, Place.START).forEach(send -> served.add(send.to()));
         }
-        assertThat(state.events.decodedBytes())
+        assertThat(state.eventLog.decodedBytes())
                 .isLessThan(EventSubscriptions.SHARED_QUOTA_SCALE * ResponseQuota.BURST_BYTES + ONE_TURN);
         for (int i = 0; i < 10; i++) {
             // The clients that were served first keep asking.
@@ -95,7 +95,7 @@ class FollowQuotaTest {
         do {
             List<Effect.Send> answers = follow(1, 0, after);
             while (answers.isEmpty()) {
-                assertThat(state.tick()).isLessThan(100);
+                assertThat(state.currentTick()).isLessThan(100);
                 answers = tick();
             }
             last = (Events) answers.get(0).message();
@@ -103,6 +103,6 @@ class FollowQuotaTest {
             after = last.upTo();
         } while (last.marks().isEmpty());
         assertThat(last.marks()).extracting(Events.ChainMark::position).containsExactly(new Place(BATCHES + 1, 0));
-        assertThat(state.events.decodedBytes()).as("no batch is read twice").isLessThan(BATCHES * 103_000L);
+        assertThat(state.eventLog.decodedBytes()).as("no batch is read twice").isLessThan(BATCHES * 103_000L);
     }
 }

@@ -80,7 +80,7 @@ class LateReadsTest extends ReconfigurableCluster {
                 "",
                 new Rights(false, List.of(Bytes.utf8("own/"))),
                 true,
-                GenesisRegistry.FIRST_CONFIGURATION);
+                GenesisRegistry.FIRST_CONFIGURATION_NUMBER);
         Change.Approved change = new Change(less, world.wallMillis + HOUR)
                 .approve(CoreHarness.CLUSTER, List.of(signer(world, "client " + ADMIN)));
         AdminResult.ChangeResult made = (AdminResult.ChangeResult) ask(new AdminOperation.ChangeRegistration(change));

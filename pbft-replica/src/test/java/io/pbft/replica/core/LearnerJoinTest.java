@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult.Verdict;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.replicated.ClientTable;
@@ -47,9 +47,9 @@ class LearnerJoinTest extends ReconfigurableCluster {
     @Test
     void cancelledLearnerDoesNotJoin() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 4))).isEqualTo(Verdict.DONE);
-        assertThat(world.node(0).publishedKeys).containsKey(Learners.clientId(4));
+        assertThat(world.node(0).publishedKeys).containsKey(LearnerIds.clientId(4));
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3))).isEqualTo(Verdict.DONE);
-        assertThat(world.node(0).publishedKeys).doesNotContainKey(Learners.clientId(4));
+        assertThat(world.node(0).publishedKeys).doesNotContainKey(LearnerIds.clientId(4));
         world.join(4, 0);
         world.tick(300);
         assertThat(eraStatus().waitingPlan()).isEmpty();
@@ -89,7 +89,7 @@ class LearnerJoinTest extends ReconfigurableCluster {
     /** Sends a learner's "ready" request under its replica key, in the session that {@code epoch} selects. */
     private void saysReady(int id, long epoch) {
         Request request = new Request(
-                Learners.clientId(id),
+                LearnerIds.clientId(id),
                 (world.wallMillis << ClientTable.EPOCH_RANDOM_BITS) + epoch,
                 1,
                 1,
@@ -109,12 +109,14 @@ class LearnerJoinTest extends ReconfigurableCluster {
         world.join(4, 0);
         for (AdminOperation operation :
                 List.of(new AdminOperation.LearnerReady(), new AdminOperation.AdoptPlan(approved(joins)))) {
-            Request request = new Request(Learners.clientId(4), 1, 1, 1, -1, List.of(operation.encode()));
+            Request request = new Request(LearnerIds.clientId(4), 1, 1, 1, -1, List.of(operation.encode()));
             var letter = new CoreHarness.Envelope(
                     NodeId.replica(4),
                     0,
                     world.sealer(4).asLearner().seal(request).message());
-            assertThat(world.verdict(letter, world.node(0).publishedKeys) instanceof io.pbft.protocol.Verdict.Accepted)
+            assertThat(
+                            world.verdict(letter, world.node(0).publishedKeys)
+                                    instanceof io.pbft.protocol.VerifierResult.Accepted)
                     .isEqualTo(operation instanceof AdminOperation.LearnerReady);
         }
     }
@@ -126,7 +128,7 @@ class LearnerJoinTest extends ReconfigurableCluster {
         world.join(4, 0);
         world.crash(4);
         world.tick(5);
-        send(new AdminOperation.AwaitLearners(waiting(plan(1, world.parameters, 0, 0, 1, 2, 3, 5))));
+        send(new AdminOperation.StagePlanForLearners(waiting(plan(1, world.parameters, 0, 0, 1, 2, 3, 5))));
         for (int i = 0; i < 20; i++) {
             saysReady(4, i);
         }
@@ -141,10 +143,10 @@ class LearnerJoinTest extends ReconfigurableCluster {
     void replacedLearnerCannotMakePlanReady() {
         assertThat(await(plan(1, world.parameters, 0, 0, 1, 2, 3, 4))).isEqualTo(Verdict.DONE);
         ReconfigurationState plans = new ReconfigurationState(world.config(0));
-        plans.awaitLearners(1, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 4)));
-        plans.awaitLearners(2, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 5)));
+        plans.setWaitingPlan(1, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 4)));
+        plans.setWaitingPlan(2, approved(plan(1, world.parameters, 0, 0, 1, 2, 3, 5)));
         plans.markLearnerReady(2, 4);
-        assertThat(plans.boundary()).isEqualTo(Long.MAX_VALUE);
+        assertThat(plans.boundarySeq()).isEqualTo(Long.MAX_VALUE);
     }
 
     /** The learner was ready, a different plan was adopted first, and the learner is now added again. */
@@ -166,7 +168,7 @@ class LearnerJoinTest extends ReconfigurableCluster {
         send(new AdminOperation.AdoptPlan(waiting(joins)));
         world.deliver();
         assertThat(eraStatus().boundary()).isZero();
-        send(new AdminOperation.AwaitLearners(approved(joins)));
+        send(new AdminOperation.StagePlanForLearners(approved(joins)));
         world.deliver();
         assertThat(eraStatus().waitingPlan()).isEmpty();
     }

@@ -43,7 +43,7 @@ class ReconfigurableCluster {
                         "",
                         Rights.ALL,
                         true,
-                        GenesisRegistry.FIRST_CONFIGURATION))
+                        GenesisRegistry.FIRST_CONFIGURATION_NUMBER))
                 .toList();
         List<PublicKey> replicas =
                 IntStream.range(0, 4).mapToObj(keys::replicaKey).toList();
@@ -78,7 +78,7 @@ class ReconfigurableCluster {
     }
 
     Plan.Approved waiting(Plan plan) {
-        return plan.approveWaiting(CoreHarness.CLUSTER, List.of(signer(world, "client " + ADMIN)));
+        return plan.approveAsPending(CoreHarness.CLUSTER, List.of(signer(world, "client " + ADMIN)));
     }
 
     void send(AdminOperation operation) {
@@ -97,7 +97,7 @@ class ReconfigurableCluster {
     }
 
     Verdict await(Plan plan) {
-        return ((AdminResult.ChangeResult) ask(new AdminOperation.AwaitLearners(waiting(plan)))).verdict();
+        return ((AdminResult.ChangeResult) ask(new AdminOperation.StagePlanForLearners(waiting(plan)))).verdict();
     }
 
     AdminResult ask(AdminOperation operation) {

@@ -49,7 +49,7 @@ class RegistryWalkTest {
     private static final class Client {
         final List<String> keys = new ArrayList<>();
         long number;
-        long since = GenesisRegistry.FIRST_CONFIGURATION;
+        long since = GenesisRegistry.FIRST_CONFIGURATION_NUMBER;
 
         String key() {
             return keys.get(keys.size() - 1);
@@ -61,7 +61,7 @@ class RegistryWalkTest {
         private final CoreHarness world;
         private final TreeMap<Integer, Client> clients = new TreeMap<>();
         private final double loss;
-        private long changes = GenesisRegistry.FIRST_CONFIGURATION;
+        private long changes = GenesisRegistry.FIRST_CONFIGURATION_NUMBER;
         private long proposed;
 
         Walk(int seed) {
@@ -73,9 +73,9 @@ class RegistryWalkTest {
                 Client client = new Client();
                 client.keys.add("client " + id);
                 clients.put(id, client);
-                founders.add(registration(id, key(keys, client.key()), GenesisRegistry.FIRST_CONFIGURATION));
+                founders.add(registration(id, key(keys, client.key()), GenesisRegistry.FIRST_CONFIGURATION_NUMBER));
             }
-            founders.add(registration(ADMIN, key(keys, "admin"), GenesisRegistry.FIRST_CONFIGURATION));
+            founders.add(registration(ADMIN, key(keys, "admin"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER));
             world = new CoreHarness(4, CoreHarness.PARAMETERS, new GenesisRegistry(1, founders, List.of()));
             world.crash(LIAR);
             world.link = letter -> random.nextDouble() >= loss;

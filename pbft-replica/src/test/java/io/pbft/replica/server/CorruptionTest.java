@@ -106,8 +106,8 @@ class CorruptionTest {
         copy(whole, trial);
         StartupRecovery.RecoveredStorage start = start(false);
         promised = start.recovered();
-        state = start.disk().store().state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000);
-        start.disk().close();
+        state = start.stores().store().state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000);
+        start.stores().close();
         assertThat(promised.stateSeq()).isPositive();
         assertThat(promised.commits()).isNotEmpty();
         assertThat(state).isNotEmpty();
@@ -163,7 +163,7 @@ class CorruptionTest {
         ReplicaFolder folder = new ReplicaFolder(path);
         Config config = new Config(ID, cluster.quorum(), cluster.clients().size(), cluster.parameters());
         return new StartupRecovery(ID, folder, Storage.ON_DISK, new RejoinMarker(folder))
-                .start(config, verifier, rejoin, Runnable::run, failure -> {});
+                .openAndRecover(config, verifier, rejoin, Runnable::run, failure -> {});
     }
 
     private static void copy(Path from, Path to) throws IOException {
@@ -226,7 +226,7 @@ class CorruptionTest {
             assertThat(found.checkpoints()).as(what).isEqualTo(promised.checkpoints());
             checkState(start, what);
         } finally {
-            start.disk().close();
+            start.stores().close();
         }
     }
 
@@ -238,7 +238,7 @@ class CorruptionTest {
         assertThat(start.recovered().stateRoot()).as(what).isEqualTo(promised.stateRoot());
         assertThat(start.recovered().system()).as(what).isEqualTo(promised.system());
         try {
-            assertThat(start.disk().store().state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000))
+            assertThat(start.stores().store().state().scan(Bytes.EMPTY, Bytes.EMPTY, 10_000))
                     .as(what)
                     .isEqualTo(state);
         } catch (StorageFailure failure) {
@@ -361,7 +361,7 @@ class CorruptionTest {
         StartupRecovery.RecoveredStorage behind = start(false);
         assertThat(behind.recovered().stateSeq()).isLessThan(promised.stateSeq());
         assertThat(behind.recovered().commits()).isEqualTo(promised.commits());
-        behind.disk().close();
+        behind.stores().close();
     }
 
     /** With the rejoin option, the replica starts after any journal corruption and does not vote. */
@@ -388,10 +388,10 @@ class CorruptionTest {
                     .hasMessageContaining("--rejoin");
             StartupRecovery.RecoveredStorage start = start(true);
             assertThat(start.recovered().rejoining()).isTrue();
-            start.disk().close();
+            start.stores().close();
             start = start(false);
             assertThat(start.recovered().rejoining()).isTrue();
-            start.disk().close();
+            start.stores().close();
         }
     }
 
@@ -409,7 +409,7 @@ class CorruptionTest {
             made.apply(trial, new Random(1));
             CrashingFileSystem dying = new CrashingFileSystem(steps);
             try {
-                start(dying.path(trial), rejoin).disk().close();
+                start(dying.path(trial), rejoin).stores().close();
                 cut = false;
             } catch (CrashingFileSystem.SimulatedCrash atStep) {
                 steps++;
@@ -449,7 +449,7 @@ class CorruptionTest {
             }
             assertThat(start.recovered().rejoining()).as(cut).isTrue();
             assertThat(start.recovered().stateRoot()).as(cut).isEqualTo(promised.stateRoot());
-            start.disk().close();
+            start.stores().close();
             assertThat(trial.resolve("journal.aside/segment-000000000001"))
                     .as(cut)
                     .hasBinaryContent(damaged);
@@ -470,7 +470,7 @@ class CorruptionTest {
                 StartupRecovery.RecoveredStorage start = start(false);
                 assertThat(start.recovered().stateSeq()).as(cut).isZero();
                 assertThat(start.recovered().commits()).as(cut).isEqualTo(promised.commits());
-                start.disk().close();
+                start.stores().close();
                 assertThat(trial.resolve("state.aside/data.mdb")).as(cut).hasBinaryContent(damaged);
             });
         }
@@ -487,8 +487,10 @@ class CorruptionTest {
             StartupRecovery.RecoveredStorage start = start(false);
             assertThat(start.recovered().rejoining()).as(cut).isFalse();
             assertThat(start.recovered().commits()).as(cut).isEmpty();
-            start.disk().close();
-            assertThat(DirectoryMarkers.isNew(new ReplicaFolder(trial))).as(cut).isFalse();
+            start.stores().close();
+            assertThat(DirectoryMarkers.hasNeverStarted(new ReplicaFolder(trial)))
+                    .as(cut)
+                    .isFalse();
         });
     }
 
@@ -497,7 +499,7 @@ class CorruptionTest {
     void rejoinSurvivesTheLossOfAnySingleFile() throws IOException {
         copy(whole, trial);
         delete(trial.resolve("journal"));
-        start(true).disk().close();
+        start(true).stores().close();
         Path rejoining = directory.resolve("rejoining");
         copy(trial, rejoining);
         List<Path> all;
@@ -512,13 +514,13 @@ class CorruptionTest {
             delete(trial.resolve(file));
             StartupRecovery.RecoveredStorage start = start(false);
             assertThat(start.recovered().rejoining()).as("without %s", file).isTrue();
-            start.disk().close();
+            start.stores().close();
         }
         copy(rejoining, trial);
         new RejoinMarker(new ReplicaFolder(trial)).remove();
         StartupRecovery.RecoveredStorage start = start(false);
         assertThat(start.recovered().rejoining()).isFalse();
-        start.disk().close();
+        start.stores().close();
     }
 
     /** A directory in place of a file simulates a disk that returns read errors. */
@@ -529,7 +531,7 @@ class CorruptionTest {
         StartupRecovery.RecoveredStorage start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
-        start.disk().close();
+        start.stores().close();
         assertThat(trial.resolve("state.aside/data.mdb")).isDirectory();
 
         copy(whole, trial);
@@ -540,7 +542,7 @@ class CorruptionTest {
                 .hasMessageContaining("--rejoin");
         start = start(true);
         assertThat(start.recovered().rejoining()).isTrue();
-        start.disk().close();
+        start.stores().close();
     }
 
     private static void unreadable(Path file) throws IOException {
@@ -569,8 +571,8 @@ class CorruptionTest {
         new ReplicaFolder(trial).markNew();
         StartupRecovery.RecoveredStorage first = start(false);
         assertThat(first.recovered().rejoining()).isFalse();
-        first.disk().close();
-        start(false).disk().close();
+        first.stores().close();
+        start(false).stores().close();
         delete(trial);
         Files.createDirectories(trial);
         assertThatThrownBy(() -> start(false)).isInstanceOf(StorageFailure.class);
@@ -596,8 +598,9 @@ class CorruptionTest {
             }
             StartupRecovery.RecoveredStorage first = start(false);
             assertThat(first.recovered().rejoining()).isFalse();
-            first.disk().close();
-            assertThat(DirectoryMarkers.isNew(new ReplicaFolder(trial))).isFalse();
+            first.stores().close();
+            assertThat(DirectoryMarkers.hasNeverStarted(new ReplicaFolder(trial)))
+                    .isFalse();
         }
     }
 
@@ -612,7 +615,7 @@ class CorruptionTest {
         StartupRecovery.RecoveredStorage start = start(false);
         assertThat(start.recovered().stateSeq()).isZero();
         assertThat(start.recovered().commits()).isEqualTo(promised.commits());
-        start.disk().close();
+        start.stores().close();
         assertThat(trial.resolve("state.aside/data.mdb")).exists();
         assertThat(DirectoryMarkers.isStateCorrupt(new ReplicaFolder(trial))).isFalse();
     }

@@ -125,13 +125,13 @@ class EraStoreTest {
         // The replica joined in era 5, and fetched eras 1,000 to 1,099 after it had been offline.
         for (int era = 6; era <= 2_050; era++) {
             if (era / 100 != 10) {
-                Files.write(proofs.singleFile(era), Codec.encode(links.get(era - 1)));
+                Files.write(proofs.singleProofFile(era), Codec.encode(links.get(era - 1)));
             }
         }
         assertThat(proofs.earliestEra(2_050)).isEqualTo(1_099);
         proofs.add(links.subList(999, 1_099));
 
-        proofs.merge(2_050);
+        proofs.mergeIntoSegments(2_050);
         proofs.copyTo(copy, 2_050);
 
         assertThat(directory.toFile().list())

@@ -35,7 +35,7 @@ class ProofRequestsTest {
     }
 
     private static List<Succession> successions(RecordingClientConnection client) throws InterruptedException {
-        return EraProofChain.decodeResponse(client.respond()).successions();
+        return EraProofChain.decodeResponse(client.respond()).adminKeyChanges();
     }
 
     private static ClusterMonitor watch(ClusterConfig cluster, Path folder) {

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /** A connection of client 0 that records its responses. */
-public final class RecordingClientConnection implements Inbound {
+public final class RecordingClientConnection implements InboundConnection {
     private final BlockingQueue<Bytes> answers = new LinkedBlockingQueue<>();
 
     @Override

@@ -216,7 +216,7 @@ class ReplicaServerTest {
             new RejoinMarker(folder).remove();
             folder.markNew();
             folder.markJoining("127.0.0.1:7000");
-            DirectoryMarkers.setReady(folder);
+            DirectoryMarkers.markLearnerReady(folder);
             cluster.start(3);
             assertThat(cluster.servers.get(3).status().state())
                     .as("a learner that was ready joins normally")

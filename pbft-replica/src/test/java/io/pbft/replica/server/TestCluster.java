@@ -9,8 +9,8 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
@@ -20,7 +20,7 @@ import io.pbft.replica.server.disk.MemoryStorage;
 import io.pbft.replica.server.disk.Storage;
 import io.pbft.replica.server.net.FreePorts;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -181,8 +181,8 @@ public final class TestCluster implements AutoCloseable {
 
     private final class Frames implements FrameHandler {
         @Override
-        public void onFrame(Inbound from, Bytes frame) {
-            if (verifier.verify(from.peer(), Codec.decode(frame)) instanceof Verdict.Accepted accepted
+        public void onFrame(InboundConnection from, Bytes frame) {
+            if (verifier.verify(from.peer(), Codec.decode(frame)) instanceof VerifierResult.Accepted accepted
                     && accepted.message().message() instanceof Reply reply) {
                 for (Reply.Item item : reply.items()) {
                     replies.computeIfAbsent(item.leaf().number(), key -> new ConcurrentHashMap<>())
@@ -193,7 +193,7 @@ public final class TestCluster implements AutoCloseable {
         }
 
         @Override
-        public void onPeer(NodeId peer, boolean up) {
+        public void onPeerConnection(NodeId peer, boolean up) {
             arrived.release();
         }
     }

@@ -38,13 +38,13 @@ class TimerAdministrationTest {
         List<TimerInfo> all = new ArrayList<>();
         Bytes from = Bytes.EMPTY;
         do {
-            AdminResult.Timers page = new TimerAdministration(machine, state).list(from, pageBytes);
+            AdminResult.TimerPage page = new TimerAdministration(machine, state).list(from, pageBytes);
             if (page.timers().size() > 1) {
                 assertThat(page.encode().size()).isLessThan(pageBytes + 50);
             }
             assertThat(AdminResult.decode(page.encode())).isEqualTo(page);
             all.addAll(page.timers());
-            from = page.next();
+            from = page.nextKey();
         } while (!from.isEmpty());
         return all;
     }

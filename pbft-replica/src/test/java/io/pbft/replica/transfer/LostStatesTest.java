@@ -27,7 +27,7 @@ class LostStatesTest extends StateSyncFixture {
                 if (!path.isEmpty() && lost.contains((int) path.get(0))) {
                     left.add(path);
                 } else {
-                    saved.offer(before.node(SEQ, path).orElseThrow());
+                    saved.offerNode(before.node(SEQ, path).orElseThrow());
                 }
             }
             missing = saved.missingPaths(left, 100);
@@ -42,7 +42,7 @@ class LostStatesTest extends StateSyncFixture {
         }
         for (int id = 0; id < REPLICAS; id++) {
             start(id, after.get(id));
-            syncs.get(id).start(new CheckpointCertificate(SEQ, root, List.of()));
+            syncs.get(id).startOrRetarget(new CheckpointCertificate(SEQ, root, List.of()));
         }
     }
 
@@ -55,7 +55,7 @@ class LostStatesTest extends StateSyncFixture {
             tick();
         }
         assertThat(installed).hasSize(REPLICAS);
-        assertThat(stores).allMatch(store -> store.root().equals(root));
+        assertThat(stores).allMatch(store -> store.durableRoot().equals(root));
         assertThat(notes).isEmpty();
     }
 

@@ -47,7 +47,7 @@ class StateServerTest {
 
     private void checkpoint(long seq) {
         store.state().put(Bytes.utf8("n"), Bytes.utf8("" + seq));
-        store.checkpoint(seq, Map.of(), root -> {});
+        store.takeCheckpoint(seq, Map.of(), root -> {});
     }
 
     private static StateFetch value() {
@@ -116,12 +116,12 @@ class StateServerTest {
         server.onFetch(2, value());
         for (int i = 2; i <= 6; i++) {
             checkpoint(i * SEQ);
-            server.release(new CheckpointCertificate(i * SEQ, store.root(), List.of()));
+            server.releaseOldCheckpoints(new CheckpointCertificate(i * SEQ, store.durableRoot(), List.of()));
         }
         assertThat(store.hasCheckpoint(SEQ)).isTrue();
         assertThat(store.hasCheckpoint(2 * SEQ)).isFalse();
-        ticks(StateServer.IDLE_MILLIS + 2 * TICK_MILLIS);
-        server.release(new CheckpointCertificate(6 * SEQ, store.root(), List.of()));
+        ticks(StateServer.IDLE_RETENTION_MILLIS + 2 * TICK_MILLIS);
+        server.releaseOldCheckpoints(new CheckpointCertificate(6 * SEQ, store.durableRoot(), List.of()));
         assertThat(store.hasCheckpoint(SEQ)).isFalse();
         assertThat(store.hasCheckpoint(5 * SEQ)).isTrue();
     }
@@ -134,7 +134,7 @@ class StateServerTest {
         }
         for (int i = 2; i <= 4; i++) {
             checkpoint(i * SEQ);
-            server.release(new CheckpointCertificate(i * SEQ, store.root(), List.of()));
+            server.releaseOldCheckpoints(new CheckpointCertificate(i * SEQ, store.durableRoot(), List.of()));
         }
         assertThat(store.hasCheckpoint(SEQ)).isFalse();
     }
@@ -147,6 +147,6 @@ class StateServerTest {
         }
         long perTick = (long) StateServer.BYTES_PER_SECOND * TICK_MILLIS / 1_000;
         assertThat(sent).allMatch(answer -> answer.nodes().nodes().isEmpty());
-        assertThat((long) sent.size()).isBetween(1L, perTick / (256 * StateServer.BYTES_PER_NODE) + 1);
+        assertThat((long) sent.size()).isBetween(1L, perTick / (256 * StateServer.NODE_LOOKUP_COST_BYTES) + 1);
     }
 }

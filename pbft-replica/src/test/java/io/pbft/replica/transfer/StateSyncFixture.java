@@ -150,7 +150,7 @@ abstract class StateSyncFixture {
     /** Takes a checkpoint at {@code seq} on the three sources. */
     void checkpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
         for (int id = 0; id < 3; id++) {
-            stores.get(id).checkpoint(seq, system, digest -> root = digest);
+            stores.get(id).takeCheckpoint(seq, system, digest -> root = digest);
         }
     }
 
@@ -183,7 +183,7 @@ abstract class StateSyncFixture {
     }
 
     void fetch(long seq) {
-        syncs.get(3).start(new CheckpointCertificate(seq, root, List.of()));
+        syncs.get(3).startOrRetarget(new CheckpointCertificate(seq, root, List.of()));
     }
 
     /** Advances the sources to a checkpoint with one more changed entry, and makes it the target. */
@@ -218,7 +218,7 @@ abstract class StateSyncFixture {
         assertThat(installed.get(0).systemEntries()).hasSize(1);
         assertThat(stores.get(3).state().scan(Bytes.EMPTY, Bytes.EMPTY, ENTRIES + 1))
                 .isEqualTo(stores.get(0).state().scan(Bytes.EMPTY, Bytes.EMPTY, ENTRIES + 1));
-        assertThat(stores.get(3).root()).isEqualTo(root);
+        assertThat(stores.get(3).durableRoot()).isEqualTo(root);
         assertThat(syncs.get(3).report()).isEmpty();
     }
 

@@ -62,9 +62,9 @@ class StateSyncPaceTest extends StateSyncFixture {
         int usual = largestAnswer(0);
         requestsAtOnce = 1;
         int small = largestAnswer(0);
-        assertThat(largestAnswer(5)).as("distant sources").isGreaterThan(StateSync.REQUEST_BYTES / 2);
-        assertThat(usual).isBetween(StateSync.REQUEST_BYTES / 2, 2 * StateSync.REQUEST_BYTES);
-        assertThat(small).isBetween(StateSync.SMALL_REQUEST_BYTES / 2, 2 * StateSync.SMALL_REQUEST_BYTES);
+        assertThat(largestAnswer(5)).as("distant sources").isGreaterThan(StateSync.RESPONSE_TARGET_BYTES / 2);
+        assertThat(usual).isBetween(StateSync.RESPONSE_TARGET_BYTES / 2, 2 * StateSync.RESPONSE_TARGET_BYTES);
+        assertThat(small).isBetween(StateSync.THROTTLED_RESPONSE_BYTES / 2, 2 * StateSync.THROTTLED_RESPONSE_BYTES);
     }
 
     private int largestAnswer(int oneWayTicks) {
@@ -116,7 +116,7 @@ class StateSyncPaceTest extends StateSyncFixture {
                 StateStore.class,
                 store,
                 "install",
-                install -> with(StateInstall.class, (StateInstall) install, "committed", part -> committed[0]));
+                install -> with(StateInstall.class, (StateInstall) install, "commitProgress", part -> committed[0]));
         start(3, new MemoryStateStore(disk, this::write));
         slowDisk = true;
         fetch(SEQ);

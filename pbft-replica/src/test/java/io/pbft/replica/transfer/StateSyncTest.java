@@ -99,7 +99,7 @@ class StateSyncTest extends StateSyncFixture {
             stores.get(1).state().put(Bytes.utf8("key-" + i), Bytes.utf8("forged"));
         }
         Digest certified = root;
-        stores.get(1).checkpoint(2 * SEQ, Map.of(), digest -> {});
+        stores.get(1).takeCheckpoint(2 * SEQ, Map.of(), digest -> {});
         lies.set(1, message -> new StateNodes(SEQ, true, ((StateNodes) message).nodes()));
         fetch(SEQ);
         while (installed.isEmpty() && !letters.isEmpty()) {
@@ -111,7 +111,7 @@ class StateSyncTest extends StateSyncFixture {
         }
         run(1_000);
         root = certified;
-        assertThat(stores.get(3).root()).isEqualTo(certified);
+        assertThat(stores.get(3).durableRoot()).isEqualTo(certified);
         assertThat(notes).anyMatch(note -> note.startsWith(CoreEvent.STATE_SOURCE_BANNED + " replica 1 "));
     }
 
@@ -348,15 +348,16 @@ class StateSyncTest extends StateSyncFixture {
         int[] nodes = countNodes();
         long seq = SEQ;
         fetch(seq);
-        for (int round = 0; round < 500 && stores.get(3).seq() < seq; round++) {
+        for (int round = 0; round < 500 && stores.get(3).durableSeq() < seq; round++) {
             for (int i = 0; i < 6 && !letters.isEmpty(); i++) {
                 deliver(letters.remove());
             }
-            if (round % 2 == 1 && stores.get(3).seq() < seq) {
+            if (round % 2 == 1 && stores.get(3).durableSeq() < seq) {
                 change(round % 100 * 10, round % 100 * 10 + 3, "round " + round);
                 seq += SEQ;
                 checkpoint(seq, Map.of());
-                servers.forEach(server -> server.release(new CheckpointCertificate(disk.seq(), root, List.of())));
+                servers.forEach(
+                        server -> server.releaseOldCheckpoints(new CheckpointCertificate(disk.seq(), root, List.of())));
                 fetch(seq);
             }
             syncs.forEach(StateSync::tick);
@@ -446,7 +447,7 @@ class StateSyncTest extends StateSyncFixture {
         tick();
         assertThat(writes).hasSize(1);
         assertThat(syncs.get(3).report().orElseThrow().phase()).isEqualTo("INSTALLING");
-        assertThat(stores.get(3).seq()).isZero();
+        assertThat(stores.get(3).durableSeq()).isZero();
         assertThat(stores.get(3).state().scan(Bytes.EMPTY, Bytes.EMPTY, 1)).isEmpty();
         writes.clear();
         slowDisk = false;
@@ -468,10 +469,10 @@ class StateSyncTest extends StateSyncFixture {
         othersGoOnTo(2 * SEQ);
         othersGoOnTo(3 * SEQ);
         tick();
-        assertThat(stores.get(3).seq()).isZero();
+        assertThat(stores.get(3).durableSeq()).isZero();
         int[] nodes = countNodes();
         writes.remove().run();
-        assertThat(stores.get(3).seq()).isEqualTo(SEQ);
+        assertThat(stores.get(3).durableSeq()).isEqualTo(SEQ);
         installed.clear();
         slowDisk = false;
         run(100);
@@ -510,7 +511,7 @@ class StateSyncTest extends StateSyncFixture {
     void rolledBackSourceServesTheCertifiedState() {
         Digest before = root;
         stores.get(0).state().put(Bytes.utf8("extra"), Bytes.utf8("of another version"));
-        stores.get(0).checkpoint(2 * SEQ, Map.of(), digest -> {});
+        stores.get(0).takeCheckpoint(2 * SEQ, Map.of(), digest -> {});
         StateInstall back = stores.get(0).install(SEQ, before);
         assertThat(back.isComplete()).isTrue();
         back.commit(done -> {});
@@ -519,7 +520,7 @@ class StateSyncTest extends StateSyncFixture {
         Bytes told = stores.get(0).node(2 * SEQ, Bytes.EMPTY).orElseThrow().content();
         assertThat(Digest.of(told)).as("digest of the served root node").isNotEqualTo(root);
         for (int id = 0; id < 3; id++) {
-            servers.get(id).release(new CheckpointCertificate(2 * SEQ, root, List.of()));
+            servers.get(id).releaseOldCheckpoints(new CheckpointCertificate(2 * SEQ, root, List.of()));
         }
         fetch(2 * SEQ);
         run(200);

@@ -52,91 +52,92 @@ public final class ClusterConfigJson {
     }
 
     public ClusterConfig parse(byte[] json) {
-        JsonNode root = tree(json);
-        fields("", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era");
-        Digest clusterId = digest("clusterId", required("", root, "clusterId"));
+        JsonNode root = parseTree(json);
+        checkKnownFields("", root, "clusterId", "replicas", "clients", "parameters", "administrators", "era");
+        Digest clusterId = parseDigest("clusterId", requireField("", root, "clusterId"));
         List<ReplicaInfo> replicas = new ArrayList<>();
-        List<JsonNode> replicaNodes = list("replicas", required("", root, "replicas"), Limits.REPLICAS_MAX);
+        List<JsonNode> replicaNodes = requireArray("replicas", requireField("", root, "replicas"), Limits.REPLICAS_MAX);
         for (int i = 0; i < replicaNodes.size(); i++) {
-            replicas.add(replica("replicas[" + i + "]", replicaNodes.get(i)));
+            replicas.add(parseReplica("replicas[" + i + "]", replicaNodes.get(i)));
         }
         List<ClientInfo> clients = new ArrayList<>();
-        List<JsonNode> clientNodes = list("clients", required("", root, "clients"), Limits.CLIENTS_MAX);
+        List<JsonNode> clientNodes = requireArray("clients", requireField("", root, "clients"), Limits.CLIENTS_MAX);
         for (int i = 0; i < clientNodes.size(); i++) {
-            clients.add(client("clients[" + i + "]", clientNodes.get(i)));
+            clients.add(parseClient("clients[" + i + "]", clientNodes.get(i)));
         }
         JsonNode parameterNode = root.get("parameters");
         ProtocolParameters parameters =
-                parameterNode == null ? ProtocolParameters.DEFAULT : parameters("parameters", parameterNode);
-        Administrators administrators = administrators("administrators", root.get("administrators"));
+                parameterNode == null ? ProtocolParameters.DEFAULT : parseParameters("parameters", parameterNode);
+        Administrators administrators = parseAdministrators("administrators", root.get("administrators"));
         JsonNode eraNode = root.get("era");
         ClusterConfigRules.check(file, replicas, clients, parameters, administrators, eraNode != null);
         return eraNode == null
                 ? new ClusterConfig(clusterId, replicas, clients, parameters, administrators)
                 : new ClusterConfig(
-                        clusterId, replicas, clients, parameters, administrators, era("era", eraNode, replicas));
+                        clusterId, replicas, clients, parameters, administrators, parseEra("era", eraNode, replicas));
     }
 
-    private Era era(String path, JsonNode node, List<ReplicaInfo> replicas) {
-        fields(path, node, "number", "id", "base", "root", "leader", "recovery");
-        JsonNode baseNode = required(path, node, "base");
+    private Era parseEra(String path, JsonNode node, List<ReplicaInfo> replicas) {
+        checkKnownFields(path, node, "number", "id", "base", "root", "leader", "recovery");
+        JsonNode baseNode = requireField(path, node, "base");
         if (!baseNode.isIntegralNumber()) {
-            throw expected(join(path, "base"), "a sequence number", baseNode);
+            throw mismatchException(childPath(path, "base"), "a sequence number", baseNode);
         }
         long base = baseNode.longValue();
-        int number = integer(path, node, "number");
+        int number = intField(path, node, "number");
         if (number < 1 || base < 1) {
             throw new ConfigException(
                     file, path, "expected an era from 1 on with a base from 1 on, found " + number + " and " + base);
         }
-        Digest root = digest(join(path, "root"), required(path, node, "root"));
-        Digest id = digest(join(path, "id"), required(path, node, "id"));
+        Digest root = parseDigest(childPath(path, "root"), requireField(path, node, "root"));
+        Digest id = parseDigest(childPath(path, "id"), requireField(path, node, "id"));
         Members members = new Members(replicas.stream().map(ReplicaInfo::id).toList());
         try {
-            RecoveryPolicy recovery = recovery(join(path, "recovery"), node.get("recovery"));
+            RecoveryPolicy recovery = parseRecovery(childPath(path, "recovery"), node.get("recovery"));
             recovery.checkAgents(replicas);
             return new Era(
                     number,
                     id,
                     new CheckpointCertificate(base, root, List.of()),
                     members,
-                    integer(path, node, "leader"),
+                    intField(path, node, "leader"),
                     recovery);
         } catch (IllegalArgumentException e) {
             throw new ConfigException(file, path, String.valueOf(e.getMessage()));
         }
     }
 
-    private RecoveryPolicy recovery(String path, @Nullable JsonNode node) {
+    private RecoveryPolicy parseRecovery(String path, @Nullable JsonNode node) {
         if (node == null) {
             return RecoveryPolicy.NONE;
         }
-        fields(path, node, "periodSeconds", "keyLifetimeSeconds", "agents");
+        checkKnownFields(path, node, "periodSeconds", "keyLifetimeSeconds", "agents");
         List<RecoveryPolicy.Agent> agents = new ArrayList<>();
-        for (JsonNode agent : list(join(path, "agents"), required(path, node, "agents"), Limits.REPLICAS_MAX)) {
+        for (JsonNode agent :
+                requireArray(childPath(path, "agents"), requireField(path, node, "agents"), Limits.REPLICAS_MAX)) {
             String at = path + ".agents[" + agents.size() + "]";
-            fields(at, agent, "replica", "publicKey", "renewedMillis");
-            JsonNode renewed = required(at, agent, "renewedMillis");
+            checkKnownFields(at, agent, "replica", "publicKey", "renewedMillis");
+            JsonNode renewed = requireField(at, agent, "renewedMillis");
             if (!renewed.isIntegralNumber()) {
-                throw expected(join(at, "renewedMillis"), "milliseconds since 1970", renewed);
+                throw mismatchException(childPath(at, "renewedMillis"), "milliseconds since 1970", renewed);
             }
-            agents.add(
-                    new RecoveryPolicy.Agent(integer(at, agent, "replica"), publicKey(at, agent), renewed.longValue()));
+            agents.add(new RecoveryPolicy.Agent(
+                    intField(at, agent, "replica"), publicKeyField(at, agent), renewed.longValue()));
         }
         return new RecoveryPolicy(
-                integer(path, node, "periodSeconds"), integer(path, node, "keyLifetimeSeconds"), agents);
+                intField(path, node, "periodSeconds"), intField(path, node, "keyLifetimeSeconds"), agents);
     }
 
     // Parsing text into a tree
 
-    private JsonNode tree(byte[] json) {
+    private JsonNode parseTree(byte[] json) {
         try (JsonParser parser = new JsonFactory().createParser(json)) {
             if (parser.nextToken() == null) {
                 throw new ConfigException(file, "", "expected a JSON object, found nothing");
             }
-            JsonNode root = value(parser, "", 0);
+            JsonNode root = parseValue(parser, "", 0);
             if (parser.nextToken() != null) {
-                throw new ConfigException(file, "", "expected the end after the JSON object" + at(parser));
+                throw new ConfigException(file, "", "expected the end after the JSON object" + lineSuffix(parser));
             }
             return root;
         } catch (JsonProcessingException e) {
@@ -150,11 +151,11 @@ public final class ClusterConfigJson {
         }
     }
 
-    private static String at(JsonParser parser) {
+    private static String lineSuffix(JsonParser parser) {
         return " (line " + parser.currentLocation().getLineNr() + ")";
     }
 
-    private JsonNode value(JsonParser parser, String path, int depth) throws IOException {
+    private JsonNode parseValue(JsonParser parser, String path, int depth) throws IOException {
         if (depth > DEPTH_MAX) {
             throw new ConfigException(file, path, "expected at most " + DEPTH_MAX + " levels of nesting");
         }
@@ -163,38 +164,38 @@ public final class ClusterConfigJson {
             ObjectNode object = JsonNodeFactory.instance.objectNode();
             while (parser.nextToken() != JsonToken.END_OBJECT) {
                 String name = parser.currentName();
-                String child = join(path, name);
+                String child = childPath(path, name);
                 if (object.has(name)) {
-                    throw new ConfigException(file, child, "expected once, found again" + at(parser));
+                    throw new ConfigException(file, child, "expected once, found again" + lineSuffix(parser));
                 }
                 parser.nextToken();
-                object.set(name, value(parser, child, depth + 1));
+                object.set(name, parseValue(parser, child, depth + 1));
             }
             return object;
         }
         if (token == JsonToken.START_ARRAY) {
             ArrayNode array = JsonNodeFactory.instance.arrayNode();
             while (parser.nextToken() != JsonToken.END_ARRAY) {
-                array.add(value(parser, path + "[" + array.size() + "]", depth + 1));
+                array.add(parseValue(parser, path + "[" + array.size() + "]", depth + 1));
             }
             return array;
         }
-        return scalar(parser, token);
+        return parseScalar(parser, token);
     }
 
     /** Converts a scalar. Non-integer numbers appear only in error messages, so they retain their original text. */
-    private static JsonNode scalar(JsonParser parser, JsonToken token) throws IOException {
+    private static JsonNode parseScalar(JsonParser parser, JsonToken token) throws IOException {
         JsonNodeFactory nodes = JsonNodeFactory.instance;
         return switch (token) {
             case VALUE_STRING -> nodes.textNode(parser.getText());
-            case VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> number(parser.getText());
+            case VALUE_NUMBER_INT, VALUE_NUMBER_FLOAT -> parseNumber(parser.getText());
             case VALUE_TRUE -> nodes.booleanNode(true);
             case VALUE_FALSE -> nodes.booleanNode(false);
             default -> nodes.nullNode();
         };
     }
 
-    private static JsonNode number(String text) {
+    private static JsonNode parseNumber(String text) {
         try {
             return JsonNodeFactory.instance.numberNode(Integer.parseInt(text));
         } catch (NumberFormatException e) {
@@ -218,34 +219,34 @@ public final class ClusterConfigJson {
 
     // Converting the tree into values
 
-    private static String join(String path, String name) {
+    private static String childPath(String path, String name) {
         return path.isEmpty() ? name : path + "." + name;
     }
 
     /** Checks that {@code node} is an object with no fields other than {@code names}. */
-    private void fields(String path, JsonNode node, String... names) {
+    private void checkKnownFields(String path, JsonNode node, String... names) {
         if (!node.isObject()) {
-            throw expected(path, "a JSON object", node);
+            throw mismatchException(path, "a JSON object", node);
         }
         node.fieldNames().forEachRemaining(name -> {
             if (!Arrays.asList(names).contains(name)) {
                 throw new ConfigException(
-                        file, join(path, name), "unknown field; expected one of " + String.join(", ", names));
+                        file, childPath(path, name), "unknown field; expected one of " + String.join(", ", names));
             }
         });
     }
 
-    private JsonNode required(String path, JsonNode node, String name) {
+    private JsonNode requireField(String path, JsonNode node, String name) {
         JsonNode child = node.get(name);
         if (child == null) {
-            throw new ConfigException(file, join(path, name), "expected, but it is missing");
+            throw new ConfigException(file, childPath(path, name), "expected, but it is missing");
         }
         return child;
     }
 
-    private List<JsonNode> list(String path, JsonNode node, int max) {
+    private List<JsonNode> requireArray(String path, JsonNode node, int max) {
         if (!node.isArray()) {
-            throw expected(path, "a list", node);
+            throw mismatchException(path, "a list", node);
         }
         if (node.size() > max) {
             throw new ConfigException(file, path, "expected at most " + max + " of them, found " + node.size());
@@ -255,78 +256,78 @@ public final class ClusterConfigJson {
         return elements;
     }
 
-    private ReplicaInfo replica(String path, JsonNode node) {
-        fields(path, node, "id", "host", "port", "publicKey");
+    private ReplicaInfo parseReplica(String path, JsonNode node) {
+        checkKnownFields(path, node, "id", "host", "port", "publicKey");
         return new ReplicaInfo(
-                integer(path, node, "id"),
-                text(join(path, "host"), required(path, node, "host"), "a host name or an IP address"),
-                integer(path, node, "port"),
-                publicKey(path, node));
+                intField(path, node, "id"),
+                requireText(childPath(path, "host"), requireField(path, node, "host"), "a host name or an IP address"),
+                intField(path, node, "port"),
+                publicKeyField(path, node));
     }
 
-    private ClientInfo client(String path, JsonNode node) {
-        fields(path, node, "id", "publicKey");
-        return new ClientInfo(integer(path, node, "id"), publicKey(path, node));
+    private ClientInfo parseClient(String path, JsonNode node) {
+        checkKnownFields(path, node, "id", "publicKey");
+        return new ClientInfo(intField(path, node, "id"), publicKeyField(path, node));
     }
 
-    private Administrators administrators(String path, @Nullable JsonNode node) {
+    private Administrators parseAdministrators(String path, @Nullable JsonNode node) {
         if (node == null) {
             return Administrators.NONE;
         }
-        fields(path, node, "needed", "publicKeys", "configuration");
-        String list = join(path, "publicKeys");
+        checkKnownFields(path, node, "needed", "publicKeys", "configuration");
+        String list = childPath(path, "publicKeys");
         List<PublicKey> keys = new ArrayList<>();
-        for (JsonNode key : list(list, required(path, node, "publicKeys"), Administrators.MAX)) {
-            keys.add(key(list + "[" + keys.size() + "]", key));
+        for (JsonNode key : requireArray(list, requireField(path, node, "publicKeys"), Administrators.MAX)) {
+            keys.add(parsePublicKey(list + "[" + keys.size() + "]", key));
         }
         try {
-            int configuration = node.has("configuration") ? integer(path, node, "configuration") : 1;
-            return new Administrators(integer(path, node, "needed"), keys, configuration);
+            int configuration = node.has("configuration") ? intField(path, node, "configuration") : 1;
+            return new Administrators(intField(path, node, "needed"), keys, configuration);
         } catch (IllegalArgumentException e) {
             throw new ConfigException(file, path, String.valueOf(e.getMessage()));
         }
     }
 
-    private int integer(String path, JsonNode node, String name) {
-        JsonNode child = required(path, node, name);
+    private int intField(String path, JsonNode node, String name) {
+        JsonNode child = requireField(path, node, name);
         if (!child.isInt()) {
-            throw expected(join(path, name), "a whole number from -2147483648 to 2147483647", child);
+            throw mismatchException(childPath(path, name), "a whole number from -2147483648 to 2147483647", child);
         }
         return child.intValue();
     }
 
-    private String text(String path, JsonNode node, String expected) {
+    private String requireText(String path, JsonNode node, String expected) {
         if (!node.isTextual()) {
-            throw expected(path, expected, node);
+            throw mismatchException(path, expected, node);
         }
         return node.textValue();
     }
 
-    private Digest digest(String path, JsonNode node) {
+    private Digest parseDigest(String path, JsonNode node) {
         String expected = "64 hexadecimal digits";
-        String hex = text(path, node, expected);
+        String hex = requireText(path, node, expected);
         try {
             return Digest.fromHex(hex);
         } catch (IllegalArgumentException e) {
-            throw expected(path, expected, node);
+            throw mismatchException(path, expected, node);
         }
     }
 
-    private PublicKey publicKey(String path, JsonNode node) {
-        return key(join(path, "publicKey"), required(path, node, "publicKey"));
+    private PublicKey publicKeyField(String path, JsonNode node) {
+        return parsePublicKey(childPath(path, "publicKey"), requireField(path, node, "publicKey"));
     }
 
-    private PublicKey key(String at, JsonNode child) {
+    private PublicKey parsePublicKey(String at, JsonNode child) {
         String expected = "a public key of 64 hexadecimal digits";
-        String hex = text(at, child, expected);
+        String hex = requireText(at, child, expected);
         Bytes encoded;
         try {
             encoded = Bytes.fromHex(hex);
         } catch (IllegalArgumentException e) {
-            throw expected(at, expected, child);
+            throw mismatchException(at, expected, child);
         }
         if (encoded.size() != PublicKey.SIZE) {
-            throw expected(at, expected, child);
+            throw mismatchException(at, expected, child);
         }
         try {
             return scheme.publicKey(encoded);
@@ -335,24 +336,24 @@ public final class ClusterConfigJson {
         }
     }
 
-    private ProtocolParameters parameters(String path, JsonNode node) {
+    private ProtocolParameters parseParameters(String path, JsonNode node) {
         List<String> names = ParameterValues.names();
-        fields(path, node, names.toArray(String[]::new));
-        int[] values = ParameterValues.of(ProtocolParameters.DEFAULT);
+        checkKnownFields(path, node, names.toArray(String[]::new));
+        int[] values = ParameterValues.toArray(ProtocolParameters.DEFAULT);
         for (int i = 0; i < values.length; i++) {
-            values[i] = node.has(names.get(i)) ? integer(path, node, names.get(i)) : values[i];
+            values[i] = node.has(names.get(i)) ? intField(path, node, names.get(i)) : values[i];
         }
         try {
-            return ParameterValues.parameters(values);
+            return ParameterValues.fromArray(values);
         } catch (IllegalArgumentException e) {
             // The message starts with the field name and a colon; see ProtocolParameters.
             String[] fieldAndProblem = String.valueOf(e.getMessage()).split(": ", 2);
             throw new ConfigException(
-                    file, join(path, fieldAndProblem[0]), fieldAndProblem[fieldAndProblem.length - 1]);
+                    file, childPath(path, fieldAndProblem[0]), fieldAndProblem[fieldAndProblem.length - 1]);
         }
     }
 
-    private ConfigException expected(String path, String expected, JsonNode found) {
+    private ConfigException mismatchException(String path, String expected, JsonNode found) {
         return new ConfigException(file, path, "expected " + expected + ", found " + describe(found));
     }
 
@@ -398,7 +399,7 @@ public final class ClusterConfigJson {
                     .put("publicKey", client.publicKey().encoded().toHex());
         }
         ObjectNode parameters = root.putObject("parameters");
-        int[] values = ParameterValues.of(config.parameters());
+        int[] values = ParameterValues.toArray(config.parameters());
         for (int i = 0; i < values.length; i++) {
             String name = ParameterValues.names().get(i);
             // Builds that predate events reject a file that contains this field.

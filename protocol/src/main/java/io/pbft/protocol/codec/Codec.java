@@ -12,7 +12,7 @@ import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -32,7 +32,7 @@ import io.pbft.protocol.message.StateNodes.Node;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Events;
-import io.pbft.protocol.message.client.Operations;
+import io.pbft.protocol.message.client.PackedOperations;
 import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Refusal;
@@ -67,7 +67,7 @@ public final class Codec {
     private static final int LEAF_BYTES = Integer.BYTES + 4 * Long.BYTES + 2 * Digest.SIZE + 1;
 
     /** The size of a reply item without a result and with an empty path. */
-    private static final int ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
+    private static final int REPLY_ITEM_BYTES_MIN = LEAF_BYTES + 1 + Integer.BYTES + Integer.BYTES;
 
     private static final MessageType[] TYPE_BY_CODE = new MessageType[256];
     private static final Outcome[] OUTCOME_BY_CODE = new Outcome[256];
@@ -132,7 +132,7 @@ public final class Codec {
      * Returns the bytes of {@link #encode(Message)} in a shareable form. Proposals carry client data and can be large,
      * so a received proposal reuses its frame, and a local one is not encoded again while its encoding is still in use.
      */
-    public static Bytes frame(Message message) {
+    public static Bytes encodeShared(Message message) {
         if (!(message instanceof Proposal proposal)) {
             return Bytes.wrap(encode(message));
         }
@@ -144,9 +144,9 @@ public final class Codec {
         if (known != null && known.startsWith(head.toBytes())) {
             return known;
         }
-        Bytes made = Bytes.wrap(encode(message));
-        proposal.batch().cacheEncodedFrame(made);
-        return made;
+        Bytes encoded = Bytes.wrap(encode(message));
+        proposal.batch().cacheEncodedFrame(encoded);
+        return encoded;
     }
 
     /**
@@ -182,7 +182,7 @@ public final class Codec {
             throw new MalformedMessage(
                     Reason.TOO_LONG, "a frame has at most " + Limits.FRAME_BYTES_MAX + " bytes, not " + in.remaining());
         }
-        byte code = in.raw("type");
+        byte code = in.rawByte("type");
         MessageType type = TYPE_BY_CODE[code & 0xff];
         if (type == null) {
             throw in.malformed(Reason.UNKNOWN_TYPE, "type", "the code of a message type", code & 0xff);
@@ -247,16 +247,16 @@ public final class Codec {
     }
 
     /** Encodes a leaf. Its {@code MerkleTree.leafHash} goes into the tree that a {@link ReplyRoot} signs. */
-    public static byte[] leafBytes(ReplyLeaf leaf) {
+    public static byte[] encodeLeaf(ReplyLeaf leaf) {
         WireWriter out = WireWriter.scratch();
         putLeaf(out, leaf);
         return out.toByteArray();
     }
 
     /** Returns the encoded size of a signed request in a batch. */
-    public static int size(Signed<Request> request) {
-        Operations operations = request.statement().packedOperations();
-        return EncodedSizes.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.bytes();
+    public static int encodedSize(Signed<Request> request) {
+        PackedOperations operations = request.statement().packedOperations();
+        return EncodedSizes.SIGNED_REQUEST_BYTES_MIN + operations.size() * Integer.BYTES + operations.payloadBytes();
     }
 
     // Messages
@@ -305,9 +305,9 @@ public final class Codec {
             case STATE_FETCH -> putStateFetch(out, (StateFetch) message);
             case STATE_NODES -> putStateNodes(out, (StateNodes) message);
             case LINK -> {
-                Link link = (Link) message;
-                link.plan().put(out);
-                StatementCodec.putCheckpointCertificate(out, link.border());
+                Link proof = (Link) message;
+                proof.plan().put(out);
+                StatementCodec.putCheckpointCertificate(out, proof.border());
             }
             case SPREAD -> StatementCodec.putSigned(out, ((BroadcastRequest) message).request());
             case HELD -> out.digest(((BroadcastAck) message).request());
@@ -331,14 +331,14 @@ public final class Codec {
             case PROPOSAL -> new Proposal(StatementCodec.readSignedPrePrepare(in), Batch.read(in));
             case REPLY -> readReply(in);
             case REPLY_FETCH -> new ReplyFetch(in.i64("epoch"), in.i64("number"));
-            case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), readCode(in, "reason", REFUSAL_BY_CODE));
+            case REFUSAL -> new Refusal(in.i64("epoch"), in.i64("number"), readEnumCode(in, "reason", REFUSAL_BY_CODE));
             case READ_REQUEST -> readReadRequest(in);
             case READ_REPLY ->
                 new ReadReply(
-                        in.anyI64("nonce"),
+                        in.signedI64("nonce"),
                         in.i64("seq"),
                         in.i64("timeMillis"),
-                        readCode(in, "outcome", OUTCOME_BY_CODE),
+                        readEnumCode(in, "outcome", OUTCOME_BY_CODE),
                         in.digest("digest"),
                         readResult(in));
             case STATUS ->
@@ -370,7 +370,7 @@ public final class Codec {
     }
 
     private static ReadRequest readReadRequest(WireReader in) {
-        long nonce = in.anyI64("nonce");
+        long nonce = in.signedI64("nonce");
         int flags = in.u8("upToDate", 1 + EraFlag.HAS_ERA);
         boolean full = in.bool("full");
         long era = EraFlag.readEra(in, flags);
@@ -378,8 +378,8 @@ public final class Codec {
                 nonce, flags % EraFlag.HAS_ERA == 1, full, in.bytes("operation", Limits.OPERATION_BYTES_MAX), era);
     }
 
-    private static <E> E readCode(WireReader in, String field, E[] byCode) {
-        byte code = in.raw(field);
+    private static <E> E readEnumCode(WireReader in, String field, E[] byCode) {
+        byte code = in.rawByte(field);
         E value = byCode[code & 0xff];
         if (value == null) {
             throw in.malformed(Reason.UNKNOWN_CODE, field, "a known code", code & 0xff);
@@ -401,7 +401,7 @@ public final class Codec {
     }
 
     private static List<Digest> readDigests(WireReader in, int max) {
-        int count = in.count("digests", max, Digest.SIZE);
+        int count = in.elementCount("digests", max, Digest.SIZE);
         List<Digest> digests = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             digests.add(in.digest("digest"));
@@ -427,11 +427,11 @@ public final class Codec {
 
     private static Reply readReply(WireReader in) {
         Signed<ReplyRoot> root = StatementCodec.readSignedReplyRoot(in);
-        int count = in.count("items", Limits.REPLY_LEAVES_MAX, ITEM_BYTES_MIN);
+        int count = in.elementCount("items", Limits.REPLY_LEAVES_MAX, REPLY_ITEM_BYTES_MIN);
         List<Item> items = new ArrayList<>(count);
         int previous = -1;
         for (int i = 0; i < count; i++) {
-            Item item = readItem(in, i == 0 ? List.of() : items.get(i - 1).path());
+            Item item = readReplyItem(in, i == 0 ? List.of() : items.get(i - 1).path());
             if (item.index() <= previous) {
                 throw in.malformed(Reason.OUT_OF_ORDER, "items", "an index above " + previous, item.index());
             }
@@ -442,11 +442,11 @@ public final class Codec {
     }
 
     /** Reads an item. Adjacent paths mostly match, so it reuses digests from the previous path, {@code before}. */
-    private static Item readItem(WireReader in, List<Digest> before) {
+    private static Item readReplyItem(WireReader in, List<Digest> before) {
         ReplyLeaf leaf = readLeaf(in);
         Optional<Bytes> result = readResult(in);
         int index = in.u32("index", Limits.REPLY_LEAVES_MAX - 1);
-        int count = in.count("path", Limits.MERKLE_PATH_MAX, Digest.SIZE);
+        int count = in.elementCount("path", Limits.MERKLE_PATH_MAX, Digest.SIZE);
         Digest[] path = new Digest[count];
         for (int i = 0; i < count; i++) {
             path[i] = i < before.size() ? in.digest("path", before.get(i)) : in.digest("path");
@@ -467,13 +467,13 @@ public final class Codec {
 
     private static ReplyLeaf readLeaf(WireReader in) {
         return new ReplyLeaf(
-                in.u32("client", RecoveryAgents.LAST_ID),
+                in.u32("client", RecoveryAgentIds.LAST_ID),
                 in.i64("epoch"),
                 in.i64("number"),
                 in.i64("seq"),
                 in.i64("timeMillis"),
                 in.digest("operation"),
-                readCode(in, "outcome", OUTCOME_BY_CODE),
+                readEnumCode(in, "outcome", OUTCOME_BY_CODE),
                 in.digest("result"));
     }
 
@@ -514,7 +514,7 @@ public final class Codec {
 
     private static StateFetch readStateFetch(WireReader in) {
         long seq = in.i64("seq");
-        int count = in.count("paths", Limits.STATE_NODES_MAX, Integer.BYTES);
+        int count = in.elementCount("paths", Limits.STATE_NODES_MAX, Integer.BYTES);
         List<Bytes> paths = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             paths.add(in.bytes("path", Limits.STATE_PATH_BYTES_MAX));
@@ -535,7 +535,7 @@ public final class Codec {
     private static StateNodes readStateNodes(WireReader in) {
         long seq = in.i64("seq");
         boolean available = in.bool("available");
-        int count = in.count("nodes", available ? Limits.STATE_NODES_MAX : 0, 2 * Integer.BYTES);
+        int count = in.elementCount("nodes", available ? Limits.STATE_NODES_MAX : 0, 2 * Integer.BYTES);
         List<Node> nodes = new ArrayList<>(count);
         int left = Limits.STATE_NODE_BYTES_MAX;
         for (int i = 0; i < count; i++) {

@@ -18,7 +18,7 @@ import java.util.Optional;
 /** Encodes the event subscription messages for {@link Codec}. */
 final class EventsCodec {
     private static final int POSITION_BYTES = Long.BYTES + Integer.BYTES;
-    private static final int MARK_BYTES = POSITION_BYTES + Digest.SIZE;
+    private static final int CHAIN_MARK_BYTES = POSITION_BYTES + Digest.SIZE;
 
     private EventsCodec() {}
 
@@ -37,8 +37,8 @@ final class EventsCodec {
     }
 
     static SubscribeRequest readSubscribeRequest(WireReader in) {
-        long id = in.anyI64("id");
-        long nonce = in.anyI64("nonce");
+        long id = in.signedI64("id");
+        long nonce = in.signedI64("nonce");
         Bytes prefix = in.bytes("prefix", Limits.KEY_BYTES_MAX);
         Bytes below = in.bytes("below", Limits.KEY_BYTES_MAX);
         Place after = readPosition(in, "after");
@@ -64,11 +64,11 @@ final class EventsCodec {
     }
 
     static Events readEvents(WireReader in) {
-        long id = in.anyI64("id");
-        long nonce = in.anyI64("nonce");
-        Availability standing = readAvailability(in);
+        long id = in.signedI64("id");
+        long nonce = in.signedI64("nonce");
+        Availability availability = readAvailability(in);
         Place upTo = readPosition(in, "upTo");
-        int count = in.count("marks", Limits.EVENT_LINKS_MAX, MARK_BYTES);
+        int count = in.elementCount("marks", Limits.EVENT_LINKS_MAX, CHAIN_MARK_BYTES);
         List<ChainMark> marks = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             Place place = readPosition(in, "mark");
@@ -80,7 +80,7 @@ final class EventsCodec {
         Optional<Bytes> content = in.bool("content present")
                 ? Optional.of(in.bytes("content", Limits.EVENTS_BYTES_MAX))
                 : Optional.empty();
-        return new Events(id, nonce, standing, upTo, marks, content);
+        return new Events(id, nonce, availability, upTo, marks, content);
     }
 
     private static void put(WireWriter out, Place place) {
@@ -93,10 +93,10 @@ final class EventsCodec {
     }
 
     private static Availability readAvailability(WireReader in) {
-        byte code = in.raw("standing");
-        for (Availability standing : Availability.values()) {
-            if (standing.code() == code) {
-                return standing;
+        byte code = in.rawByte("standing");
+        for (Availability availability : Availability.values()) {
+            if (availability.code() == code) {
+                return availability;
             }
         }
         throw in.malformed(Reason.UNKNOWN_CODE, "standing", "a known code", code);

@@ -17,10 +17,10 @@ import java.nio.charset.StandardCharsets;
  * </pre>
  */
 public final class SigningPayload {
-    private static final byte[] DOMAIN = "pbft.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] DOMAIN_SEPARATOR = "pbft.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** The payload size in bytes. */
-    static final int SIZE = DOMAIN.length + 1 + 2 * Digest.SIZE;
+    static final int SIZE = DOMAIN_SEPARATOR.length + 1 + 2 * Digest.SIZE;
 
     private SigningPayload() {}
 
@@ -31,10 +31,10 @@ public final class SigningPayload {
     /** Builds the payload for a statement whose {@link Codec#digest(Statement)} is {@code statement}. */
     public static byte[] of(Digest clusterId, MessageType type, Digest statement) {
         byte[] payload = new byte[SIZE];
-        System.arraycopy(DOMAIN, 0, payload, 0, DOMAIN.length);
-        payload[DOMAIN.length] = type.code();
-        clusterId.copyTo(payload, DOMAIN.length + 1);
-        statement.copyTo(payload, DOMAIN.length + 1 + Digest.SIZE);
+        System.arraycopy(DOMAIN_SEPARATOR, 0, payload, 0, DOMAIN_SEPARATOR.length);
+        payload[DOMAIN_SEPARATOR.length] = type.code();
+        clusterId.copyTo(payload, DOMAIN_SEPARATOR.length + 1);
+        statement.copyTo(payload, DOMAIN_SEPARATOR.length + 1 + Digest.SIZE);
         return payload;
     }
 }

@@ -72,14 +72,14 @@ final class StatementCodec {
         out.signature(signed.signature());
     }
 
-    private static <S extends Statement> void putAll(WireWriter out, List<Signed<S>> list) {
+    private static <S extends Statement> void putSignedList(WireWriter out, List<Signed<S>> list) {
         out.u32(list.size());
         for (int i = 0; i < list.size(); i++) {
             putSigned(out, list.get(i));
         }
     }
 
-    private static <S extends Statement> Signed<S> readSigned(WireReader in, S statement) {
+    private static <S extends Statement> Signed<S> attachSignature(WireReader in, S statement) {
         return new Signed<>(statement, in.signature("signature"));
     }
 
@@ -88,13 +88,13 @@ final class StatementCodec {
     }
 
     /** Reads signed statements in strictly ascending replica order, so that each set has only one encoding. */
-    private static <S extends Statement> List<Signed<S>> checkAscending(
+    private static <S extends Statement> List<Signed<S>> readAscendingList(
             WireReader in,
             String field,
             int elementBytesMin,
             Function<WireReader, Signed<S>> element,
             ToIntFunction<S> replica) {
-        int count = in.count(field, Limits.REPLICAS_MAX, elementBytesMin);
+        int count = in.elementCount(field, Limits.REPLICAS_MAX, elementBytesMin);
         List<Signed<S>> list = new ArrayList<>(count);
         int previous = -1;
         for (int i = 0; i < count; i++) {
@@ -112,7 +112,7 @@ final class StatementCodec {
     // REQUEST
 
     static Signed<Request> readSignedRequest(WireReader in) {
-        return readSigned(in, Request.read(in));
+        return attachSignature(in, Request.read(in));
     }
 
     // PRE-PREPARE, PREPARE, COMMIT
@@ -125,15 +125,15 @@ final class StatementCodec {
     }
 
     static Signed<PrePrepare> readSignedPrePrepare(WireReader in) {
-        return readSigned(in, new PrePrepare(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
+        return attachSignature(in, new PrePrepare(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
     }
 
     static Signed<Prepare> readSignedPrepare(WireReader in) {
-        return readSigned(in, new Prepare(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
+        return attachSignature(in, new Prepare(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
     }
 
     static Signed<Commit> readSignedCommit(WireReader in) {
-        return readSigned(in, new Commit(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
+        return attachSignature(in, new Commit(in.i64("view"), in.i64("seq"), in.digest("digest"), readReplica(in)));
     }
 
     // CHECKPOINT and REPLY-ROOT
@@ -156,14 +156,14 @@ final class StatementCodec {
     static Signed<Checkpoint> readSignedCheckpoint(WireReader in) {
         long seq = in.i64("seq");
         Digest state = in.digest("state");
-        int head = in.raw("replica") & 0xff;
+        int head = in.rawByte("replica") & 0xff;
         boolean more = head >= HAS_ERA;
         int replica = more ? head - HAS_ERA : head;
         if (replica >= Limits.REPLICAS_MAX) {
             throw in.malformed(Reason.OUT_OF_RANGE, "replica", "0 to " + (Limits.REPLICAS_MAX - 1), replica);
         }
         if (!more) {
-            return readSigned(in, new Checkpoint(seq, state, replica));
+            return attachSignature(in, new Checkpoint(seq, state, replica));
         }
         long era = in.i64("era");
         Optional<Checkpoint.Boundary> boundary = in.bool("border present")
@@ -172,7 +172,7 @@ final class StatementCodec {
         if (era == 0 && boundary.isEmpty()) {
             throw in.malformed(Reason.OUT_OF_RANGE, "era", "1 or more where no border is named", era);
         }
-        return readSigned(in, new Checkpoint(seq, state, replica, era, boundary));
+        return attachSignature(in, new Checkpoint(seq, state, replica, era, boundary));
     }
 
     private static void putReplyRoot(WireWriter out, ReplyRoot root) {
@@ -183,7 +183,7 @@ final class StatementCodec {
     }
 
     static Signed<ReplyRoot> readSignedReplyRoot(WireReader in) {
-        return readSigned(
+        return attachSignature(
                 in,
                 new ReplyRoot(
                         in.i64("view"), in.digest("root"), in.u32("leaves", Limits.REPLY_LEAVES_MAX), readReplica(in)));
@@ -193,13 +193,13 @@ final class StatementCodec {
 
     static void putPrepared(WireWriter out, PreparedCertificate certificate) {
         putSigned(out, certificate.prePrepare());
-        putAll(out, certificate.prepares());
+        putSignedList(out, certificate.prepares());
     }
 
     static PreparedCertificate readPrepared(WireReader in) {
         return new PreparedCertificate(
                 readSignedPrePrepare(in),
-                checkAscending(
+                readAscendingList(
                         in,
                         "prepares",
                         EncodedSizes.SIGNED_VOTE_BYTES,
@@ -211,7 +211,7 @@ final class StatementCodec {
         out.i64(certificate.view());
         out.i64(certificate.seq());
         out.digest(certificate.digest());
-        putAll(out, certificate.commits());
+        putSignedList(out, certificate.commits());
     }
 
     static CommitCertificate readCommitCertificate(WireReader in) {
@@ -219,7 +219,7 @@ final class StatementCodec {
                 in.i64("view"),
                 in.i64("seq"),
                 in.digest("digest"),
-                checkAscending(
+                readAscendingList(
                         in,
                         "commits",
                         EncodedSizes.SIGNED_VOTE_BYTES,
@@ -230,14 +230,14 @@ final class StatementCodec {
     static void putCheckpointCertificate(WireWriter out, CheckpointCertificate certificate) {
         out.i64(certificate.seq());
         out.digest(certificate.state());
-        putAll(out, certificate.proof());
+        putSignedList(out, certificate.proof());
     }
 
     static CheckpointCertificate readCheckpointCertificate(WireReader in) {
         return new CheckpointCertificate(
                 in.i64("seq"),
                 in.digest("state"),
-                checkAscending(
+                readAscendingList(
                         in,
                         "proof",
                         EncodedSizes.SIGNED_CHECKPOINT_BYTES,
@@ -261,7 +261,7 @@ final class StatementCodec {
     static Signed<ViewChange> readSignedViewChange(WireReader in) {
         long view = in.i64("view");
         CheckpointCertificate stable = readCheckpointCertificate(in);
-        int count = in.count("prepared", Limits.WINDOW_MAX, EncodedSizes.PREPARED_CERTIFICATE_BYTES_MIN);
+        int count = in.elementCount("prepared", Limits.WINDOW_MAX, EncodedSizes.PREPARED_CERTIFICATE_BYTES_MIN);
         List<PreparedCertificate> prepared = new ArrayList<>(count);
         long previous = -1;
         for (int i = 0; i < count; i++) {
@@ -272,25 +272,25 @@ final class StatementCodec {
             previous = next.seq();
             prepared.add(next);
         }
-        return readSigned(in, new ViewChange(view, stable, prepared, readReplica(in)));
+        return attachSignature(in, new ViewChange(view, stable, prepared, readReplica(in)));
     }
 
     private static void putNewView(WireWriter out, NewView newView) {
         out.i64(newView.view());
-        putAll(out, newView.viewChanges());
-        putAll(out, newView.proposals());
+        putSignedList(out, newView.viewChanges());
+        putSignedList(out, newView.proposals());
         out.u8(newView.replica());
     }
 
     static Signed<NewView> readSignedNewView(WireReader in) {
         long view = in.i64("view");
-        List<Signed<ViewChange>> viewChanges = checkAscending(
+        List<Signed<ViewChange>> viewChanges = readAscendingList(
                 in,
                 "viewChanges",
                 EncodedSizes.SIGNED_VIEW_CHANGE_BYTES_MIN,
                 StatementCodec::readSignedViewChange,
                 ViewChange::replica);
-        int count = in.count("proposals", Limits.WINDOW_MAX, EncodedSizes.SIGNED_VOTE_BYTES);
+        int count = in.elementCount("proposals", Limits.WINDOW_MAX, EncodedSizes.SIGNED_VOTE_BYTES);
         List<Signed<PrePrepare>> proposals = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             Signed<PrePrepare> next = readSignedPrePrepare(in);
@@ -300,6 +300,6 @@ final class StatementCodec {
             }
             proposals.add(next);
         }
-        return readSigned(in, new NewView(view, viewChanges, proposals, readReplica(in)));
+        return attachSignature(in, new NewView(view, viewChanges, proposals, readReplica(in)));
     }
 }

@@ -15,12 +15,12 @@ import java.util.Optional;
  * @param value the new value, or empty if the key was deleted
  */
 public record KvEvent(Place place, long timeMillis, int client, Bytes key, Optional<Bytes> value) {
-    private static final Bytes DELETED = Bytes.EMPTY;
-    private static final Bytes SET = Bytes.wrap(new byte[] {1});
+    private static final Bytes DELETED_BODY = Bytes.EMPTY;
+    private static final Bytes SET_PREFIX = Bytes.wrap(new byte[] {1});
 
     /** Encodes the event body that the state machine emits. */
     public static Bytes body(Optional<Bytes> value) {
-        return value.map(SET::concat).orElse(DELETED);
+        return value.map(SET_PREFIX::concat).orElse(DELETED_BODY);
     }
 
     /**
@@ -30,7 +30,7 @@ public record KvEvent(Place place, long timeMillis, int client, Bytes key, Optio
      */
     public static KvEvent of(Emitted event) {
         Bytes body = event.body();
-        if (!body.isEmpty() && !body.startsWith(SET)) {
+        if (!body.isEmpty() && !body.startsWith(SET_PREFIX)) {
             throw new MalformedMessage(Reason.UNKNOWN_CODE, "an event of another service than the key-value service");
         }
         Optional<Bytes> value = body.isEmpty() ? Optional.empty() : Optional.of(body.slice(1, body.size()));

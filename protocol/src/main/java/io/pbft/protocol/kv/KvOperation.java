@@ -157,7 +157,7 @@ public sealed interface KvOperation {
      * @throws MalformedMessage if {@code encoding} is invalid
      */
     static KvOperation decode(Bytes encoding) {
-        return decoded(new WireReader(encoding));
+        return decodeFully(new WireReader(encoding));
     }
 
     /**
@@ -166,10 +166,10 @@ public sealed interface KvOperation {
      * @throws MalformedMessage if {@code encoding} is invalid
      */
     static KvOperation view(Bytes encoding) {
-        return decoded(WireReader.ofViews(encoding));
+        return decodeFully(WireReader.ofViews(encoding));
     }
 
-    private static KvOperation decoded(WireReader in) {
+    private static KvOperation decodeFully(WireReader in) {
         KvOperation operation = KvWire.decodeOrMalformed(() -> decode(in));
         in.requireEnd();
         return operation;
@@ -182,7 +182,7 @@ public sealed interface KvOperation {
             case 2 -> new Get(key(in));
             case 3 -> new Delete(key(in));
             case 4 -> new CompareAndSet(key(in), KvWire.readOptional(in, "expected", VALUE_BYTES_MAX), value(in));
-            case 5 -> new Increment(key(in), in.anyI64("by"));
+            case 5 -> new Increment(key(in), in.signedI64("by"));
             case 6 ->
                 new Scan(
                         in.bytes("prefix", Limits.KEY_BYTES_MAX),
@@ -207,10 +207,10 @@ public sealed interface KvOperation {
         }
     }
 
-    private static void checkValue(String what, Bytes value) {
+    private static void checkValue(String field, Bytes value) {
         if (value.size() > VALUE_BYTES_MAX) {
             throw new IllegalArgumentException(
-                    what + " of " + value.size() + " bytes: expected at most " + VALUE_BYTES_MAX);
+                    field + " of " + value.size() + " bytes: expected at most " + VALUE_BYTES_MAX);
         }
     }
 }

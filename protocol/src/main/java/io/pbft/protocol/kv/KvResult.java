@@ -99,15 +99,15 @@ public sealed interface KvResult {
             case 2 -> new Value(KvWire.readOptional(in, "value", KvOperation.VALUE_BYTES_MAX));
             case 3 -> new Deleted(in.bool("existed"));
             case 4 -> new Swapped(in.bool("done"));
-            case 5 -> new Incremented(in.anyI64("value"));
-            case 6 -> entries(in);
+            case 5 -> new Incremented(in.signedI64("value"));
+            case 6 -> readEntries(in);
             default -> throw in.malformed(Reason.UNKNOWN_CODE, "code", "the code of a key-value result", code);
         };
     }
 
-    private static Entries entries(WireReader in) {
+    private static Entries readEntries(WireReader in) {
         boolean more = in.bool("more");
-        int count = in.count("entries", KvOperation.SCAN_ENTRIES_MAX, 2 * Integer.BYTES);
+        int count = in.elementCount("entries", KvOperation.SCAN_ENTRIES_MAX, 2 * Integer.BYTES);
         List<Entry> entries = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             entries.add(

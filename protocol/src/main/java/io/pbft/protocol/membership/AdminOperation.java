@@ -32,7 +32,7 @@ public sealed interface AdminOperation {
     record ListRegistrationsAt(long configuration, int fromId) implements AdminOperation {}
 
     /** Returns the change that created configuration {@code configuration} as an {@link AdminResult.ChangeProof}. */
-    record ReadProof(long configuration) implements AdminOperation {}
+    record ReadChangeProof(long configuration) implements AdminOperation {}
 
     /** Schedules this plan to follow the current era, and returns {@link AdminResult.ChangeResult}. */
     record AdoptPlan(Plan.Approved plan) implements AdminOperation {}
@@ -41,11 +41,11 @@ public sealed interface AdminOperation {
      * Like {@link AdoptPlan}, but waits until every new replica in the plan has sent {@link LearnerReady}. It replaces any plan
      * that is already waiting. A plan that changes nothing cancels the wait.
      */
-    record AwaitLearners(Plan.Approved plan) implements AdminOperation {}
+    record StagePlanForLearners(Plan.Approved plan) implements AdminOperation {}
 
     /**
      * Reports that a learner has copied the state, and returns {@link AdminResult.ChangeResult}. Only the learner itself may
-     * send it; see {@link Learners}.
+     * send it; see {@link LearnerIds}.
      */
     record LearnerReady() implements AdminOperation {}
 
@@ -65,11 +65,11 @@ public sealed interface AdminOperation {
     record ActivateService(ServiceChange.Approved change) implements AdminOperation {}
 
     /**
-     * Lists timers; answered by {@link AdminResult.Timers}.
+     * Lists timers; answered by {@link AdminResult.TimerPage}.
      *
-     * @param from empty for the first page, otherwise {@link AdminResult.Timers#next} of the previous page
+     * @param fromKey empty for the first page, otherwise {@link AdminResult.TimerPage#nextKey} of the previous page
      */
-    record ListTimers(Bytes from) implements AdminOperation {}
+    record ListTimers(Bytes fromKey) implements AdminOperation {}
 
     /**
      * Cancels a bounded number of timers; answered by {@link AdminResult.ChangeResult} with that number. The administrator
@@ -91,7 +91,7 @@ public sealed interface AdminOperation {
         } else if (this instanceof ListRegistrations registered) {
             out.u8(2);
             out.u32(registered.fromId());
-        } else if (this instanceof ReadProof proof) {
+        } else if (this instanceof ReadChangeProof proof) {
             out.u8(3);
             out.i64(proof.configuration());
         } else if (this instanceof ListRegistrationsAt then) {
@@ -108,14 +108,14 @@ public sealed interface AdminOperation {
         } else if (this instanceof ActivateService serve) {
             out.u8(8);
             ServiceChange.put(out, serve.change());
-        } else if (this instanceof AwaitLearners await) {
+        } else if (this instanceof StagePlanForLearners await) {
             out.u8(9);
             await.plan().put(out);
         } else if (this instanceof LearnerReady) {
             out.u8(10);
         } else if (this instanceof ListTimers list) {
             out.u8(11);
-            out.bytes(list.from());
+            out.bytes(list.fromKey());
         } else if (this instanceof CancelTimers cancel) {
             out.u8(12);
             cancel.cancellation().put(out);
@@ -140,13 +140,13 @@ public sealed interface AdminOperation {
             AdminOperation operation = switch (code) {
                 case 1 -> new ChangeRegistration(Change.read(in));
                 case 2 -> new ListRegistrations(in.u32("from", Integer.MAX_VALUE));
-                case 3 -> new ReadProof(in.i64("number"));
+                case 3 -> new ReadChangeProof(in.i64("number"));
                 case 4 -> new ListRegistrationsAt(in.i64("number"), in.u32("from", Integer.MAX_VALUE));
                 case 5 -> new AdoptPlan(Plan.Approved.read(in));
                 case 6 -> new ReadEraStatus();
                 case 7 -> new ActivateRegistry();
                 case 8 -> new ActivateService(ServiceChange.read(in));
-                case 9 -> new AwaitLearners(Plan.Approved.read(in));
+                case 9 -> new StagePlanForLearners(Plan.Approved.read(in));
                 case 10 -> new LearnerReady();
                 case 11 -> new ListTimers(in.bytes("from", Limits.KEY_BYTES_MAX));
                 case 12 -> new CancelTimers(TimerCancellation.Approved.read(in));

@@ -29,7 +29,7 @@ public sealed interface AdminResult {
         /** The change would exceed the client limit or remove an administrator. */
         NOT_POSSIBLE(5),
         /** A different plan has been adopted and is not yet active. */
-        BORDER_AHEAD(6),
+        BOUNDARY_PENDING(6),
         /** Fewer than a quorum of the planned members are current members with the same key. */
         TOO_FEW_STAY(7);
 
@@ -80,7 +80,7 @@ public sealed interface AdminResult {
     /** The signed change that created a configuration, or empty if no change created one with that number. */
     record ChangeProof(Optional<Change.Approved> change) implements AdminResult {}
 
-    /** The result of {@link AdminOperation.ReadProof} if a plan created the configuration. */
+    /** The result of {@link AdminOperation.ReadChangeProof} if a plan created the configuration. */
     record PlanProof(Plan.Approved plan) implements AdminResult {}
 
     /**
@@ -110,10 +110,10 @@ public sealed interface AdminResult {
     /**
      * A page of timers.
      *
-     * @param next where the next page starts; empty on the last page
+     * @param nextKey where the next page starts; empty on the last page
      */
-    record Timers(List<TimerInfo> timers, Bytes next) implements AdminResult {
-        public Timers {
+    record TimerPage(List<TimerInfo> timers, Bytes nextKey) implements AdminResult {
+        public TimerPage {
             timers = List.copyOf(timers);
         }
     }
@@ -123,10 +123,10 @@ public sealed interface AdminResult {
 
     default Bytes encode() {
         WireWriter out = new WireWriter();
-        if (this instanceof ChangeResult made) {
+        if (this instanceof ChangeResult changeResult) {
             out.u8(1);
-            out.u8(made.verdict().code);
-            out.i64(made.number());
+            out.u8(changeResult.verdict().code);
+            out.i64(changeResult.number());
         } else if (this instanceof RegistrationPage page) {
             out.u8(2);
             out.i64(page.configuration());
@@ -141,25 +141,25 @@ public sealed interface AdminResult {
         } else if (this instanceof PlanProof proof) {
             out.u8(4);
             proof.plan().put(out);
-        } else if (this instanceof EraStatus standing) {
+        } else if (this instanceof EraStatus status) {
             out.u8(5);
-            out.i64(standing.number());
-            out.digest(standing.id());
-            out.i64(standing.baseSeq());
-            out.digest(standing.baseRoot());
-            out.u8(standing.firstPrimary());
-            out.bool(standing.plan().isPresent());
-            standing.plan().ifPresent(plan -> plan.put(out));
-            out.i64(standing.boundary());
-            out.bool(standing.waitingPlan().isPresent());
-            standing.waitingPlan().ifPresent(plan -> plan.put(out));
-            out.u32(standing.readyLearners().size());
-            standing.readyLearners().forEach(out::u8);
-        } else if (this instanceof Timers page) {
+            out.i64(status.number());
+            out.digest(status.id());
+            out.i64(status.baseSeq());
+            out.digest(status.baseRoot());
+            out.u8(status.firstPrimary());
+            out.bool(status.plan().isPresent());
+            status.plan().ifPresent(plan -> plan.put(out));
+            out.i64(status.boundary());
+            out.bool(status.waitingPlan().isPresent());
+            status.waitingPlan().ifPresent(plan -> plan.put(out));
+            out.u32(status.readyLearners().size());
+            status.readyLearners().forEach(out::u8);
+        } else if (this instanceof TimerPage page) {
             out.u8(6);
             out.u32(page.timers().size());
             page.timers().forEach(timer -> timer.put(out));
-            out.bytes(page.next());
+            out.bytes(page.nextKey());
         } else if (this instanceof Settings settings) {
             out.u8(7);
             settings.settings().put(out);
@@ -178,7 +178,7 @@ public sealed interface AdminResult {
             int code = in.u8("code", 7);
             AdminResult result = switch (code) {
                 case 1 -> new ChangeResult(Verdict.of(in.u8("verdict", 255)), in.i64("number"));
-                case 2 -> readPage(in);
+                case 2 -> readRegistrationPage(in);
                 case 3 -> new ChangeProof(in.bool("present") ? Optional.of(Change.read(in)) : Optional.empty());
                 case 4 -> new PlanProof(Plan.Approved.read(in));
                 case 5 -> readEraStatus(in);
@@ -211,7 +211,7 @@ public sealed interface AdminResult {
     }
 
     private static List<Integer> readReadyLearners(WireReader in) {
-        int count = in.count("ready", Limits.REPLICAS_MAX, 1);
+        int count = in.elementCount("ready", Limits.REPLICAS_MAX, 1);
         List<Integer> ready = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             ready.add(in.u8("ready", Limits.REPLICAS_MAX - 1));
@@ -219,19 +219,19 @@ public sealed interface AdminResult {
         return ready;
     }
 
-    private static Timers readTimers(WireReader in) {
-        int count = in.count("timers", Integer.MAX_VALUE, Long.BYTES);
+    private static TimerPage readTimers(WireReader in) {
+        int count = in.elementCount("timers", Integer.MAX_VALUE, Long.BYTES);
         List<TimerInfo> timers = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             timers.add(TimerInfo.read(in));
         }
-        return new Timers(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
+        return new TimerPage(timers, in.bytes("next", Limits.KEY_BYTES_MAX));
     }
 
-    private static RegistrationPage readPage(WireReader in) {
+    private static RegistrationPage readRegistrationPage(WireReader in) {
         long number = in.i64("number");
         int needed = in.u32("needed", Administrators.MAX);
-        int count = in.count("registered", RegistrationPage.REGISTRATIONS_MAX, 1);
+        int count = in.elementCount("registered", RegistrationPage.REGISTRATIONS_MAX, 1);
         List<Registration> registered = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             registered.add(Registration.read(in));

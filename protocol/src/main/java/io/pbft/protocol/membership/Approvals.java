@@ -19,14 +19,14 @@ final class Approvals {
     private Approvals() {}
 
     /** Returns the bytes that administrators sign for the change that {@code encoder} writes. */
-    static byte[] payload(byte[] domain, Digest clusterId, Consumer<WireWriter> encoder) {
+    static byte[] signingPayload(byte[] domain, Digest clusterId, Consumer<WireWriter> encoder) {
         WireWriter content = new WireWriter();
         encoder.accept(content);
-        return payload(domain, clusterId, Digest.of(content.toBytes()));
+        return signingPayload(domain, clusterId, Digest.of(content.toBytes()));
     }
 
     /** Returns the bytes that administrators sign for the change with this digest. */
-    static byte[] payload(byte[] domain, Digest clusterId, Digest content) {
+    static byte[] signingPayload(byte[] domain, Digest clusterId, Digest content) {
         byte[] payload = new byte[domain.length + 2 * Digest.SIZE];
         System.arraycopy(domain, 0, payload, 0, domain.length);
         clusterId.copyTo(payload, domain.length);
@@ -65,7 +65,7 @@ final class Approvals {
     }
 
     static List<Approval> read(WireReader in) {
-        int count = in.count("approvals", Administrators.MAX, PublicKey.SIZE + Signature.SIZE);
+        int count = in.elementCount("approvals", Administrators.MAX, PublicKey.SIZE + Signature.SIZE);
         List<Approval> approvals = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             approvals.add(new Approval(Registration.readKey(in), in.signature("signature")));

@@ -19,7 +19,7 @@ import java.util.List;
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
 public record Change(Registration registration, long validUntilMillis) {
-    private static final byte[] DOMAIN = "pbft.change.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] SIGNING_DOMAIN = "pbft.change.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** A signature on a change. Execution checks the replicated state for whether the key is an administrator's. */
     public record Approval(PublicKey signerKey, Signature signature) {}
@@ -32,19 +32,19 @@ public record Change(Registration registration, long validUntilMillis) {
 
         /** Returns whether the signatures are valid and strictly ordered by key, and the new key is valid. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(change.payload(clusterId), approvals, scheme)
+            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme)
                     && change.registration().hasValidKey(scheme);
         }
     }
 
     /** Returns the bytes that an administrator signs. */
-    byte[] payload(Digest clusterId) {
-        return Approvals.payload(DOMAIN, clusterId, this::put);
+    byte[] signingPayload(Digest clusterId) {
+        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
     /** Signs this change with the given administrators' keys. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(payload(clusterId), signers));
+        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
     }
 
     private void put(WireWriter out) {

@@ -37,8 +37,8 @@ public final class ClusterConfigRules {
             ProtocolParameters parameters,
             Administrators administrators,
             boolean changed) {
-        checkSize(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
-        checkSize(file, "clients", clients.size(), 0, Limits.CLIENTS_MAX);
+        checkCount(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+        checkCount(file, "clients", clients.size(), 0, Limits.CLIENTS_MAX);
         Map<String, String> keys = new TreeMap<>();
         checkReplicas(file, replicas, changed, keys);
         // After a reconfiguration, the three lists may date from different times. The registry allows a node to take a
@@ -62,7 +62,7 @@ public final class ClusterConfigRules {
 
     /** Validates the replicas of a reconfigured cluster, whose IDs may have gaps. */
     public static void checkReplicas(String file, List<ReplicaInfo> replicas) {
-        checkSize(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
+        checkCount(file, "replicas", replicas.size(), Limits.REPLICAS_MIN, Limits.REPLICAS_MAX);
         checkReplicas(file, replicas, true, new TreeMap<>());
     }
 
@@ -85,18 +85,18 @@ public final class ClusterConfigRules {
             }
             // Plans are checked during execution, so this rule and its message must be the same in every version.
             String address = replica.host() + ":" + replica.port();
-            String twin = addresses.putIfAbsent(address, path);
-            if (twin != null) {
+            String duplicate = addresses.putIfAbsent(address, path);
+            if (duplicate != null) {
                 throw new ConfigException(
                         file,
                         path,
-                        "expected an address of its own, found " + address + ", which is also " + twin + "'s");
+                        "expected an address of its own, found " + address + ", which is also " + duplicate + "'s");
             }
             checkUniqueKey(file, path, keys, replica.publicKey());
         }
     }
 
-    private static void checkSize(String file, String path, int found, int min, int max) {
+    private static void checkCount(String file, String path, int found, int min, int max) {
         if (found < min || found > max) {
             throw new ConfigException(file, path, "expected " + min + " to " + max + " of them, found " + found);
         }
@@ -129,12 +129,12 @@ public final class ClusterConfigRules {
     }
 
     private static void checkUniqueKey(String file, String path, Map<String, String> keys, PublicKey key) {
-        String twin = keys.putIfAbsent(key.toString(), path);
-        if (twin != null) {
+        String duplicate = keys.putIfAbsent(key.toString(), path);
+        if (duplicate != null) {
             throw new ConfigException(
                     file,
                     path + ".publicKey",
-                    "expected a key of its own, found " + key + ", which is also " + twin + "'s");
+                    "expected a key of its own, found " + key + ", which is also " + duplicate + "'s");
         }
     }
 
@@ -144,11 +144,11 @@ public final class ClusterConfigRules {
      * @param changes whether CHECKPOINTs may name an era and its boundary
      */
     static void checkNewViewFits(String file, Quorum quorum, ProtocolParameters parameters, boolean changes) {
-        int room = Limits.FRAME_BYTES_MAX - (changes ? ERA_OVERHEAD_BYTES : 0);
+        int capacityBytes = Limits.FRAME_BYTES_MAX - (changes ? ERA_OVERHEAD_BYTES : 0);
         long bytes = EncodedSizes.newViewBytesMax(quorum, parameters.window());
-        if (bytes > room) {
+        if (bytes > capacityBytes) {
             int fits = parameters.window();
-            while (EncodedSizes.newViewBytesMax(quorum, fits) > room) {
+            while (EncodedSizes.newViewBytesMax(quorum, fits) > capacityBytes) {
                 fits--;
             }
             throw new ConfigException(
@@ -156,7 +156,7 @@ public final class ClusterConfigRules {
                     "parameters.window",
                     "expected at most " + fits + " with " + quorum.replicas() + " replicas, found "
                             + parameters.window() + ": a NEW-VIEW could take " + bytes
-                            + " bytes, and a frame has at most " + room);
+                            + " bytes, and a frame has at most " + capacityBytes);
         }
     }
 }

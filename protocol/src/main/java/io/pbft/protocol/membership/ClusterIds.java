@@ -21,12 +21,12 @@ public final class ClusterIds {
     /** The generation of release 0.4.0. Generation 1 is release 0.3.0, which added the etcd and guest services. */
     static final int GENERATION = 2;
 
-    private static final Bytes MARKER = Bytes.utf8("pbftgen");
-    private static final int RANDOM_BYTES = Digest.SIZE - MARKER.size() - 1;
+    private static final Bytes GENERATION_MARKER = Bytes.utf8("pbftgen");
+    private static final int RANDOM_BYTES = Digest.SIZE - GENERATION_MARKER.size() - 1;
 
     private static final Bytes DISABLED_MARKER = Bytes.utf8("without");
-    private static final int MASK_OFFSET = RANDOM_BYTES - 1;
-    private static final int DISABLED_MARKER_OFFSET = MASK_OFFSET - DISABLED_MARKER.size();
+    private static final int DISABLED_MASK_OFFSET = RANDOM_BYTES - 1;
+    private static final int DISABLED_MARKER_OFFSET = DISABLED_MASK_OFFSET - DISABLED_MARKER.size();
 
     private ClusterIds() {}
 
@@ -41,9 +41,9 @@ public final class ClusterIds {
         random.nextBytes(id);
         if (!disabled.isEmpty()) {
             DISABLED_MARKER.copyTo(id, DISABLED_MARKER_OFFSET);
-            id[MASK_OFFSET] = (byte) BuiltInService.toMask(disabled);
+            id[DISABLED_MASK_OFFSET] = (byte) BuiltInService.toMask(disabled);
         }
-        MARKER.copyTo(id, RANDOM_BYTES);
+        GENERATION_MARKER.copyTo(id, RANDOM_BYTES);
         id[Digest.SIZE - 1] = GENERATION;
         return Digest.copyOf(id, 0, Digest.SIZE);
     }
@@ -51,13 +51,13 @@ public final class ClusterIds {
     /** Returns the services that are disabled until an administrator changes the cluster's settings. */
     public static Set<BuiltInService> disabledServices(Digest clusterId) {
         Bytes id = clusterId.toBytes();
-        boolean marked = id.view(DISABLED_MARKER_OFFSET, MASK_OFFSET).equals(DISABLED_MARKER);
-        return BuiltInService.fromMask(marked ? id.get(MASK_OFFSET) & 0xFF : 0);
+        boolean marked = id.view(DISABLED_MARKER_OFFSET, DISABLED_MASK_OFFSET).equals(DISABLED_MARKER);
+        return BuiltInService.fromMask(marked ? id.get(DISABLED_MASK_OFFSET) & 0xFF : 0);
     }
 
     /** Returns the generation of a cluster. It is 0 for the entirely random IDs of releases 0.1.0 and 0.2.0. */
     public static int generation(Digest clusterId) {
         Bytes tail = clusterId.toBytes().view(RANDOM_BYTES, Digest.SIZE);
-        return tail.startsWith(MARKER) ? tail.get(MARKER.size()) & 0xFF : 0;
+        return tail.startsWith(GENERATION_MARKER) ? tail.get(GENERATION_MARKER.size()) & 0xFF : 0;
     }
 }

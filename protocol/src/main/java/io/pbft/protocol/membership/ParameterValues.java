@@ -16,7 +16,7 @@ public final class ParameterValues {
         return Arrays.stream(FIELDS).map(RecordComponent::getName).toList();
     }
 
-    public static int[] of(ProtocolParameters parameters) {
+    public static int[] toArray(ProtocolParameters parameters) {
         int[] values = new int[FIELDS.length];
         try {
             for (int i = 0; i < values.length; i++) {
@@ -33,7 +33,7 @@ public final class ParameterValues {
      *
      * @throws IllegalArgumentException if a value is out of range; the message starts with the field name and a colon
      */
-    public static ProtocolParameters parameters(int[] values) {
+    public static ProtocolParameters fromArray(int[] values) {
         Class<?>[] types = new Class<?>[FIELDS.length];
         Arrays.fill(types, int.class);
         try {

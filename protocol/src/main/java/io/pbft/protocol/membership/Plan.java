@@ -35,15 +35,15 @@ public record Plan(
         int firstPrimary,
         long validUntilMillis,
         RecoveryPolicy recovery) {
-    private static final byte[] DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] SIGNING_DOMAIN = "pbft.plan.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** The signing domain of a plan that waits for its new replicas, so that it cannot be applied earlier. */
-    private static final byte[] WAITING_DOMAIN = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] PENDING_SIGNING_DOMAIN = "pbft.plan.waiting.v1".getBytes(StandardCharsets.US_ASCII);
 
     private static final int HOST_BYTES_MAX = 255;
 
     /** The bit of the encoded leader that announces a recovery policy. Plans without one keep their encoding. */
-    private static final int HAS_RECOVERY = 0x80;
+    private static final int HAS_RECOVERY_FLAG = 0x80;
 
     /**
      * The number of parameters that every plan encodes. Newer parameters follow only up to the last one that differs
@@ -97,9 +97,9 @@ public record Plan(
             return isSigned(clusterId, scheme, false) || isSigned(clusterId, scheme, true);
         }
 
-        /** Verifies a plan that is to take effect immediately or, if {@code waits}, once its learners are ready. */
-        public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean waits) {
-            return Approvals.areValid(plan.payload(clusterId, waits), approvals, scheme)
+        /** Verifies a plan that is to take effect immediately or, if {@code awaitsLearners}, once its learners are ready. */
+        public boolean isSigned(Digest clusterId, SignatureScheme scheme, boolean awaitsLearners) {
+            return Approvals.areValid(plan.signingPayload(clusterId, awaitsLearners), approvals, scheme)
                     && plan.replicas().stream()
                             .allMatch(replica -> Registration.isValidKey(replica.publicKey(), scheme))
                     && plan.recovery().agents().stream()
@@ -157,18 +157,18 @@ public record Plan(
         return Digest.of(out.toBytes());
     }
 
-    private byte[] payload(Digest clusterId, boolean waits) {
-        return Approvals.payload(waits ? WAITING_DOMAIN : DOMAIN, clusterId, digest());
+    private byte[] signingPayload(Digest clusterId, boolean awaitsLearners) {
+        return Approvals.signingPayload(awaitsLearners ? PENDING_SIGNING_DOMAIN : SIGNING_DOMAIN, clusterId, digest());
     }
 
     /** Signs this plan with the given administrators' keys, for {@link AdminOperation.AdoptPlan}. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(payload(clusterId, false), signers));
+        return new Approved(this, Approvals.sign(signingPayload(clusterId, false), signers));
     }
 
-    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.AwaitLearners}. */
-    public Approved approveWaiting(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(payload(clusterId, true), signers));
+    /** Signs this plan with the given administrators' keys, for {@link AdminOperation.StagePlanForLearners}. */
+    public Approved approveAsPending(Digest clusterId, List<Signer> signers) {
+        return new Approved(this, Approvals.sign(signingPayload(clusterId, true), signers));
     }
 
     private void put(WireWriter out) {
@@ -181,7 +181,7 @@ public record Plan(
             Registration.putKey(out, replica.publicKey());
         }
         putParameters(out);
-        out.u8(recovery.isEnabled() ? firstPrimary | HAS_RECOVERY : firstPrimary);
+        out.u8(recovery.isEnabled() ? firstPrimary | HAS_RECOVERY_FLAG : firstPrimary);
         out.i64(validUntilMillis);
         if (recovery.isEnabled()) {
             recovery.put(out);
@@ -189,8 +189,8 @@ public record Plan(
     }
 
     private void putParameters(WireWriter out) {
-        int[] values = ParameterValues.of(parameters);
-        int[] unset = ParameterValues.of(ProtocolParameters.DEFAULT);
+        int[] values = ParameterValues.toArray(parameters);
+        int[] unset = ParameterValues.toArray(ProtocolParameters.DEFAULT);
         int count = values.length;
         while (count > BASE_PARAMETER_COUNT && values[count - 1] == unset[count - 1]) {
             count--;
@@ -202,7 +202,7 @@ public record Plan(
     }
 
     private static int[] readParameters(WireReader in) {
-        int[] values = ParameterValues.of(ProtocolParameters.DEFAULT);
+        int[] values = ParameterValues.toArray(ProtocolParameters.DEFAULT);
         int count = in.u32("parameters", values.length);
         int last = count == 0 ? 0 : values[count - 1];
         for (int i = 0; i < count; i++) {
@@ -221,7 +221,7 @@ public record Plan(
 
     private static Plan read(WireReader in) {
         long era = in.i64("era");
-        int count = in.count("replicas", Limits.REPLICAS_MAX, 1 + 2 * Integer.BYTES + PublicKey.SIZE);
+        int count = in.elementCount("replicas", Limits.REPLICAS_MAX, 1 + 2 * Integer.BYTES + PublicKey.SIZE);
         List<ReplicaInfo> replicas = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             int id = in.u8("id", Limits.REPLICAS_MAX - 1);
@@ -232,15 +232,15 @@ public record Plan(
             replicas.add(new ReplicaInfo(id, host.toUtf8(), in.u32("port", 65_535), Registration.readKey(in)));
         }
         int[] values = readParameters(in);
-        int leader = in.u8("leader", HAS_RECOVERY | (Limits.REPLICAS_MAX - 1));
+        int leader = in.u8("leader", HAS_RECOVERY_FLAG | (Limits.REPLICAS_MAX - 1));
         long validUntilMillis = in.i64("validUntilMillis");
         try {
-            RecoveryPolicy recovery = (leader & HAS_RECOVERY) == 0 ? RecoveryPolicy.NONE : RecoveryPolicy.read(in);
+            RecoveryPolicy recovery = (leader & HAS_RECOVERY_FLAG) == 0 ? RecoveryPolicy.NONE : RecoveryPolicy.read(in);
             return new Plan(
                     era,
                     replicas,
-                    ParameterValues.parameters(values),
-                    leader & ~HAS_RECOVERY,
+                    ParameterValues.fromArray(values),
+                    leader & ~HAS_RECOVERY_FLAG,
                     validUntilMillis,
                     recovery);
         } catch (IllegalArgumentException e) {

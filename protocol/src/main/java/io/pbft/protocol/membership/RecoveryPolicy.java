@@ -24,7 +24,7 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
     public static final RecoveryPolicy NONE = new RecoveryPolicy(0, 0, List.of());
 
     /** The latest accepted time, which keeps all arithmetic on times free of overflow. */
-    private static final long MILLIS_MAX = 1L << 56;
+    private static final long TIMESTAMP_MILLIS_MAX = 1L << 56;
 
     /**
      * The recovery agent of one replica.
@@ -49,7 +49,9 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
         }
         int previous = -1;
         for (Agent agent : agents) {
-            if (agent.replica() <= previous || agent.renewedMillis() < 0 || agent.renewedMillis() > MILLIS_MAX) {
+            if (agent.replica() <= previous
+                    || agent.renewedMillis() < 0
+                    || agent.renewedMillis() > TIMESTAMP_MILLIS_MAX) {
                 throw new IllegalArgumentException("recovery: expected agents in ascending order with valid times");
             }
             previous = agent.replica();
@@ -74,7 +76,7 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
     }
 
     /** Returns whether clients must ignore the replica's key. If keys expire, so does a key that no agent renews. */
-    public boolean isExpired(int replica, long nowMillis) {
+    public boolean isKeyExpired(int replica, long nowMillis) {
         return keyLifetimeSeconds > 0
                 && agent(replica)
                         .filter(agent -> nowMillis <= agent.renewedMillis() + 1_000L * keyLifetimeSeconds)
@@ -83,10 +85,10 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
 
     /** Returns this policy without the agents of replicas that are not in {@code replicas}. */
     public RecoveryPolicy restrictedTo(List<ReplicaInfo> replicas) {
-        List<Agent> kept = agents.stream()
+        List<Agent> retained = agents.stream()
                 .filter(agent -> replicas.stream().anyMatch(replica -> replica.id() == agent.replica()))
                 .toList();
-        return kept.isEmpty() ? NONE : new RecoveryPolicy(periodSeconds, keyLifetimeSeconds, kept);
+        return retained.isEmpty() ? NONE : new RecoveryPolicy(periodSeconds, keyLifetimeSeconds, retained);
     }
 
     RecoveryPolicy withRenewal(int replica, long timeMillis) {
@@ -132,7 +134,7 @@ public record RecoveryPolicy(int periodSeconds, int keyLifetimeSeconds, List<Age
     static RecoveryPolicy read(WireReader in) {
         int period = in.u32("periodSeconds", Integer.MAX_VALUE);
         int lifetime = in.u32("keyLifetimeSeconds", Integer.MAX_VALUE);
-        int count = in.count("agents", Limits.REPLICAS_MAX, 1 + PublicKey.SIZE + Long.BYTES);
+        int count = in.elementCount("agents", Limits.REPLICAS_MAX, 1 + PublicKey.SIZE + Long.BYTES);
         if (count == 0) {
             throw new IllegalArgumentException("recovery: expected at least one agent");
         }

@@ -78,7 +78,7 @@ public record Registration(int id, PublicKey key, String name, Rights rights, bo
 
     private static Rights readPermissions(WireReader in) {
         boolean readOnly = in.bool("readOnly");
-        int count = in.count("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
+        int count = in.elementCount("prefixes", PREFIXES_MAX, Integer.BYTES + 1);
         List<Bytes> prefixes = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             prefixes.add(in.bytes("prefix", PREFIX_BYTES_MAX));

@@ -26,13 +26,13 @@ public record ReplicaSummary(
     public static final long NO_SETTINGS = -1;
 
     /** The feature that a replica reports if it can list and cancel timers. */
-    public static final String TIMER_ADMINISTRATION = "timer-administration";
+    public static final String TIMER_ADMIN_FEATURE = "timer-administration";
 
-    private static final byte QUERY = 64;
-    private static final byte REPLY = 65;
+    private static final byte QUERY_CODE = 64;
+    private static final byte REPLY_CODE = 65;
     private static final int HEADER_BYTES = 1 + Long.BYTES;
     private static final int REPLY_BYTES_MAX = 1 << 20;
-    private static final List<String> NOT_SERVING = List.of("NO_QUORUM", "REMOVED");
+    private static final List<String> NOT_SERVING_STATES = List.of("NO_QUORUM", "REMOVED");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     public ReplicaSummary {
@@ -50,16 +50,16 @@ public record ReplicaSummary(
     }
 
     /** Encodes a status query. */
-    public static Bytes query(long nonce) {
+    public static Bytes encodeQuery(long nonce) {
         return Bytes.wrap(
-                ByteBuffer.allocate(HEADER_BYTES).put(QUERY).putLong(nonce).array());
+                ByteBuffer.allocate(HEADER_BYTES).put(QUERY_CODE).putLong(nonce).array());
     }
 
     /** Decodes a status reply, or returns empty if the frame is not a well-formed reply to the query with this nonce. */
     public static Optional<ReplicaSummary> decode(Bytes frame, long nonce) {
         if (frame.size() <= HEADER_BYTES
                 || frame.size() > REPLY_BYTES_MAX
-                || frame.get(0) != REPLY
+                || frame.get(0) != REPLY_CODE
                 || frame.asReadOnlyBuffer().getLong(1) != nonce) {
             return Optional.empty();
         }
@@ -74,10 +74,10 @@ public record ReplicaSummary(
             return Optional.empty();
         }
         boolean serving = !status.hasNonNull("halted")
-                && !NOT_SERVING.contains(status.path("state").asText());
+                && !NOT_SERVING_STATES.contains(status.path("state").asText());
         boolean managesTimers = false;
         for (JsonNode feature : reply.path("versions").path("features")) {
-            managesTimers |= feature.asText().equals(TIMER_ADMINISTRATION);
+            managesTimers |= feature.asText().equals(TIMER_ADMIN_FEATURE);
         }
         long settingsRevision = reply.path("settings").path("revision").asLong(NO_SETTINGS);
         return Optional.of(

@@ -18,7 +18,7 @@ import java.util.List;
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
 public record ServiceChange(String service, int fromVersion, int toVersion, long validUntilMillis) {
-    private static final byte[] DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] SIGNING_DOMAIN = "pbft.service.v1".getBytes(StandardCharsets.US_ASCII);
     private static final int NAME_BYTES_MAX = 128;
 
     /** A change with its approvals. */
@@ -29,7 +29,7 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
 
         /** Returns whether the signatures are valid and strictly ordered by key. */
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(change.payload(clusterId), approvals, scheme);
+            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
         }
     }
 
@@ -40,17 +40,17 @@ public record ServiceChange(String service, int fromVersion, int toVersion, long
      * 0.2.0 does. Replicas of 0.2.0 reject this form too if the service is wrapped in a layer, and the answer is replicated
      * state. So send it only after every replica has reported the service.
      */
-    public static ServiceChange query(String service, long validUntilMillis) {
+    public static ServiceChange activeVersionQuery(String service, long validUntilMillis) {
         return new ServiceChange(service, 1, 0, validUntilMillis);
     }
 
-    private byte[] payload(Digest clusterId) {
-        return Approvals.payload(DOMAIN, clusterId, this::put);
+    private byte[] signingPayload(Digest clusterId) {
+        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
     /** Signs this change with the given administrators' keys. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(payload(clusterId), signers));
+        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
     }
 
     private void put(WireWriter out) {

@@ -18,7 +18,7 @@ import java.util.Set;
  * @param validUntilMillis the agreed time at which the change expires, in milliseconds since 1970
  */
 public record SettingsChange(long revision, long limitBytes, Set<BuiltInService> disabled, long validUntilMillis) {
-    private static final byte[] DOMAIN = "pbft.settings.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] SIGNING_DOMAIN = "pbft.settings.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** A change with its approvals. */
     public record Approved(SettingsChange change, List<Change.Approval> approvals) {
@@ -27,7 +27,7 @@ public record SettingsChange(long revision, long limitBytes, Set<BuiltInService>
         }
 
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(change.payload(clusterId), approvals, scheme);
+            return Approvals.areValid(change.signingPayload(clusterId), approvals, scheme);
         }
 
         void put(WireWriter out) {
@@ -47,11 +47,11 @@ public record SettingsChange(long revision, long limitBytes, Set<BuiltInService>
 
     /** Signs this change with the given administrators' keys. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(payload(clusterId), signers));
+        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
     }
 
-    private byte[] payload(Digest clusterId) {
-        return Approvals.payload(DOMAIN, clusterId, this::put);
+    private byte[] signingPayload(Digest clusterId) {
+        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
     private void put(WireWriter out) {

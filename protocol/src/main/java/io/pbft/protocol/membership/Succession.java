@@ -21,7 +21,7 @@ public record Succession(long configuration, Change.Approved change) {
         return change.change().registration().id() - Administrators.FIRST_ID;
     }
 
-    PublicKey key() {
+    PublicKey newKey() {
         return change.change().registration().key();
     }
 
@@ -42,7 +42,7 @@ public record Succession(long configuration, Change.Approved change) {
      */
     Administrators applyTo(Administrators before) {
         List<PublicKey> keys = new ArrayList<>(before.keys());
-        keys.set(administratorIndex(), key());
+        keys.set(administratorIndex(), newKey());
         int configuration = (int)
                 Math.max(before.configuration(), change.change().registration().configuration());
         return new Administrators(before.needed(), keys, configuration);

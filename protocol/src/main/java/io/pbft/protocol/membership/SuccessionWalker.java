@@ -24,68 +24,69 @@ import java.util.TreeSet;
 public final class SuccessionWalker {
     private final Digest clusterId;
     private final SignatureScheme scheme;
-    private final Deque<Succession> remaining = new ArrayDeque<>();
-    private Administrators trusted;
-    private Administrators current;
+    private final Deque<Succession> remainingChanges = new ArrayDeque<>();
+    private Administrators trustedAdmins;
+    private Administrators currentAdmins;
 
     /** The signed configuration number of the latest change, by administrator index. */
     private final TreeMap<Integer, Long> latestConfigurations = new TreeMap<>();
 
     /** The indexes of the administrators whose latest key differs from the known key. */
-    private final TreeSet<Integer> changedIndexes = new TreeSet<>();
+    private final TreeSet<Integer> changedAdminIndexes = new TreeSet<>();
 
-    public SuccessionWalker(ClusterConfig trusted, List<Succession> remaining, SignatureScheme scheme) {
-        this.clusterId = trusted.clusterId();
+    public SuccessionWalker(ClusterConfig trustedAdmins, List<Succession> remainingChanges, SignatureScheme scheme) {
+        this.clusterId = trustedAdmins.clusterId();
         this.scheme = scheme;
-        this.trusted = trusted.administrators();
-        this.current = this.trusted;
-        for (Succession one : remaining) {
-            if (one.configuration() > this.trusted.configuration()) {
-                this.remaining.add(one);
+        this.trustedAdmins = trustedAdmins.administrators();
+        this.currentAdmins = this.trustedAdmins;
+        for (Succession succession : remainingChanges) {
+            if (succession.configuration() > this.trustedAdmins.configuration()) {
+                this.remainingChanges.add(succession);
             }
         }
     }
 
-    public Administrators current() {
-        return current;
+    public Administrators currentAdmins() {
+        return currentAdmins;
     }
 
     /** Marks the current administrators as proven, so that later successions are checked only against them. */
     public void trustCurrent() {
-        trusted = current;
-        changedIndexes.clear();
+        trustedAdmins = currentAdmins;
+        changedAdminIndexes.clear();
     }
 
     /** Advances until the current administrators match the approvals, or until no successions remain. */
     public void advanceToApprovers(List<Change.Approval> approvals) {
         boolean more = true;
-        while (more && !current.approve(approvals)) {
+        while (more && !currentAdmins.approve(approvals)) {
             more = advance();
         }
     }
 
     /** Advances to the next administrators. Returns false if no remaining succession leads to any. */
     private boolean advance() {
-        while (!remaining.isEmpty()) {
-            Succession one = remaining.remove();
-            boolean approved = current.approve(one.change().approvals());
-            if (!one.appliesTo(trusted)
-                    || !recordIfLater(one)
-                    || (approved && !one.change().isSigned(clusterId, scheme))) {
+        while (!remainingChanges.isEmpty()) {
+            Succession succession = remainingChanges.remove();
+            boolean approved = currentAdmins.approve(succession.change().approvals());
+            if (!succession.appliesTo(trustedAdmins)
+                    || !recordIfLater(succession)
+                    || (approved && !succession.change().isSigned(clusterId, scheme))) {
                 // A correct replica sends no invalid or repeated succession. Stop here to bound the wasted work.
-                remaining.clear();
+                remainingChanges.clear();
                 return false;
             }
             if (approved) {
-                current = one.applyTo(current);
+                currentAdmins = succession.applyTo(currentAdmins);
             }
-            if (one.key().equals(trusted.keys().get(one.administratorIndex()))) {
-                changedIndexes.remove(one.administratorIndex());
+            if (succession.newKey().equals(trustedAdmins.keys().get(succession.administratorIndex()))) {
+                changedAdminIndexes.remove(succession.administratorIndex());
             } else {
-                changedIndexes.add(one.administratorIndex());
+                changedAdminIndexes.add(succession.administratorIndex());
             }
-            if (changedIndexes.isEmpty()) {
-                current = new Administrators(trusted.needed(), trusted.keys(), current.configuration());
+            if (changedAdminIndexes.isEmpty()) {
+                currentAdmins =
+                        new Administrators(trustedAdmins.needed(), trustedAdmins.keys(), currentAdmins.configuration());
             }
             if (approved) {
                 return true;
@@ -95,9 +96,9 @@ public final class SuccessionWalker {
     }
 
     /** Returns whether the numbers of this administrator's changes increase, as they do in chronological order. */
-    private boolean recordIfLater(Succession one) {
-        long number = one.change().change().registration().configuration();
-        Long before = latestConfigurations.put(one.administratorIndex(), number);
+    private boolean recordIfLater(Succession succession) {
+        long number = succession.change().change().registration().configuration();
+        Long before = latestConfigurations.put(succession.administratorIndex(), number);
         return before == null || number > before;
     }
 }

@@ -19,7 +19,7 @@ import java.util.List;
  * @param validUntilMillis the agreed time after which the order has no effect, in milliseconds since 1970
  */
 public record TimerCancellation(int client, String name, long validUntilMillis) {
-    private static final byte[] DOMAIN = "pbft.timers.cancel.v1".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] SIGNING_DOMAIN = "pbft.timers.cancel.v1".getBytes(StandardCharsets.US_ASCII);
 
     /** A cancellation with the signatures of the administrators who approved it. */
     public record Approved(TimerCancellation cancellation, List<Change.Approval> approvals) {
@@ -28,7 +28,7 @@ public record TimerCancellation(int client, String name, long validUntilMillis) 
         }
 
         public boolean isSigned(Digest clusterId, SignatureScheme scheme) {
-            return Approvals.areValid(cancellation.payload(clusterId), approvals, scheme);
+            return Approvals.areValid(cancellation.signingPayload(clusterId), approvals, scheme);
         }
 
         void put(WireWriter out) {
@@ -49,11 +49,11 @@ public record TimerCancellation(int client, String name, long validUntilMillis) 
 
     /** Signs this cancellation with the given administrators' keys. */
     public Approved approve(Digest clusterId, List<Signer> signers) {
-        return new Approved(this, Approvals.sign(payload(clusterId), signers));
+        return new Approved(this, Approvals.sign(signingPayload(clusterId), signers));
     }
 
-    private byte[] payload(Digest clusterId) {
-        return Approvals.payload(DOMAIN, clusterId, this::put);
+    private byte[] signingPayload(Digest clusterId) {
+        return Approvals.signingPayload(SIGNING_DOMAIN, clusterId, this::put);
     }
 
     private void put(WireWriter out) {

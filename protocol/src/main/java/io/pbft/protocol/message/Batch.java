@@ -44,7 +44,7 @@ public final class Batch {
     private @Nullable Digest digest;
 
     /** Supplies the frame of a proposal of this batch while it is in memory, or is null. Races are benign. */
-    private @Nullable Supplier<@Nullable Bytes> frame;
+    private @Nullable Supplier<@Nullable Bytes> frameSupplier;
 
     /**
      * Creates a batch that lists no keys.
@@ -71,7 +71,7 @@ public final class Batch {
     }
 
     /** Returns a batch with a different time and requests. If this batch lists keys, each client retains its key. */
-    public Batch with(long otherTimeMillis, List<Signed<Request>> others) {
+    public Batch withTimeAndRequests(long otherTimeMillis, List<Signed<Request>> others) {
         if (keys.isEmpty()) {
             return new Batch(otherTimeMillis, others);
         }
@@ -145,7 +145,7 @@ public final class Batch {
     public static Batch read(WireReader in) {
         int start = in.position();
         long timeMillis = in.i64("timeMillis");
-        int head = in.count("requests", HAS_KEYS_FLAG + Limits.BATCH_REQUESTS_MAX, 0);
+        int head = in.elementCount("requests", HAS_KEYS_FLAG + Limits.BATCH_REQUESTS_MAX, 0);
         boolean named = head > HAS_KEYS_FLAG;
         int count = named ? head - HAS_KEYS_FLAG : head;
         if (count > Limits.BATCH_REQUESTS_MAX) {
@@ -184,18 +184,18 @@ public final class Batch {
 
     /** Returns the frame of a proposal of this batch, or null if none is in memory. */
     public @Nullable Bytes cachedFrame() {
-        Supplier<@Nullable Bytes> known = frame;
+        Supplier<@Nullable Bytes> known = frameSupplier;
         return known == null ? null : known.get();
     }
 
     /** Retains the frame that this batch was decoded from. This is free, because the requests share its memory. */
     public void retainReceivedFrame(Bytes proposal) {
-        frame = () -> proposal;
+        frameSupplier = () -> proposal;
     }
 
     /** Retains a locally encoded frame by weak reference, because the requests do not share its memory. */
     public void cacheEncodedFrame(Bytes proposal) {
-        frame = new WeakReference<>(proposal)::get;
+        frameSupplier = new WeakReference<>(proposal)::get;
     }
 
     @Override

@@ -28,20 +28,20 @@ public record Outline(Signed<PrePrepare> prePrepare, Batch partialBatch, List<Di
     /** Creates the outline for a backup that has the requests with these digests. */
     public static Outline of(Proposal proposal, Set<Digest> held) {
         Batch batch = proposal.batch();
-        List<Signed<Request>> rest = new ArrayList<>();
+        List<Signed<Request>> remaining = new ArrayList<>();
         List<Digest> leftOut = new ArrayList<>();
         for (Signed<Request> signed : batch.requests()) {
             Request r = signed.statement();
             if (held.contains(r.digest())) {
                 leftOut.add(r.digest());
-                Request hollow =
+                Request stripped =
                         new Request(r.client(), r.epoch(), r.lowestUnacked(), r.firstNumber(), r.replier(), List.of());
-                rest.add(new Signed<>(hollow, signed.signature()));
+                remaining.add(new Signed<>(stripped, signed.signature()));
             } else {
-                rest.add(signed);
+                remaining.add(signed);
             }
         }
-        return new Outline(proposal.prePrepare(), new Batch(batch.timeMillis(), rest, batch.keys()), leftOut);
+        return new Outline(proposal.prePrepare(), new Batch(batch.timeMillis(), remaining, batch.keys()), leftOut);
     }
 
     /** Returns the number of requests without operations. The verifier requires one digest for each. */

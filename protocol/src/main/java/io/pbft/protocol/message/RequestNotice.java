@@ -2,7 +2,7 @@ package io.pbft.protocol.message;
 
 import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
@@ -39,7 +39,7 @@ public record RequestNotice(int client, long epoch, long firstNumber, int operat
 
     public static RequestNotice read(WireReader in) {
         return new RequestNotice(
-                in.u32("client", RecoveryAgents.LAST_ID),
+                in.u32("client", RecoveryAgentIds.LAST_ID),
                 in.i64("epoch"),
                 in.i64("first"),
                 in.u32("operations", Limits.REQUEST_OPERATIONS_MAX),

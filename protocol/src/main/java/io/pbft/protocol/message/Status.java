@@ -18,7 +18,7 @@ import io.pbft.protocol.MessageType;
 public record Status(
         long view, boolean changingView, long lastExecuted, long stableSeq, boolean isResponse, long awaitedSeq)
         implements Message {
-    private static final long COMPLAINT = 1L << 61;
+    private static final long SLOW_PRIMARY_MARKER = 1L << 61;
 
     /** Creates the status of a replica that awaits no checkpoint. */
     public Status(long view, boolean changingView, long lastExecuted, long stableSeq, boolean isResponse) {
@@ -26,12 +26,12 @@ public record Status(
     }
 
     /** Returns a copy that reports the primary of {@code view} as slow. */
-    public Status asComplaint() {
-        return new Status(view, changingView, lastExecuted, stableSeq, isResponse, COMPLAINT);
+    public Status asSlowPrimaryReport() {
+        return new Status(view, changingView, lastExecuted, stableSeq, isResponse, SLOW_PRIMARY_MARKER);
     }
 
-    public boolean isComplaint() {
-        return awaitedSeq == COMPLAINT;
+    public boolean isSlowPrimaryReport() {
+        return awaitedSeq == SLOW_PRIMARY_MARKER;
     }
 
     @Override

@@ -117,7 +117,7 @@ public record Equivocation(Signed<?> first, Signed<?> second) {
     public static Equivocation decode(Bytes file) {
         WireReader in = new WireReader(file);
         for (int i = 0; i < MAGIC.size(); i++) {
-            if (in.raw("magic") != MAGIC.get(i)) {
+            if (in.rawByte("magic") != MAGIC.get(i)) {
                 throw in.malformed(
                         Reason.UNKNOWN_TYPE, "magic", "a file that begins with " + MAGIC.toUtf8(), "another");
             }

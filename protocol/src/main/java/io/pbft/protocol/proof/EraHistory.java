@@ -32,9 +32,9 @@ public final class EraHistory {
     private EraHistory() {}
 
     /** Lazily divides consecutive links into pages. Each page has all successions, because any link may need them. */
-    public static Iterable<ProofResponse> pages(Iterable<Link> links, List<Succession> successions) {
+    public static Iterable<ProofResponse> splitIntoPages(Iterable<Link> proofs, List<Succession> successions) {
         return () -> {
-            Iterator<Link> left = links.iterator();
+            Iterator<Link> left = proofs.iterator();
             return singleUseIterable(() -> left.hasNext()
                             ? Optional.of(new ProofResponse(nextPage(left), successions))
                             : Optional.empty())
@@ -42,13 +42,13 @@ public final class EraHistory {
         };
     }
 
-    private static List<Link> nextPage(Iterator<Link> links) {
+    private static List<Link> nextPage(Iterator<Link> proofs) {
         List<Link> page = new ArrayList<>();
         long bytes = 0;
-        while (links.hasNext() && bytes < EraProofChain.BYTES_MAX && page.size() < EraProofChain.PROOFS_MAX) {
-            Link link = links.next();
-            page.add(link);
-            bytes += Codec.encode(link).length;
+        while (proofs.hasNext() && bytes < EraProofChain.BYTES_MAX && page.size() < EraProofChain.PROOFS_MAX) {
+            Link proof = proofs.next();
+            page.add(proof);
+            bytes += Codec.encode(proof).length;
         }
         return page;
     }

@@ -9,12 +9,12 @@ import io.pbft.protocol.Link;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.MalformedMessage.Reason;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.membership.SuccessionWalker;
 import io.pbft.protocol.wire.WireReader;
@@ -56,12 +56,12 @@ public final class EraProofChain {
     /**
      * The result of following one response.
      *
-     * @param proven the newest proven configuration, or the known one if the response proves none
-     * @param cursor the starting point for the next request to the same replica. This may be {@code proven} with later
+     * @param provenConfig the newest proven configuration, or the known one if the response proves none
+     * @param cursor the starting point for the next request to the same replica. This may be {@code provenConfig} with later
      *     administrators, because the first unproven link may need more successions than fit in one response. It is
      *     only a cursor for this replica, so a Byzantine replica's omissions affect only its own responses
      */
-    public record ChainProgress(ClusterConfig proven, ClusterConfig cursor) {
+    public record ChainProgress(ClusterConfig provenConfig, ClusterConfig cursor) {
         /**
          * Returns whether {@code next} is newer than {@code known}, so that a further request is useful. The compared
          * numbers are signed, so a Byzantine replica cannot prolong the exchange indefinitely.
@@ -76,12 +76,12 @@ public final class EraProofChain {
     }
 
     /** The links and successions that a replica sends to an outdated node. */
-    public record ProofResponse(List<Link> proofs, List<Succession> successions) {
+    public record ProofResponse(List<Link> proofs, List<Succession> adminKeyChanges) {
         public static final ProofResponse NONE = new ProofResponse(List.of(), List.of());
 
         public ProofResponse {
             proofs = List.copyOf(proofs);
-            successions = List.copyOf(successions);
+            adminKeyChanges = List.copyOf(adminKeyChanges);
         }
     }
 
@@ -110,10 +110,10 @@ public final class EraProofChain {
     /**
      * Encodes the response for a node that knows {@code known}, or returns empty if that node is up to date.
      *
-     * @param links the links in ascending order, of which the response includes as many as fit
+     * @param proofs the links in ascending order, of which the response includes as many as fit
      * @param successions the successions in ascending order, of which the response includes as many as fit
      */
-    public static Optional<Bytes> respond(KnownEra known, Iterable<Link> links, List<Succession> successions) {
+    public static Optional<Bytes> encodeResponse(KnownEra known, Iterable<Link> proofs, List<Succession> successions) {
         List<Succession> later = new ArrayList<>();
         WireWriter size = new WireWriter();
         for (Succession succession : successions) {
@@ -122,32 +122,32 @@ public final class EraProofChain {
                 later.add(succession);
             }
         }
-        ProofResponse answer = new ProofResponse(proofsAfter(known.era(), links), later);
-        return answer.equals(ProofResponse.NONE) ? Optional.empty() : Optional.of(encode(answer));
+        ProofResponse response = new ProofResponse(proofsAfter(known.era(), proofs), later);
+        return response.equals(ProofResponse.NONE) ? Optional.empty() : Optional.of(encode(response));
     }
 
-    static Bytes encode(ProofResponse answer) {
+    static Bytes encode(ProofResponse response) {
         WireWriter out = new WireWriter();
         out.u8(RESPONSE_CODE);
-        out.u32(answer.proofs().size());
-        answer.proofs().forEach(link -> out.bytes(Bytes.wrap(Codec.encode(link))));
-        out.u32(answer.successions().size());
-        answer.successions().forEach(succession -> succession.put(out));
+        out.u32(response.proofs().size());
+        response.proofs().forEach(proof -> out.bytes(Bytes.wrap(Codec.encode(proof))));
+        out.u32(response.adminKeyChanges().size());
+        response.adminKeyChanges().forEach(succession -> succession.put(out));
         return out.toBytes();
     }
 
-    private static List<Link> proofsAfter(long era, Iterable<Link> links) {
+    private static List<Link> proofsAfter(long era, Iterable<Link> proofs) {
         List<Link> behind = new ArrayList<>();
         long bytes = 0;
-        for (Link link : links) {
-            if (link.plan().plan().era() != era + 1 + behind.size()) {
+        for (Link proof : proofs) {
+            if (proof.plan().plan().era() != era + 1 + behind.size()) {
                 continue;
             }
-            bytes += Codec.encode(link).length;
+            bytes += Codec.encode(proof).length;
             if (behind.size() == PROOFS_MAX || (!behind.isEmpty() && bytes > BYTES_MAX)) {
                 break;
             }
-            behind.add(link);
+            behind.add(proof);
         }
         return behind;
     }
@@ -164,15 +164,15 @@ public final class EraProofChain {
     public static ProofResponse decodeResponse(Bytes frame) {
         WireReader in = new WireReader(frame);
         in.u8("code", RESPONSE_CODE);
-        int count = in.count("links", PROOFS_MAX, Integer.BYTES);
-        List<Link> links = new ArrayList<>(count);
+        int count = in.elementCount("links", PROOFS_MAX, Integer.BYTES);
+        List<Link> proofs = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            if (!(Codec.decode(in.bytes("link", Limits.FRAME_BYTES_MAX)) instanceof Link link)) {
+            if (!(Codec.decode(in.bytes("link", Limits.FRAME_BYTES_MAX)) instanceof Link proof)) {
                 throw in.malformed(Reason.UNKNOWN_CODE, "link", "a LINK", i);
             }
-            links.add(link);
+            proofs.add(proof);
         }
-        int changes = in.count("successions", BYTES_MAX / Succession.BYTES_MIN, Succession.BYTES_MIN);
+        int changes = in.elementCount("successions", BYTES_MAX / Succession.BYTES_MIN, Succession.BYTES_MIN);
         List<Succession> successions = new ArrayList<>(changes);
         try {
             for (int i = 0; i < changes; i++) {
@@ -182,16 +182,16 @@ public final class EraProofChain {
             throw new MalformedMessage(Reason.OUT_OF_RANGE, String.valueOf(e.getMessage()));
         }
         in.requireEnd();
-        return new ProofResponse(links, successions);
+        return new ProofResponse(proofs, successions);
     }
 
     /**
-     * Finds the newest configuration that {@code shown} proves. Each link must be signed by a quorum of the preceding
+     * Finds the newest configuration that {@code received} proves. Each link must be signed by a quorum of the preceding
      * replicas and by the required number of administrators. The keys of former replicas may have leaked, so they are
      * not sufficient. The administrators are derived from the known ones through the successions, each of which their
      * predecessors must have approved.
      *
-     * <p>A {@link Renewal} needs the recovery key of its replica instead of the administrators.
+     * <p>A {@link KeyRenewal} needs the recovery key of its replica instead of the administrators.
      *
      * <p>A succession is applied only together with a link that needs it. An administrator may change keys after
      * signing a plan whose era has not started or whose link is in the next response, and that link can only be
@@ -199,31 +199,32 @@ public final class EraProofChain {
      *
      * @param known the trusted configuration, or {@link ChainProgress#cursor} from the same replica's previous response
      */
-    public static ChainProgress verifyChain(ClusterConfig known, ProofResponse shown, SignatureScheme scheme) {
-        SuccessionWalker administrators = new SuccessionWalker(known, shown.successions(), scheme);
+    public static ChainProgress verifyChain(ClusterConfig known, ProofResponse received, SignatureScheme scheme) {
+        SuccessionWalker administrators = new SuccessionWalker(known, received.adminKeyChanges(), scheme);
         ChainProgress reached = new ChainProgress(known, known);
         try {
-            for (Link link : shown.proofs()) {
-                ClusterConfig newest = reached.proven();
-                if (link.plan().plan().era() <= newest.era().number()) {
+            for (Link proof : received.proofs()) {
+                ClusterConfig newest = reached.provenConfig();
+                if (proof.plan().plan().era() <= newest.era().number()) {
                     continue;
                 }
-                if (Renewal.signingAgent(newest.era().recovery(), link.plan()).isPresent()) {
-                    if (!isProvenRenewal(newest, link, scheme)) {
+                if (KeyRenewal.signingAgent(newest.era().recovery(), proof.plan())
+                        .isPresent()) {
+                    if (!isProvenRenewal(newest, proof, scheme)) {
                         break;
                     }
-                    ClusterConfig renewed = newest.next(link);
+                    ClusterConfig renewed = newest.next(proof);
                     reached = new ChainProgress(renewed, renewed);
                     continue;
                 }
-                administrators.advanceToApprovers(link.plan().approvals());
-                ClusterConfig before = newest.with(administrators.current());
+                administrators.advanceToApprovers(proof.plan().approvals());
+                ClusterConfig before = newest.with(administrators.currentAdmins());
                 reached = new ChainProgress(newest, before);
-                if (!isProven(before, link, scheme)) {
+                if (!isProven(before, proof, scheme)) {
                     break;
                 }
                 administrators.trustCurrent();
-                ClusterConfig next = before.next(link);
+                ClusterConfig next = before.next(proof);
                 reached = new ChainProgress(next, next);
             }
         } catch (ConfigException e) {
@@ -233,22 +234,23 @@ public final class EraProofChain {
         return reached;
     }
 
-    private static boolean isProvenRenewal(ClusterConfig before, Link link, SignatureScheme scheme) {
+    private static boolean isProvenRenewal(ClusterConfig before, Link proof, SignatureScheme scheme) {
         RecoveryPolicy policy = before.era().recovery();
-        return Renewal.signingAgent(policy, link.plan())
-                        .filter(agent -> Renewal.replacesOnlyOwnKey(
-                                before.replicas(), policy, agent, link.plan().plan()))
+        return KeyRenewal.signingAgent(policy, proof.plan())
+                        .filter(agent -> KeyRenewal.replacesOnlyOwnKey(
+                                before.replicas(), policy, agent, proof.plan().plan()))
                         .isPresent()
-                && isSigned(before, link, scheme);
+                && isSigned(before, proof, scheme);
     }
 
-    private static boolean isProven(ClusterConfig before, Link link, SignatureScheme scheme) {
-        return before.administrators().approve(link.plan().approvals()) && isSigned(before, link, scheme);
+    private static boolean isProven(ClusterConfig before, Link proof, SignatureScheme scheme) {
+        return before.administrators().approve(proof.plan().approvals()) && isSigned(before, proof, scheme);
     }
 
-    private static boolean isSigned(ClusterConfig before, Link link, SignatureScheme scheme) {
+    private static boolean isSigned(ClusterConfig before, Link proof, SignatureScheme scheme) {
         NodeId member = NodeId.replica(before.replicas().get(0).id());
-        return link.plan().isSigned(before.clusterId(), scheme)
-                && new Verifier(VerifierContext.of(before), scheme, 0).verify(member, link) instanceof Verdict.Accepted;
+        return proof.plan().isSigned(before.clusterId(), scheme)
+                && new Verifier(VerifierContext.of(before), scheme, 0).verify(member, proof)
+                        instanceof VerifierResult.Accepted;
     }
 }

@@ -38,7 +38,7 @@ public final class EventChain {
     private Digest lastDigest = Digest.ZERO;
 
     /** A decoded link with its digest. */
-    public record Link(List<Emitted> events, Digest digest) {
+    public record BatchEvents(List<Emitted> events, Digest digest) {
         /** Returns the position of the last event. */
         public Place lastPosition() {
             return events.get(events.size() - 1).place();
@@ -76,9 +76,9 @@ public final class EventChain {
      *
      * @throws io.pbft.protocol.MalformedMessage if {@code content} is invalid
      */
-    public static List<Link> decodeLinks(Bytes content) {
+    public static List<BatchEvents> decodeLinks(Bytes content) {
         WireReader in = new WireReader(content);
-        List<Link> links = new ArrayList<>();
+        List<BatchEvents> links = new ArrayList<>();
         Digest last = Digest.ZERO;
         while (in.remaining() > 0) {
             int start = in.position();
@@ -96,35 +96,35 @@ public final class EventChain {
             link.digest(last);
             link.raw(in.bytesSince(start));
             last = link.digest();
-            links.add(new Link(events, last));
+            links.add(new BatchEvents(events, last));
         }
         return links;
     }
 
     /** Returns the encoded size of an event. */
-    public static int bytes(Emitted event) {
+    public static int encodedSize(Emitted event) {
         return EVENT_OVERHEAD_BYTES + event.key().size() + event.body().size();
     }
 
     /** Returns the encoded size of a link with these events. */
-    public static long bytes(List<Emitted> events) {
+    public static long encodedSize(List<Emitted> events) {
         long bytes = LINK_HEADER_BYTES;
         for (Emitted event : events) {
-            bytes += bytes(event);
+            bytes += encodedSize(event);
         }
         return bytes;
     }
 
     static void put(WireWriter out, List<Emitted> events) {
         Emitted first = events.get(0);
-        putHead(out, first.place().seq(), first.timeMillis(), events.size());
+        putLinkHeader(out, first.place().seq(), first.timeMillis(), events.size());
         for (Emitted event : events) {
             putEvent(out, event.place().index(), event.client(), event.key(), event.body());
         }
     }
 
     /** Writes the header of a link. */
-    public static void putHead(WireWriter out, long seq, long timeMillis, int events) {
+    public static void putLinkHeader(WireWriter out, long seq, long timeMillis, int events) {
         out.i64(seq);
         out.i64(timeMillis);
         out.u32(events);
@@ -146,7 +146,7 @@ public final class EventChain {
     public static List<Emitted> readLink(WireReader in) {
         long seq = in.i64("seq");
         long timeMillis = in.i64("timeMillis");
-        int count = in.count("events", Integer.MAX_VALUE, EVENT_OVERHEAD_BYTES);
+        int count = in.elementCount("events", Integer.MAX_VALUE, EVENT_OVERHEAD_BYTES);
         if (count == 0) {
             throw in.malformed(Reason.OUT_OF_RANGE, "events", "at least 1", count);
         }

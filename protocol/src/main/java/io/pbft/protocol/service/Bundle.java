@@ -19,7 +19,7 @@ import java.util.List;
  */
 public final class Bundle {
     /** No UTF-8 text, JSON document or Protocol Buffers message starts with this byte. */
-    private static final byte MARK = (byte) 0xFE;
+    private static final byte PREFIX_BYTE = (byte) 0xFE;
 
     /** The maximum number of operations in a bundle. */
     public static final int OPERATIONS_MAX = 1_024;
@@ -37,13 +37,13 @@ public final class Bundle {
                     "a bundle has 1 to " + OPERATIONS_MAX + " operations, not " + operations.size());
         }
         WireWriter out = new WireWriter();
-        out.raw(MARK);
+        out.raw(PREFIX_BYTE);
         put(operations, out);
         return out.toBytes();
     }
 
     public static boolean is(Bytes operation) {
-        return !operation.isEmpty() && operation.get(0) == MARK;
+        return !operation.isEmpty() && operation.get(0) == PREFIX_BYTE;
     }
 
     /**
@@ -68,10 +68,10 @@ public final class Bundle {
     /**
      * Decodes the results of a bundle.
      *
-     * @throws IllegalArgumentException if {@code answer} is malformed
+     * @throws IllegalArgumentException if {@code response} is malformed
      */
-    public static List<Bytes> results(Bytes answer) {
-        return read(answer, Limits.RESULT_BYTES_MAX);
+    public static List<Bytes> results(Bytes response) {
+        return read(response, Limits.RESULT_BYTES_MAX);
     }
 
     private static void put(List<Bytes> parts, WireWriter out) {
@@ -82,7 +82,7 @@ public final class Bundle {
     private static List<Bytes> read(Bytes bytes, int partBytesMax) {
         try {
             WireReader in = new WireReader(bytes);
-            int count = in.count("parts", OPERATIONS_MAX, Integer.BYTES);
+            int count = in.elementCount("parts", OPERATIONS_MAX, Integer.BYTES);
             List<Bytes> parts = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
                 parts.add(in.bytes("part", partBytesMax));

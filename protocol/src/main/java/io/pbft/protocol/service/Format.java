@@ -51,7 +51,7 @@ public interface Format<T> {
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
      */
     static <T> Format<T> canonicalJson(Class<T> type) {
-        return JsonFormat.canonical(type);
+        return JsonFormat.canonicalDialect(type);
     }
 
     /**
@@ -64,7 +64,7 @@ public interface Format<T> {
      * @throws IllegalArgumentException naming a component that cannot be encoded and decoded
      */
     static <T> Format<T> json(Class<T> type) {
-        return JsonFormat.original(type);
+        return JsonFormat.legacyDialect(type);
     }
 
     /**
@@ -73,7 +73,7 @@ public interface Format<T> {
      * produce the same results as their peers until you activate a service version that uses {@link #canonicalJson}.
      */
     static <T> Format<T> uncheckedJson(Class<T> type) {
-        return JsonFormat.unchecked(type);
+        return JsonFormat.uncheckedDialect(type);
     }
 
     /**

@@ -43,13 +43,13 @@ final class JsonFormat<T> implements Format<T> {
         this.canonical = canonical;
     }
 
-    static <T> JsonFormat<T> original(Class<T> type) {
-        JsonFormat<T> format = unchecked(type);
-        JsonTypeCheck.original(type, strictMapper().build());
+    static <T> JsonFormat<T> legacyDialect(Class<T> type) {
+        JsonFormat<T> format = uncheckedDialect(type);
+        JsonTypeCheck.checkLegacy(type, strictMapper().build());
         return format;
     }
 
-    static <T> JsonFormat<T> unchecked(Class<T> type) {
+    static <T> JsonFormat<T> uncheckedDialect(Class<T> type) {
         requireReadable(type);
         JsonMapper.Builder mapper = strictMapper()
                 .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
@@ -62,9 +62,9 @@ final class JsonFormat<T> implements Format<T> {
         return new JsonFormat<>(type, mapper.build(), false);
     }
 
-    static <T> JsonFormat<T> canonical(Class<T> type) {
+    static <T> JsonFormat<T> canonicalDialect(Class<T> type) {
         JsonMapper.Builder mapper = canonicalMapper();
-        JsonTypeCheck.canonical(type, canonicalMapper().build())
+        JsonTypeCheck.checkCanonical(type, canonicalMapper().build())
                 .forEach((parent, subtypes) -> addSubtypes(mapper, parent, subtypes));
         return new JsonFormat<>(type, mapper.build(), true);
     }
@@ -83,7 +83,7 @@ final class JsonFormat<T> implements Format<T> {
         return strictMapper()
                 // Double.toString prints some values differently before and after JDK 19.
                 .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER)
-                .accessorNaming(JsonRecords.componentsOnly())
+                .accessorNaming(JsonRecords.componentsOnlyNaming())
                 .addModules(JsonRecords.nullChecks(), JsonValues.module(), OrderedSetSerializer.forAllSets());
     }
 
@@ -101,7 +101,7 @@ final class JsonFormat<T> implements Format<T> {
                 || type.isAnnotationPresent(JsonDeserialize.class)
                 || Stream.of(type.getDeclaredMethods()).anyMatch(JsonFormat::isCreator)
                 || Stream.of(type.getDeclaredConstructors())
-                        .anyMatch(made -> made.getParameterCount() == 0 || isCreator(made));
+                        .anyMatch(constructor -> constructor.getParameterCount() == 0 || isCreator(constructor));
         if (!readable) {
             throw new IllegalArgumentException(type.getName()
                     + " cannot be read from JSON: make it a record (in Kotlin, a data class with @JvmRecord)");
@@ -120,10 +120,10 @@ final class JsonFormat<T> implements Format<T> {
         try {
             return Bytes.wrap(writer.writeValueAsBytes(value));
         } catch (JsonProcessingException e) {
-            String why = e.getCause() instanceof JsonRecords.NullComponentException missing
+            String reason = e.getCause() instanceof JsonRecords.NullComponentException missing
                     ? missing.getMessage()
                     : "this " + typeName + " cannot be written as JSON";
-            throw new IllegalArgumentException(why, e);
+            throw new IllegalArgumentException(reason, e);
         }
     }
 
@@ -137,10 +137,10 @@ final class JsonFormat<T> implements Format<T> {
         } catch (IOException e) {
             // Only the application's messages are passed on, because another replica may run another Jackson or JDK.
             Throwable cause = canonical && !(e instanceof ValueInstantiationException) ? null : e.getCause();
-            String why = cause != null && cause.getClass() == IllegalArgumentException.class
+            String reason = cause != null && cause.getClass() == IllegalArgumentException.class
                     ? cause.getMessage()
                     : "this is no " + typeName;
-            throw new IllegalArgumentException(why, e);
+            throw new IllegalArgumentException(reason, e);
         }
         throw new IllegalArgumentException("this is no " + typeName);
     }

@@ -37,14 +37,14 @@ final class JsonRecords {
     }
 
     /** Keeps Jackson from treating a record's {@code getX()} and {@code isX()} methods as properties. */
-    static AccessorNamingStrategy.Provider componentsOnly() {
+    static AccessorNamingStrategy.Provider componentsOnlyNaming() {
         return new DefaultAccessorNamingStrategy.Provider() {
             @Override
             public AccessorNamingStrategy forRecord(MapperConfig<?> config, AnnotatedClass record) {
                 return new AccessorNamingStrategy.Base() {
                     @Override
                     public @Nullable String findNameForRegularGetter(AnnotatedMethod method, String name) {
-                        return component(record.getRawType(), name).isPresent() ? name : null;
+                        return findComponent(record.getRawType(), name).isPresent() ? name : null;
                     }
                 };
             }
@@ -56,13 +56,13 @@ final class JsonRecords {
         return new SimpleModule("pbft-nulls") {
             @Override
             public void setupModule(SetupContext context) {
-                context.appendAnnotationIntrospector(new DecodingCheck());
-                context.addBeanSerializerModifier(new EncodingCheck());
+                context.appendAnnotationIntrospector(new DecodingNullCheck());
+                context.addBeanSerializerModifier(new EncodingNullCheck());
             }
         };
     }
 
-    private static final class DecodingCheck extends NopAnnotationIntrospector {
+    private static final class DecodingNullCheck extends NopAnnotationIntrospector {
         @Override
         public JsonSetter.Value findSetterInfo(Annotated member) {
             if (member instanceof AnnotatedParameter parameter
@@ -78,12 +78,12 @@ final class JsonRecords {
         }
     }
 
-    private static final class EncodingCheck extends BeanSerializerModifier {
+    private static final class EncodingNullCheck extends BeanSerializerModifier {
         @Override
         public List<BeanPropertyWriter> changeProperties(
                 SerializationConfig config, BeanDescription bean, List<BeanPropertyWriter> properties) {
             for (BeanPropertyWriter property : properties) {
-                component(bean.getBeanClass(), property.getMember().getName())
+                findComponent(bean.getBeanClass(), property.getMember().getName())
                         .filter(component -> !isNullable(component) && !property.hasNullSerializer())
                         .ifPresent(component -> property.assignNullSerializer(rejectNull(component)));
             }
@@ -100,7 +100,7 @@ final class JsonRecords {
         }
     }
 
-    private static Optional<RecordComponent> component(Class<?> type, String name) {
+    private static Optional<RecordComponent> findComponent(Class<?> type, String name) {
         return type.isRecord()
                 ? Stream.of(type.getRecordComponents())
                         .filter(component -> component.getName().equals(name))

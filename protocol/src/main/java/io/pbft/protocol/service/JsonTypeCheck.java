@@ -39,15 +39,15 @@ import java.util.stream.Stream;
  * If an application customizes a class or a property with Jackson's annotations, the check trusts that part.
  */
 final class JsonTypeCheck {
-    private static final List<Class<? extends Annotation>> CUSTOMIZATIONS = List.of(
+    private static final List<Class<? extends Annotation>> CUSTOMIZING_ANNOTATIONS = List.of(
             JsonSerialize.class, JsonDeserialize.class, JsonTypeInfo.class, JsonSubTypes.class, JsonUnwrapped.class);
 
-    private static final String USE_CANONICAL = "Use Format.canonicalJson, which supports it.";
+    private static final String USE_CANONICAL_HINT = "Use Format.canonicalJson, which supports it.";
 
     private final Class<?> root;
     private final boolean canonical;
     private final JsonMapper mapper;
-    private final DefaultDeserializationContext decoding;
+    private final DefaultDeserializationContext decodingContext;
     private final Set<JavaType> visited = new HashSet<>();
     private final Map<Class<?>, List<Class<?>>> sealedTypes = new LinkedHashMap<>();
 
@@ -55,16 +55,16 @@ final class JsonTypeCheck {
         this.root = root;
         this.canonical = canonical;
         this.mapper = mapper;
-        this.decoding = ((DefaultDeserializationContext) mapper.getDeserializationContext())
+        this.decodingContext = ((DefaultDeserializationContext) mapper.getDeserializationContext())
                 .createDummyInstance(mapper.getDeserializationConfig());
     }
 
-    static void original(Class<?> root, JsonMapper mapper) {
+    static void checkLegacy(Class<?> root, JsonMapper mapper) {
         new JsonTypeCheck(root, false, mapper).visit(mapper.constructType(root), root.getSimpleName());
     }
 
     /** Returns the sealed types that the format can reach, each with its concrete subtypes. */
-    static Map<Class<?>, List<Class<?>>> canonical(Class<?> root, JsonMapper mapper) {
+    static Map<Class<?>, List<Class<?>>> checkCanonical(Class<?> root, JsonMapper mapper) {
         JsonTypeCheck check = new JsonTypeCheck(root, true, mapper);
         check.visit(mapper.constructType(root), root.getSimpleName());
         return check.sealedTypes;
@@ -75,9 +75,9 @@ final class JsonTypeCheck {
         if (!visited.add(type) || type.isPrimitive() || type.isEnumType()) {
             return;
         }
-        if (JsonValues.isText(raw) || raw == Optional.class) {
+        if (JsonValues.isEncodedAsString(raw) || raw == Optional.class) {
             if (!canonical) {
-                throw rejected(path + " has the type " + raw.getSimpleName() + ". " + USE_CANONICAL);
+                throw formatException(path + " has the type " + raw.getSimpleName() + ". " + USE_CANONICAL_HINT);
             }
             if (raw == Optional.class) {
                 visitOptional(type.containedTypeOrUnknown(0), path);
@@ -93,7 +93,8 @@ final class JsonTypeCheck {
                         mapper.getSerializationConfig().introspect(type).findProperties()) {
                     visit(property.getPrimaryType(), raw.getSimpleName() + "." + property.getName());
                 }
-                IllegalArgumentException rejected = rejected("Jackson rejects " + path + ": " + e.getOriginalMessage());
+                IllegalArgumentException rejected =
+                        formatException("Jackson rejects " + path + ": " + e.getOriginalMessage());
                 rejected.initCause(e);
                 throw rejected;
             }
@@ -102,7 +103,7 @@ final class JsonTypeCheck {
 
     private void visitOptional(JavaType content, String path) {
         if (content.hasRawClass(Optional.class)) {
-            throw rejected(path + " is an Optional of an Optional. Use a single Optional.");
+            throw formatException(path + " is an Optional of an Optional. Use a single Optional.");
         }
         visit(content, path);
     }
@@ -115,45 +116,47 @@ final class JsonTypeCheck {
         if (type.isContainerType()) {
             visit(type.getContentType(), path);
         } else if (name.startsWith("java.time.") || name.startsWith("java.util.Optional")) {
-            throw rejected(path + " has the unsupported type " + name
+            throw formatException(path + " has the unsupported type " + name
                     + ". Format.canonicalJson supports Optional, Instant, Duration, Period and the Local and Offset"
                     + " types of java.time.");
         } else if (canonical && type.isJavaLangObject()) {
-            throw rejected(path + " can hold any Object, so decoding cannot restore its type. Declare a record or a"
-                    + " sealed interface.");
+            throw formatException(
+                    path + " can hold any Object, so decoding cannot restore its type. Declare a record or a"
+                            + " sealed interface.");
         }
     }
 
     private void visitKey(JavaType key, String path) {
-        if (JsonValues.isText(key.getRawClass())) {
+        if (JsonValues.isEncodedAsString(key.getRawClass())) {
             visit(key, path);
         }
         try {
-            decoding.findKeyDeserializer(key, null);
+            decodingContext.findKeyDeserializer(key, null);
         } catch (JsonMappingException e) {
-            throw unusableKey(key, path);
+            throw mapKeyException(key, path);
         }
         if (canonical && !key.isTypeOrSubTypeOf(Comparable.class)) {
-            throw unusableKey(key, path);
+            throw mapKeyException(key, path);
         }
     }
 
-    private IllegalArgumentException unusableKey(JavaType key, String path) {
-        return rejected(path + " has map keys of the type " + key.getRawClass().getSimpleName()
-                + ". Use strings, numbers or enums as keys, or use a list of records.");
+    private IllegalArgumentException mapKeyException(JavaType key, String path) {
+        return formatException(
+                path + " has map keys of the type " + key.getRawClass().getSimpleName()
+                        + ". Use strings, numbers or enums as keys, or use a list of records.");
     }
 
     private void visitApplicationType(JavaType type, String path) throws JsonMappingException {
         Class<?> raw = type.getRawClass();
         BeanDescription bean = mapper.getDeserializationConfig().introspect(type);
-        if (CUSTOMIZATIONS.stream().anyMatch(bean.getClassAnnotations()::has)) {
+        if (CUSTOMIZING_ANNOTATIONS.stream().anyMatch(bean.getClassAnnotations()::has)) {
             return;
         }
-        JsonDeserializer<?> reader = decoding.findContextualValueDeserializer(type, null);
+        JsonDeserializer<?> reader = decodingContext.findContextualValueDeserializer(type, null);
         if (raw.isSealed() && (raw == root || reader instanceof AbstractDeserializer)) {
             visitSealed(type, path);
         } else if (reader instanceof AbstractDeserializer) {
-            throw rejected(path + " has the abstract type " + raw.getSimpleName() + ". Declare it as sealed.");
+            throw formatException(path + " has the abstract type " + raw.getSimpleName() + ". Declare it as sealed.");
         } else if (reader instanceof BeanDeserializerBase beanReader) {
             visitBean(bean, beanReader, path);
         }
@@ -167,13 +170,14 @@ final class JsonTypeCheck {
                 && root.isAssignableFrom(raw)
                 && List.of(root.getPermittedSubclasses()).containsAll(subtypes);
         if (!canonical && !named) {
-            throw rejected(path + (raw == root ? " permits" : " is") + " a nested sealed interface. " + USE_CANONICAL);
+            throw formatException(
+                    path + (raw == root ? " permits" : " is") + " a nested sealed interface. " + USE_CANONICAL_HINT);
         }
         Map<String, Class<?>> names = new HashMap<>();
         for (Class<?> subtype : subtypes) {
             Class<?> other = names.put(subtype.getSimpleName(), subtype);
             if (other != null) {
-                throw rejected(other.getName() + " and " + subtype.getName()
+                throw formatException(other.getName() + " and " + subtype.getName()
                         + " have the same simple name, which identifies the type in JSON. Rename one of them.");
             }
             visit(specialize(type, subtype), subtype.getSimpleName());
@@ -210,27 +214,28 @@ final class JsonTypeCheck {
         }
         String name = bean.getBeanClass().getSimpleName();
         if (!creator.canCreateUsingDefault() && !creator.canCreateFromObjectWith()) {
-            throw rejected(path + " has the type " + name + ", which Jackson cannot construct. Make it a record (in"
-                    + " Kotlin, a data class with @JvmRecord).");
+            throw formatException(
+                    path + " has the type " + name + ", which Jackson cannot construct. Make it a record (in"
+                            + " Kotlin, a data class with @JvmRecord).");
         }
         boolean lenient =
                 bean.getClassAnnotations().has(JsonIgnoreProperties.class) || bean.findAnySetterAccessor() != null;
         for (Iterator<PropertyWriter> properties = writer.properties(); properties.hasNext(); ) {
             PropertyWriter property = properties.next();
-            if (CUSTOMIZATIONS.stream().anyMatch(annotation -> property.getAnnotation(annotation) != null)) {
+            if (CUSTOMIZING_ANNOTATIONS.stream().anyMatch(annotation -> property.getAnnotation(annotation) != null)) {
                 continue;
             }
             if (reader.findProperty(property.getName()) != null) {
                 visit(property.getType(), name + "." + property.getName());
             } else if (!lenient && property.getAnnotation(JsonProperty.class) == null) {
-                throw rejected(name + "." + property.getMember().getName()
+                throw formatException(name + "." + property.getMember().getName()
                         + "() would be written as a property that decoding rejects. Annotate it with @JsonIgnore"
                         + (canonical ? "." : ", or use Format.canonicalJson."));
             }
         }
     }
 
-    private IllegalArgumentException rejected(String reason) {
+    private IllegalArgumentException formatException(String reason) {
         String message = "Cannot create a JSON format for " + root.getName() + ". " + reason;
         return new IllegalArgumentException(
                 canonical ? message : message + " If a cluster already runs this format, see Format.uncheckedJson.");

@@ -53,7 +53,7 @@ final class JsonValues {
     private JsonValues() {}
 
     /** Returns whether canonical JSON adds support for this type, as a string. */
-    static boolean isText(Class<?> type) {
+    static boolean isEncodedAsString(Class<?> type) {
         return TEXT_TYPES.stream().anyMatch(text -> text.type() == type);
     }
 

@@ -32,13 +32,13 @@ import org.jspecify.annotations.Nullable;
 /** Writes the elements of a set in the order of their encoded bytes. Jackson's own serializer encodes each element. */
 final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> implements ContextualSerializer {
     private final JavaType type;
-    private final JsonSerializer<Object> unordered;
+    private final JsonSerializer<Object> standardSerializer;
 
     @SuppressWarnings("unchecked")
-    private OrderedSetSerializer(JavaType type, JsonSerializer<?> unordered) {
+    private OrderedSetSerializer(JavaType type, JsonSerializer<?> standardSerializer) {
         super(type);
         this.type = type;
-        this.unordered = (JsonSerializer<Object>) unordered;
+        this.standardSerializer = (JsonSerializer<Object>) standardSerializer;
     }
 
     /** Orders every set. Decoded sets iterate in the order of the input, which is the same on every replica. */
@@ -81,7 +81,7 @@ final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> impl
         for (Object element : set) {
             buffer.reset();
             try (JsonGenerator single = out.getCodec().getFactory().createGenerator(buffer)) {
-                unordered.serialize(Collections.singletonList(element), single, provider);
+                standardSerializer.serialize(Collections.singletonList(element), single, provider);
             }
             elements.add(Bytes.copyOf(buffer.toByteArray(), 1, buffer.size() - 1)); // without the brackets
         }
@@ -96,12 +96,12 @@ final class OrderedSetSerializer extends ContainerSerializer<Collection<?>> impl
     @Override
     public JsonSerializer<?> createContextual(SerializerProvider provider, @Nullable BeanProperty property)
             throws JsonMappingException {
-        return new OrderedSetSerializer(type, provider.handleSecondaryContextualization(unordered, property));
+        return new OrderedSetSerializer(type, provider.handleSecondaryContextualization(standardSerializer, property));
     }
 
     @Override
     protected ContainerSerializer<?> _withValueTypeSerializer(TypeSerializer types) {
-        JsonSerializer<?> standard = unordered;
+        JsonSerializer<?> standard = standardSerializer;
         return standard instanceof ContainerSerializer<?> container
                 ? new OrderedSetSerializer(type, container.withValueTypeSerializer(types))
                 : this;

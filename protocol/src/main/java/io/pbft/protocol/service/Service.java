@@ -18,7 +18,7 @@ public final class Service<Q, R> {
     public static final byte NAMED = (byte) 0xFF;
 
     private static final int NAME_CHARS_MAX = 32;
-    private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1," + NAME_CHARS_MAX + "}");
+    private static final Pattern NAME_PATTERN = Pattern.compile("[a-z0-9-]{1," + NAME_CHARS_MAX + "}");
 
     private final String name;
     private final Bytes prefix;
@@ -70,8 +70,8 @@ public final class Service<Q, R> {
             return key;
         }
         int end = 2 + Byte.toUnsignedInt(key.get(1));
-        boolean named =
-                end <= key.size() && NAME.matcher(key.slice(2, end).toUtf8()).matches();
+        boolean named = end <= key.size()
+                && NAME_PATTERN.matcher(key.slice(2, end).toUtf8()).matches();
         return named ? key.slice(end, key.size()) : key;
     }
 
@@ -81,7 +81,7 @@ public final class Service<Q, R> {
      * @throws IllegalArgumentException if the name is invalid
      */
     public static Bytes prefix(String name) {
-        if (!NAME.matcher(name).matches()) {
+        if (!NAME_PATTERN.matcher(name).matches()) {
             throw new IllegalArgumentException("a service is named by 1 to " + NAME_CHARS_MAX
                     + " letters from a to z, digits and hyphens, not by \"" + name + "\"");
         }

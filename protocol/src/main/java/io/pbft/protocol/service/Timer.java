@@ -101,7 +101,7 @@ public sealed interface Timer {
 
     private static Timer decode(Bytes bytes) {
         WireReader in = new WireReader(bytes);
-        if (in.raw("mark") != MARK) {
+        if (in.rawByte("mark") != MARK) {
             throw in.malformed(Reason.UNKNOWN_CODE, "mark", "a timer", "something else");
         }
         int code = in.u8("code", 2);

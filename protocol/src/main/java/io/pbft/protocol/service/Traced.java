@@ -19,7 +19,7 @@ import java.util.TreeMap;
  */
 public record Traced(Map<String, String> headers, Bytes operation) {
     /** No UTF-8 text, JSON document or Protocol Buffers message starts with this byte. */
-    private static final byte MARK = (byte) 0xF6;
+    private static final byte PREFIX_BYTE = (byte) 0xF6;
 
     private static final int HEADERS_MAX = 16;
     private static final int HEADER_BYTES_MAX = 1_024;
@@ -29,13 +29,13 @@ public record Traced(Map<String, String> headers, Bytes operation) {
     }
 
     public static boolean is(Bytes operation) {
-        return !operation.isEmpty() && operation.get(0) == MARK;
+        return !operation.isEmpty() && operation.get(0) == PREFIX_BYTE;
     }
 
     /** Encodes the traced operation. Returns the bare operation if the headers would exceed a limit. */
     public Bytes encode() {
         WireWriter out = new WireWriter();
-        out.raw(MARK);
+        out.raw(PREFIX_BYTE);
         out.u32(headers.size());
         headers.forEach((name, value) -> {
             out.bytes(Bytes.utf8(name));
@@ -56,9 +56,9 @@ public record Traced(Map<String, String> headers, Bytes operation) {
     public static Traced decode(Bytes bytes) {
         try {
             WireReader in = new WireReader(bytes);
-            in.raw("mark");
+            in.rawByte("mark");
             Map<String, String> headers = new TreeMap<>();
-            int count = in.count("headers", HEADERS_MAX, 2 * Integer.BYTES);
+            int count = in.elementCount("headers", HEADERS_MAX, 2 * Integer.BYTES);
             for (int i = 0; i < count; i++) {
                 String name = in.bytes("name", HEADER_BYTES_MAX).toUtf8();
                 headers.put(name, in.bytes("value", HEADER_BYTES_MAX).toUtf8());

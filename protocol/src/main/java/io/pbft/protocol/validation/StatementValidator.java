@@ -10,9 +10,9 @@ import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rejection;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Members;
 import io.pbft.protocol.membership.Plan;
@@ -29,7 +29,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
-import io.pbft.protocol.message.client.Operations;
+import io.pbft.protocol.message.client.PackedOperations;
 import io.pbft.protocol.message.client.Request;
 import java.io.Serial;
 import java.util.List;
@@ -41,25 +41,25 @@ import java.util.function.IntPredicate;
  * {@link ValidationFailure}. Thread-safe.
  */
 public final class StatementValidator {
-    /** Aborts a check, without a stack trace. The verifier converts it to a {@link Verdict.Rejected}. */
+    /** Aborts a check, without a stack trace. The verifier converts it to a {@link VerifierResult.Rejected}. */
     public static final class ValidationFailure extends RuntimeException {
         @Serial
         private static final long serialVersionUID = 1L;
 
-        private final transient Verdict.Rejected verdict;
+        private final transient VerifierResult.Rejected verdict;
 
         public ValidationFailure(Rejection reason, String detail) {
             super(detail, null, false, false);
-            this.verdict = new Verdict.Rejected(reason, detail);
+            this.verdict = new VerifierResult.Rejected(reason, detail);
         }
 
-        public Verdict.Rejected verdict() {
+        public VerifierResult.Rejected verdict() {
             return verdict;
         }
     }
 
     /** Whether batches list the keys that signed their requests. */
-    public enum KeyListing {
+    public enum BatchKeyPolicy {
         NEVER,
         ALWAYS,
         /** Batches may list keys. Only execution can determine whether they were required to. */
@@ -68,14 +68,14 @@ public final class StatementValidator {
 
     private final VerifierContext context;
     private final IntPredicate isKnownClient;
-    private final KeyListing keyListing;
+    private final BatchKeyPolicy batchKeyPolicy;
     private final Quorum quorum;
     private final Era era;
     private final Members members;
 
     /** Creates a validator. The predicate {@code isKnownClient} tests whether a client ID exists. */
-    public StatementValidator(VerifierContext context, IntPredicate isKnownClient, KeyListing keyListing) {
-        this.keyListing = keyListing;
+    public StatementValidator(VerifierContext context, IntPredicate isKnownClient, BatchKeyPolicy batchKeyPolicy) {
+        this.batchKeyPolicy = batchKeyPolicy;
         this.context = context;
         this.isKnownClient = isKnownClient;
         this.quorum = context.quorum();
@@ -128,22 +128,22 @@ public final class StatementValidator {
         if (!isKnownNode(request.signer())) {
             throw new ValidationFailure(Rejection.UNKNOWN_SIGNER, "REQUEST by " + request.signer());
         }
-        Operations operations = request.packedOperations();
+        PackedOperations operations = request.packedOperations();
         int count = operations.size();
         checkRange("operations", count, 1, Limits.REQUEST_OPERATIONS_MAX);
         checkRange("epoch", request.epoch(), 0, Long.MAX_VALUE);
         checkRange("lowest", request.lowestUnacked(), 1, Long.MAX_VALUE);
         checkRange("first", request.firstNumber(), request.lowestUnacked(), Long.MAX_VALUE - count);
-        checkRange("replier", request.replier(), -1, replierMax());
+        checkRange("replier", request.replier(), -1, replierIdMax());
         for (int i = 0; i < count; i++) {
-            checkRange("bytes of an operation", operations.bytes(i), 0, Limits.OPERATION_BYTES_MAX);
+            checkRange("bytes of an operation", operations.payloadBytes(i), 0, Limits.OPERATION_BYTES_MAX);
         }
-        checkRange("bytes of the operations", operations.bytes(), 0, Limits.REQUEST_BYTES_MAX);
+        checkRange("bytes of the operations", operations.payloadBytes(), 0, Limits.REQUEST_BYTES_MAX);
     }
 
     /** A request can outlive its era, so it may name a replier that is no longer a member. */
-    private long replierMax() {
-        return (keyListing == KeyListing.NEVER ? quorum.replicas() : Limits.REPLICAS_MAX) - 1L;
+    private long replierIdMax() {
+        return (batchKeyPolicy == BatchKeyPolicy.NEVER ? quorum.replicas() : Limits.REPLICAS_MAX) - 1L;
     }
 
     private static void checkRange(String field, long value, long min, long max) {
@@ -166,7 +166,7 @@ public final class StatementValidator {
                     Rejection.BAD_BATCH, requests.size() + " requests with " + batch.operationCount() + " operations");
         }
         boolean named = !batch.keys().isEmpty();
-        if (!isNull && (named ? keyListing == KeyListing.NEVER : keyListing == KeyListing.ALWAYS)) {
+        if (!isNull && (named ? batchKeyPolicy == BatchKeyPolicy.NEVER : batchKeyPolicy == BatchKeyPolicy.ALWAYS)) {
             throw new ValidationFailure(
                     Rejection.BAD_BATCH,
                     requests.size() + " requests with " + batch.keys().size() + " keys");
@@ -175,7 +175,7 @@ public final class StatementValidator {
         for (int i = 0; i < requests.size(); i++) {
             Signed<Request> request = requests.get(i);
             checkRequest(request.statement());
-            bytes += Codec.size(request);
+            bytes += Codec.encodedSize(request);
         }
         if (bytes > Limits.BATCH_BYTES_MAX) {
             throw new ValidationFailure(
@@ -338,32 +338,33 @@ public final class StatementValidator {
     }
 
     /** Checks that a link leads from this era to the next. The caller verifies the signatures. */
-    public void checkTransitionProof(Link link) {
-        Plan plan = link.plan().plan();
+    public void checkTransitionProof(Link transitionProof) {
+        Plan plan = transitionProof.plan().plan();
         if (plan.era() != era.number() + 1) {
             throw new ValidationFailure(
                     Rejection.OTHER_ERA, "a LINK to era " + plan.era() + ", this is era " + era.number());
         }
-        checkStable(link.border());
-        boolean named = link.border()
+        checkStable(transitionProof.border());
+        boolean named = transitionProof
+                .border()
                 .boundary()
                 .filter(boundary -> boundary.planDigest().equals(plan.digest()))
                 .isPresent();
-        if (!named || !link.border().isEraBoundary()) {
+        if (!named || !transitionProof.border().isEraBoundary()) {
             throw new ValidationFailure(
                     Rejection.DIGEST_MISMATCH, "a LINK to a plan that its checkpoint does not name");
         }
     }
 
-    private static void checkCount(String what, int found, int expected) {
+    private static void checkCount(String subject, int found, int expected) {
         if (found != expected) {
-            throw new ValidationFailure(Rejection.WRONG_COUNT, what + ": expected " + expected + ", found " + found);
+            throw new ValidationFailure(Rejection.WRONG_COUNT, subject + ": expected " + expected + ", found " + found);
         }
     }
 
-    private static int checkAscending(String what, int previous, int next) {
+    private static int checkAscending(String subject, int previous, int next) {
         if (next <= previous) {
-            throw new ValidationFailure(Rejection.NOT_ASCENDING, what + ": replica " + next + " after " + previous);
+            throw new ValidationFailure(Rejection.NOT_ASCENDING, subject + ": replica " + next + " after " + previous);
         }
         return next;
     }

@@ -15,7 +15,7 @@ import java.util.Optional;
  */
 public final class WireReader {
     /** How decoded values may share memory with the source. */
-    private enum Sharing {
+    private enum BufferSharing {
         /** Always copy, because the source may be modified later. */
         NOTHING,
         /** Share if the value occupies most of the source. */
@@ -26,21 +26,21 @@ public final class WireReader {
 
     private final Bytes source;
 
-    private final Sharing sharing;
+    private final BufferSharing sharing;
 
     private final int end;
     private int position;
 
     /** Creates a reader whose values share memory with {@code source} if they occupy most of it. */
     public WireReader(Bytes source) {
-        this(source, Sharing.SLICES, 0, source.size());
+        this(source, BufferSharing.SLICES, 0, source.size());
     }
 
     /**
      * Creates a reader that never copies. Its values keep all of {@code source} in memory and should not outlive it.
      */
     public static WireReader ofViews(Bytes source) {
-        return new WireReader(source, Sharing.VIEWS, 0, source.size());
+        return new WireReader(source, BufferSharing.VIEWS, 0, source.size());
     }
 
     /** Creates a reader that copies its values. The array must not change while it is being read. */
@@ -50,10 +50,10 @@ public final class WireReader {
 
     /** Creates a copying reader for a range of an array, which must not change while it is being read. */
     public WireReader(byte[] source, int from, int to) {
-        this(Bytes.wrap(source), Sharing.NOTHING, Objects.checkFromToIndex(from, to, source.length), to);
+        this(Bytes.wrap(source), BufferSharing.NOTHING, Objects.checkFromToIndex(from, to, source.length), to);
     }
 
-    private WireReader(Bytes source, Sharing sharing, int from, int to) {
+    private WireReader(Bytes source, BufferSharing sharing, int from, int to) {
         this.source = source;
         this.sharing = sharing;
         this.position = from;
@@ -69,14 +69,14 @@ public final class WireReader {
     }
 
     /** Reads any byte. */
-    public byte raw(String field) {
+    public byte rawByte(String field) {
         requireRemaining(1, field);
         return source.get(position++);
     }
 
     /** Reads an unsigned byte of at most {@code max}. */
     public int u8(String field, int max) {
-        int value = raw(field) & 0xff;
+        int value = rawByte(field) & 0xff;
         if (value > max) {
             throw malformed(Reason.OUT_OF_RANGE, field, "0 to " + max, value);
         }
@@ -85,7 +85,7 @@ public final class WireReader {
 
     /** Reads a flag, which must be 0 or 1. */
     public boolean bool(String field) {
-        byte value = raw(field);
+        byte value = rawByte(field);
         if (value != 0 && value != 1) {
             throw malformed(Reason.UNKNOWN_CODE, field, "0 or 1", value);
         }
@@ -103,7 +103,7 @@ public final class WireReader {
 
     /** Reads a non-negative i64. */
     public long i64(String field) {
-        long value = anyI64(field);
+        long value = signedI64(field);
         if (value < 0) {
             throw malformed(Reason.OUT_OF_RANGE, field, "at least 0", value);
         }
@@ -111,7 +111,7 @@ public final class WireReader {
     }
 
     /** Reads any i64. */
-    public long anyI64(String field) {
+    public long signedI64(String field) {
         requireRemaining(Long.BYTES, field);
         long value = source.getLong(position);
         position += Long.BYTES;
@@ -123,7 +123,7 @@ public final class WireReader {
      *
      * @param elementBytesMin the minimum size of an element
      */
-    public int count(String field, int max, int elementBytesMin) {
+    public int elementCount(String field, int max, int elementBytesMin) {
         int value = int32(field);
         if (value < 0 || value > max) {
             throw malformed(Reason.TOO_MANY, field, "at most " + max, Integer.toUnsignedLong(value));
@@ -162,7 +162,7 @@ public final class WireReader {
     public Bytes bytes(String field, int max) {
         int length = skipBytes(field, max);
         Bytes found = bytesSince(position - length);
-        return sharing == Sharing.SLICES ? found.compact() : found;
+        return sharing == BufferSharing.SLICES ? found.compact() : found;
     }
 
     /** Skips the field that {@link #bytes} would read, and returns its length. */
@@ -182,12 +182,12 @@ public final class WireReader {
      */
     public Bytes bytesSince(int from) {
         Bytes read = source.view(from, position);
-        return sharing == Sharing.NOTHING ? Bytes.wrap(read.toByteArray()) : read;
+        return sharing == BufferSharing.NOTHING ? Bytes.wrap(read.toByteArray()) : read;
     }
 
     /** Returns the whole source, or empty if it is mutable. */
     public Optional<Bytes> immutableSource() {
-        return sharing == Sharing.NOTHING ? Optional.empty() : Optional.of(source);
+        return sharing == BufferSharing.NOTHING ? Optional.empty() : Optional.of(source);
     }
 
     /** Checks that all input has been read. */

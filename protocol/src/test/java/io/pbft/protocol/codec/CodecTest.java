@@ -18,7 +18,7 @@ import io.pbft.protocol.ReplyLeaf;
 import io.pbft.protocol.ReplyRoot;
 import io.pbft.protocol.Statement;
 import io.pbft.protocol.TestCluster;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.BatchBody;
 import io.pbft.protocol.message.BatchFetch;
@@ -172,9 +172,9 @@ class CodecTest {
             Bytes encoding = Bytes.wrap(Codec.encode(message));
             Message decoded = Codec.decode(encoding);
             assertThat(decoded).isEqualTo(message);
-            assertThat(Codec.frame(decoded)).isEqualTo(encoding);
-            assertThat(Codec.frame(message)).isEqualTo(encoding);
-            assertThat(Codec.frame(message)).isEqualTo(encoding);
+            assertThat(Codec.encodeShared(decoded)).isEqualTo(encoding);
+            assertThat(Codec.encodeShared(message)).isEqualTo(encoding);
+            assertThat(Codec.encodeShared(message)).isEqualTo(encoding);
         }
     }
 
@@ -214,7 +214,7 @@ class CodecTest {
     void decodedProposalReusesItsFrame() {
         Messages messages = new Messages(6);
         Bytes frame = Bytes.wrap(Codec.encode(messages.next(MessageType.PROPOSAL)));
-        assertThat(Codec.frame(Codec.decode(frame))).isSameAs(frame);
+        assertThat(Codec.encodeShared(Codec.decode(frame))).isSameAs(frame);
     }
 
     @Test
@@ -229,9 +229,9 @@ class CodecTest {
             Signed<PrePrepare> later = ((Proposal) messages.next(MessageType.PROPOSAL)).prePrepare();
             for (Batch batch : List.of(first.batch(), decoded.batch())) {
                 Proposal again = new Proposal(later, batch);
-                assertThat(Codec.frame(again)).isEqualTo(Bytes.wrap(Codec.encode(again)));
+                assertThat(Codec.encodeShared(again)).isEqualTo(Bytes.wrap(Codec.encode(again)));
             }
-            assertThat(Codec.frame(decoded)).isEqualTo(Bytes.wrap(Codec.encode(first)));
+            assertThat(Codec.encodeShared(decoded)).isEqualTo(Bytes.wrap(Codec.encode(first)));
         }
     }
 
@@ -276,7 +276,7 @@ class CodecTest {
             assertThat(request.statement().digest())
                     .isEqualTo(Digest.of(frame, 1, frame.length - 1 - Signature.SIZE))
                     .isEqualTo(Codec.digest(request.statement()));
-            assertThat(Codec.size(request)).isEqualTo(frame.length - 1);
+            assertThat(Codec.encodedSize(request)).isEqualTo(frame.length - 1);
         }
     }
 
@@ -406,7 +406,7 @@ class CodecTest {
     @Test
     void idsBeyondTheLargestClusterAreRefused() {
         refused(signed(new Commit(1, 1, DIGEST, Limits.REPLICAS_MAX)), Reason.OUT_OF_RANGE);
-        refused(signed(new Request(RecoveryAgents.LAST_ID + 1, 1, 1, 1, 0, List.of())), Reason.OUT_OF_RANGE);
+        refused(signed(new Request(RecoveryAgentIds.LAST_ID + 1, 1, 1, 1, 0, List.of())), Reason.OUT_OF_RANGE);
         refused(signed(new Request(1, 1, 1, 1, Limits.REPLICAS_MAX, List.of())), Reason.OUT_OF_RANGE);
         assertThatThrownBy(() -> Codec.encode(signed(new Commit(1, 1, DIGEST, 256))))
                 .as("values are not silently truncated")

@@ -92,7 +92,7 @@ class SuccessionTest {
             ClusterConfig from = known;
             boolean more = true;
             while (more) {
-                Optional<Bytes> answer = EraProofChain.respond(
+                Optional<Bytes> answer = EraProofChain.encodeResponse(
                         EraProofChain.decodeRequest(EraProofChain.encodeRequest(from))
                                 .orElseThrow(),
                         links,
@@ -101,14 +101,14 @@ class SuccessionTest {
                     return newest;
                 }
                 EraProofChain.ProofResponse all = EraProofChain.decodeResponse(answer.get());
-                int shown = Math.min(shownAtOnce, all.successions().size());
+                int shown = Math.min(shownAtOnce, all.adminKeyChanges().size());
                 EraProofChain.ChainProgress reached = EraProofChain.verifyChain(
                         from,
                         new EraProofChain.ProofResponse(
-                                all.proofs(), all.successions().subList(0, shown)),
+                                all.proofs(), all.adminKeyChanges().subList(0, shown)),
                         scheme);
-                if (reached.proven().era().number() > newest.era().number()) {
-                    newest = reached.proven();
+                if (reached.provenConfig().era().number() > newest.era().number()) {
+                    newest = reached.provenConfig();
                 }
                 more = reached.isAheadOf(from);
                 from = reached.cursor();
@@ -192,7 +192,7 @@ class SuccessionTest {
     private long verifications(ClusterConfig known, EraProofChain.ProofResponse shown, long era) {
         long before = scheme.verifications();
         assertThat(EraProofChain.verifyChain(known, shown, scheme)
-                        .proven()
+                        .provenConfig()
                         .era()
                         .number())
                 .isEqualTo(era);
@@ -233,7 +233,8 @@ class SuccessionTest {
                 .isEqualTo(new EraProofChain.ChainProgress(first, first));
         EraProofChain.ProofResponse all =
                 new EraProofChain.ProofResponse(history.links, List.of(history.successions.get(0), second));
-        assertThat(EraProofChain.verifyChain(first, all, scheme).proven().era()).isEqualTo(history.now.era());
+        assertThat(EraProofChain.verifyChain(first, all, scheme).provenConfig().era())
+                .isEqualTo(history.now.era());
     }
 
     /**
@@ -256,7 +257,7 @@ class SuccessionTest {
             }
             ClusterConfig believed = EraProofChain.verifyChain(
                             first, new EraProofChain.ProofResponse(history.links, lies), scheme)
-                    .proven();
+                    .provenConfig();
             misled += history.follow(believed, Integer.MAX_VALUE).era().equals(history.now.era()) ? 0 : 1;
             assertThat(history.follow(believed.with(first.administrators()), Integer.MAX_VALUE)
                             .era())

@@ -19,10 +19,10 @@ import io.pbft.protocol.Sealer;
 import io.pbft.protocol.TestCluster;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -111,8 +111,8 @@ class EraProofChainTest {
         Plan enabling = new Plan(CHANGES + 1, newest.replicas(), newest.parameters(), 0, 0, policy);
         links.add(link(enabling, administrator));
         newest = follow(first, links);
-        Plan own = Renewal.plan(enabling, 3, signer("next").publicKey(), 0, 50_000);
-        Plan other = Renewal.plan(enabling, 2, signer("next").publicKey(), 0, 50_000);
+        Plan own = KeyRenewal.buildPlan(enabling, 3, signer("next").publicKey(), 0, 50_000);
+        Plan other = KeyRenewal.buildPlan(enabling, 2, signer("next").publicKey(), 0, 50_000);
         Plan disabling = new Plan(own.era(), own.replicas(), own.parameters(), 0, 0);
 
         Link renewal = link(own, agent);
@@ -122,8 +122,8 @@ class EraProofChainTest {
         assertThat(renewed.replicas()).isEqualTo(own.replicas());
         assertThat(ClusterConfig.parse("test", Bytes.utf8(renewed.toJson()).toByteArray(), scheme))
                 .isEqualTo(renewed);
-        assertThat(renewed.era().recovery().isExpired(3, 170_000)).isFalse();
-        assertThat(renewed.era().recovery().isExpired(3, 170_001)).isTrue();
+        assertThat(renewed.era().recovery().isKeyExpired(3, 170_000)).isFalse();
+        assertThat(renewed.era().recovery().isKeyExpired(3, 170_001)).isTrue();
         assertThat(follow(newest, List.of(link(other, agent)))).isEqualTo(newest);
         assertThat(follow(newest, List.of(link(disabling, agent)))).isEqualTo(newest);
         assertThat(follow(newest, List.of(link(own, signer("thief"))))).isEqualTo(newest);
@@ -131,7 +131,7 @@ class EraProofChainTest {
 
     private ClusterConfig follow(ClusterConfig known, List<Link> shown, Succession... successions) {
         return EraProofChain.verifyChain(known, new EraProofChain.ProofResponse(shown, List.of(successions)), scheme)
-                .proven();
+                .provenConfig();
     }
 
     /** Changes the key of administrator 0, with the approval of {@code approves}. */
@@ -148,16 +148,16 @@ class EraProofChainTest {
 
     @Test
     void eachLinkIsProvenByTheConfigurationBefore() {
-        Bytes answer = EraProofChain.respond(known(0), links, List.of()).orElseThrow();
+        Bytes answer = EraProofChain.encodeResponse(known(0), links, List.of()).orElseThrow();
         assertThat(EraProofChain.isResponse(answer)).isTrue();
         assertThat(EraProofChain.verifyChain(first, EraProofChain.decodeResponse(answer), scheme)
-                        .proven())
+                        .provenConfig())
                 .isEqualTo(newest);
         ClusterConfig later = first.next(links.get(0)).next(links.get(1));
-        Bytes rest = EraProofChain.respond(known(2), links, List.of()).orElseThrow();
+        Bytes rest = EraProofChain.encodeResponse(known(2), links, List.of()).orElseThrow();
         assertThat(EraProofChain.decodeResponse(rest).proofs()).isEqualTo(links.subList(2, 6));
         assertThat(follow(later, links)).as("known links are skipped").isEqualTo(newest);
-        assertThat(EraProofChain.respond(known(6), links, List.of())).isEmpty();
+        assertThat(EraProofChain.encodeResponse(known(6), links, List.of())).isEmpty();
     }
 
     @Test
@@ -165,11 +165,11 @@ class EraProofChainTest {
         List<Link> gap = new ArrayList<>(links);
         gap.remove(3);
         assertThat(follow(first, gap).era().number()).isEqualTo(3);
-        assertThat(EraProofChain.decodeResponse(
-                                EraProofChain.respond(known(0), gap, List.of()).orElseThrow())
+        assertThat(EraProofChain.decodeResponse(EraProofChain.encodeResponse(known(0), gap, List.of())
+                                .orElseThrow())
                         .proofs())
                 .hasSize(3);
-        assertThat(EraProofChain.respond(known(3), gap, List.of())).isEmpty();
+        assertThat(EraProofChain.encodeResponse(known(3), gap, List.of())).isEmpty();
     }
 
     /** The keys of all former replicas may have leaked. */
@@ -195,10 +195,10 @@ class EraProofChainTest {
         Succession toSecond = succession(9, second, administrator);
         Succession toThird = succession(12, third, second);
         links.add(link(2, signer("replica of era 7"), third));
-        Bytes answer = EraProofChain.respond(known(0), links, List.of(toSecond, toThird))
+        Bytes answer = EraProofChain.encodeResponse(known(0), links, List.of(toSecond, toThird))
                 .orElseThrow();
         ClusterConfig found = EraProofChain.verifyChain(first, EraProofChain.decodeResponse(answer), scheme)
-                .proven();
+                .provenConfig();
         assertThat(found.era().number()).isEqualTo(7);
         assertThat(found.administrators()).isEqualTo(new Administrators(1, List.of(third.publicKey()), 11));
         assertThat(follow(first, links, toThird).era().number())
@@ -209,10 +209,10 @@ class EraProofChainTest {
         assertThat(follow(found, links, succession(9, second, third)))
                 .as("an old succession does not restore an old key")
                 .isEqualTo(found);
-        assertThat(EraProofChain.decodeResponse(EraProofChain.respond(
+        assertThat(EraProofChain.decodeResponse(EraProofChain.encodeResponse(
                                         new EraProofChain.KnownEra(7, 9), links, List.of(toSecond, toThird))
                                 .orElseThrow())
-                        .successions())
+                        .adminKeyChanges())
                 .containsExactly(toThird);
     }
 
@@ -230,7 +230,7 @@ class EraProofChainTest {
         ClusterConfig asked = newest;
         int answers = 0;
         while (asked.era().number() < 7) {
-            Bytes answer = EraProofChain.respond(
+            Bytes answer = EraProofChain.encodeResponse(
                             EraProofChain.decodeRequest(EraProofChain.encodeRequest(asked))
                                     .orElseThrow(),
                             links,
@@ -256,7 +256,7 @@ class EraProofChainTest {
         EraProofChain.ProofResponse shown =
                 new EraProofChain.ProofResponse(List.of(forged), List.of(succession(9, second, administrator)));
         EraProofChain.ChainProgress once = EraProofChain.verifyChain(newest, shown, scheme);
-        assertThat(once.proven()).isEqualTo(newest);
+        assertThat(once.provenConfig()).isEqualTo(newest);
         assertThat(once.isAheadOf(newest)).isTrue();
         assertThat(EraProofChain.verifyChain(once.cursor(), shown, scheme).isAheadOf(once.cursor()))
                 .isFalse();
@@ -293,14 +293,14 @@ class EraProofChainTest {
         assertThat(misled.era().number()).isEqualTo(7);
         links.add(link(3, signer("replica of era 8"), third));
         List<Succession> all = List.of(succession(9, second, administrator), succession(12, third, second));
-        Bytes answer = EraProofChain.respond(
+        Bytes answer = EraProofChain.encodeResponse(
                         EraProofChain.decodeRequest(EraProofChain.encodeRequest(misled))
                                 .orElseThrow(),
                         links,
                         all)
                 .orElseThrow();
         assertThat(EraProofChain.verifyChain(misled, EraProofChain.decodeResponse(answer), scheme)
-                        .proven()
+                        .provenConfig()
                         .era()
                         .number())
                 .isEqualTo(8);
@@ -321,7 +321,7 @@ class EraProofChainTest {
         EraProofChain.ProofResponse shown =
                 new EraProofChain.ProofResponse(List.of(link(0, signer("another thief"), thief)), lies);
         EraProofChain.ChainProgress reached = EraProofChain.verifyChain(newest, shown, counting);
-        assertThat(reached.proven()).isEqualTo(newest);
+        assertThat(reached.provenConfig()).isEqualTo(newest);
         assertThat(reached.isAheadOf(newest)).as("no further request is needed").isFalse();
         assertThat(counting.verifications()).isOne();
     }

@@ -27,8 +27,8 @@ class EventChainTest {
     void decodedChainHasSameEventsAndDigests() {
         List<List<Emitted>> links = List.of(List.of(event(4, 0, "a"), event(4, 2, "b")), List.of(event(9, 1, "")));
         EventChain told = chain(true, links);
-        List<EventChain.Link> read = EventChain.decodeLinks(told.content());
-        assertThat(read).extracting(EventChain.Link::events).isEqualTo(links);
+        List<EventChain.BatchEvents> read = EventChain.decodeLinks(told.content());
+        assertThat(read).extracting(EventChain.BatchEvents::events).isEqualTo(links);
         assertThat(read)
                 .extracting(link -> new Events.ChainMark(link.lastPosition(), link.digest()))
                 .isEqualTo(told.marks());

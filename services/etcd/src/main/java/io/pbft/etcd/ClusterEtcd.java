@@ -98,8 +98,8 @@ public final class ClusterEtcd implements Etcd, AutoCloseable {
     }
 
     /** Returns a future for an internal error, such as a lack of memory, after which all requests fail. */
-    public CompletableFuture<Throwable> crash() {
-        return driver.crash();
+    public CompletableFuture<Throwable> crashCause() {
+        return driver.crashCause();
     }
 
     @Override

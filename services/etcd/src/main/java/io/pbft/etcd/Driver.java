@@ -50,33 +50,33 @@ import org.slf4j.LoggerFactory;
  */
 final class Driver {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterEtcd.class);
-    private static final Bytes PREFIX = Service.prefix(EtcdMachine.SERVICE);
+    private static final Bytes SERVICE_PREFIX = Service.prefix(EtcdMachine.SERVICE);
 
     /** The time for one command, which covers a few view changes. */
-    private static final Duration DEADLINE = Duration.ofSeconds(15);
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(15);
 
     private static final int TICK_MILLIS = 20;
 
     /** A round ends after this many inputs, so that a steady stream of requests cannot delay their commands. */
     private static final int ROUND_INPUTS_MAX = 4_096;
 
-    private static final long RESPONSE_BYTES = 512 << 20;
-    private static final long BUFFER_BYTES = 16 << 20;
-    private static final long WINDOW_BYTES = 1 << 20;
+    private static final long RESPONSE_MEMORY_BYTES = 512 << 20;
+    private static final long EVENT_BUFFER_BYTES = 16 << 20;
+    private static final long WATCH_WINDOW_BYTES = 1 << 20;
 
     private final PbftClient client;
     private final ScheduledExecutorService loop;
     private final FrontEnd core;
     private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
-    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private final AtomicBoolean roundScheduled = new AtomicBoolean();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
-    private final CompletableFuture<Throwable> crash = new CompletableFuture<>();
+    private final CompletableFuture<Throwable> crashCause = new CompletableFuture<>();
     private final List<Runnable> leaderLostActions = new CopyOnWriteArrayList<>();
     private volatile ResponseHeader header;
     private volatile boolean hasLeader;
     private volatile boolean leaderLost;
     private volatile boolean stopped;
-    private volatile @Nullable ScheduledFuture<?> ticks;
+    private volatile @Nullable ScheduledFuture<?> tickTimer;
     private String loggedFailure = "";
     private boolean hasWatched;
 
@@ -89,9 +89,9 @@ final class Driver {
                 options.progressInterval().toMillis(),
                 options.autoCompactionRevisions(),
                 options.autoCompactionAge().toMillis(),
-                Math.min(RESPONSE_BYTES, Runtime.getRuntime().maxMemory() / 3),
-                BUFFER_BYTES,
-                WINDOW_BYTES);
+                Math.min(RESPONSE_MEMORY_BYTES, Runtime.getRuntime().maxMemory() / 3),
+                EVENT_BUFFER_BYTES,
+                WATCH_WINDOW_BYTES);
         this.loop = loop;
         this.core = new FrontEnd(settings, this::send);
         this.header = core.header();
@@ -100,16 +100,16 @@ final class Driver {
     }
 
     void start() {
-        ticks = loop.scheduleWithFixedDelay(this::runRound, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        tickTimer = loop.scheduleWithFixedDelay(this::runRound, 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** A subscription costs each replica a request and a response per batch, so it starts with the first watch. */
     private void subscribe() {
-        var unused = client.follow(PREFIX, Place.NOW, new ChangeSubscriber());
+        var unused = client.follow(SERVICE_PREFIX, Place.NOW, new ChangeSubscriber());
     }
 
     <T> CompletableFuture<T> call(BiConsumer<FrontEnd, Callback<T>> request) {
-        Response<T> response = new Response<>();
+        ResponseFuture<T> response = new ResponseFuture<>();
         enqueue(() -> {
             if (stopped) {
                 response.fail(new EtcdException(EtcdError.STOPPED));
@@ -121,7 +121,7 @@ final class Driver {
     }
 
     Watch.Stream watch(Watch.Listener listener) {
-        QueuedStream stream = new QueuedStream();
+        WatchStreamProxy stream = new WatchStreamProxy();
         enqueue(() -> {
             if (stopped) {
                 listener.onError(new EtcdException(EtcdError.STOPPED));
@@ -147,7 +147,7 @@ final class Driver {
     }
 
     private void schedule() {
-        if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
+        if (!roundScheduled.get() && roundScheduled.compareAndSet(false, true)) {
             try {
                 loop.execute(this::runRound);
             } catch (RejectedExecutionException e) {
@@ -173,17 +173,17 @@ final class Driver {
             return;
         }
         try {
-            scheduled.set(true);
+            roundScheduled.set(true);
             core.tick(TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));
             runInputs(ROUND_INPUTS_MAX);
             if (!stopped) {
                 core.flush();
-                publish();
+                publishStatus();
             }
         } catch (RuntimeException | Error e) {
             // The core may be inconsistent, and continuing could make a watcher miss events without noticing.
             stopped = true;
-            crash.complete(e);
+            crashCause.complete(e);
             try {
                 // Logging can fail too, for example if the heap is full.
                 LOG.error("The etcd front end stopped because of an internal error. Restart it.", e);
@@ -191,14 +191,14 @@ final class Driver {
                 stop();
             }
         }
-        scheduled.set(false);
+        roundScheduled.set(false);
         if (!inputs.isEmpty()) {
             schedule();
         }
     }
 
     /** Makes the core's state visible to other threads, and reports changes in the cluster's availability. */
-    private void publish() {
+    private void publishStatus() {
         header = core.header();
         if (core.hasLeader() && !hasLeader) {
             hasLeader = true;
@@ -229,11 +229,11 @@ final class Driver {
     }
 
     private void send(long id, Effects.Mode mode, Bytes command) {
-        Bytes operation = PREFIX.concat(command);
+        Bytes operation = SERVICE_PREFIX.concat(command);
         CompletableFuture<Reply> reply = switch (mode) {
-            case ORDERED -> client.submit(operation, DEADLINE);
-            case FAST -> client.read(operation, ReadMode.FAST, DEADLINE);
-            case STALE -> client.read(operation, ReadMode.STALE, DEADLINE);
+            case ORDERED -> client.submit(operation, COMMAND_TIMEOUT);
+            case FAST -> client.read(operation, ReadMode.FAST, COMMAND_TIMEOUT);
+            case STALE -> client.read(operation, ReadMode.STALE, COMMAND_TIMEOUT);
         };
         var unused = reply.whenComplete((done, failure) -> enqueueInput(() -> complete(id, done, failure)));
     }
@@ -253,11 +253,11 @@ final class Driver {
                 && rejected.reason() == RejectedException.Reason.RESULTS_FULL) {
             core.onResponse(id, Bytes.EMPTY);
         } else {
-            core.onFailure(id, translate(failure));
+            core.onFailure(id, toEtcdException(failure));
         }
     }
 
-    private static EtcdException translate(@Nullable Throwable failure) {
+    private static EtcdException toEtcdException(@Nullable Throwable failure) {
         String message = String.valueOf(failure == null ? null : failure.getMessage());
         if (failure instanceof OperationFailedException && message.contains("no service of that name")) {
             return new EtcdException(
@@ -279,8 +279,8 @@ final class Driver {
         return ready.copy();
     }
 
-    CompletableFuture<Throwable> crash() {
-        return crash.copy();
+    CompletableFuture<Throwable> crashCause() {
+        return crashCause.copy();
     }
 
     ResponseHeader header() {
@@ -313,7 +313,7 @@ final class Driver {
     }
 
     void close() {
-        ScheduledFuture<?> timer = ticks;
+        ScheduledFuture<?> timer = tickTimer;
         if (timer != null) {
             timer.cancel(false);
         }
@@ -322,7 +322,7 @@ final class Driver {
     }
 
     /** A future that the core completes. */
-    private static final class Response<T> extends CompletableFuture<T> implements Callback<T> {
+    private static final class ResponseFuture<T> extends CompletableFuture<T> implements Callback<T> {
         @Override
         public void succeed(T value) {
             complete(value);
@@ -335,7 +335,7 @@ final class Driver {
     }
 
     /** Forwards the calls on a watch stream to the core. */
-    private final class QueuedStream implements Watch.Stream {
+    private final class WatchStreamProxy implements Watch.Stream {
         private Watch.@Nullable Stream target;
 
         private void forward(Consumer<Watch.Stream> action) {

@@ -109,7 +109,7 @@ class ClusterEtcdTest {
         try (ClusterEtcd etcd = frontEnd(cluster.clientConfig(0))) {
             await(etcd.ready());
             etcd.watch(failing).send(Watch.WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
-            assertThat(await(etcd.crash())).isSameAs(thrown);
+            assertThat(await(etcd.crashCause())).isSameAs(thrown);
             assertThat(await(failing.error)).isEqualTo(EtcdError.STOPPED);
             assertThatThrownBy(() -> await(etcd.status())).hasMessageContaining(EtcdError.STOPPED.text());
         }
@@ -133,7 +133,7 @@ class ClusterEtcdTest {
             };
             await(etcd.ready());
             etcd.watch(failing).send(Watch.WatchCreateRequest.of(utf8("k"), Bytes.EMPTY, 0));
-            await(etcd.crash());
+            await(etcd.crashCause());
             // The loop runs this task after the round that failed.
             await(CompletableFuture.runAsync(() -> {}, loop));
             assertThat(etcd.hasLeader()).isFalse();

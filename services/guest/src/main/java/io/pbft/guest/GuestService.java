@@ -28,22 +28,22 @@ public final class GuestService {
             startNanos = System.nanoTime();
         }
 
-        private long millis() {
+        private long elapsedMillis() {
             return (System.nanoTime() - startNanos) / 1_000_000;
         }
 
         @Override
         public void snapshotTaken(String guest, long bytes) {
-            LOG.debug("guest {}: wrote a snapshot of {} KiB in {} ms", guest, bytes >> 10, millis());
+            LOG.debug("guest {}: wrote a snapshot of {} KiB in {} ms", guest, bytes >> 10, elapsedMillis());
         }
 
         @Override
         public void reloaded(String guest, int steps) {
-            LOG.info("guest {}: loaded the snapshot and replayed {} steps in {} ms", guest, steps, millis());
+            LOG.info("guest {}: loaded the snapshot and replayed {} steps in {} ms", guest, steps, elapsedMillis());
         }
 
         @Override
-        public void replayDiffered(String guest, long step) {
+        public void replayDiverged(String guest, long step) {
             LOG.warn(
                     "guest {}: step {} had a different outcome when it was replayed. Either this replica's memory was"
                             + " corrupt, or its build runs guests differently. Check the cluster with pbft doctor",

@@ -15,7 +15,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
     /** The frame limit, which follows ZooKeeper's default {@code jute.maxbuffer}. */
     private static final int FRAME_BYTES_MAX = 0xfffff - 1;
 
-    private boolean first = true;
+    private boolean awaitingFirstFrame = true;
 
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
@@ -26,14 +26,14 @@ final class FrameDecoder extends ByteToMessageDecoder {
         if (length < 0 || length > FRAME_BYTES_MAX) {
             String word = in.toString(in.readerIndex(), Integer.BYTES, StandardCharsets.US_ASCII);
             in.skipBytes(in.readableBytes());
-            if (first && word.matches("[a-z]{4}")) {
+            if (awaitingFirstFrame && word.matches("[a-z]{4}")) {
                 out.add(word);
             } else {
                 context.fireExceptionCaught(new IOException(
                         "Invalid frame length " + length + " (the limit is " + FRAME_BYTES_MAX + " bytes)"));
             }
         } else if (in.readableBytes() >= Integer.BYTES + length) {
-            first = false;
+            awaitingFirstFrame = false;
             byte[] frame = new byte[length];
             in.skipBytes(Integer.BYTES).readBytes(frame);
             out.add(frame);

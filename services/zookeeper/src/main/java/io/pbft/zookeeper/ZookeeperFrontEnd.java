@@ -63,7 +63,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private static final Bytes PREFIX = Service.prefix(TreeRequest.SERVICE);
 
     /** If the cluster does not respond to a write within this time, the writer's connection is closed. */
-    private static final Duration DEADLINE = Duration.ofMinutes(1);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(1);
 
     private static final int TICK_MILLIS = 20;
     private static final int CONNECTIONS_MAX = 20_000;
@@ -85,19 +85,19 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private final Map<Long, ClientSocket> sockets = new HashMap<>();
 
     /** The sockets to flush in the next {@link #poll}. */
-    private final Set<ClientSocket> dirty = new LinkedHashSet<>();
+    private final Set<ClientSocket> socketsToFlush = new LinkedHashSet<>();
 
     private final AtomicBoolean closed = new AtomicBoolean();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private final long startedMillis = now();
-    private long connections;
+    private long lastConnectionId;
     private boolean pollQueued;
     private boolean stopped;
 
     private ZookeeperFrontEnd(ClientConfig config, InetSocketAddress listen) throws IOException {
         Channel bound = null;
         try {
-            bound = Acceptor.bind(group, listen, channel -> run(() -> accept(channel)));
+            bound = Acceptor.bind(group, listen, channel -> runOrStop(() -> accept(channel)));
             listener = bound;
             client = PbftClient.connect(config.withCallbacks(Runnable::run));
         } catch (IOException | RuntimeException e) {
@@ -108,11 +108,11 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
             throw e;
         }
         SecureRandom random = new SecureRandom();
-        long speaker = (random.nextLong() & Long.MAX_VALUE) | 1;
+        long frontEndId = (random.nextLong() & Long.MAX_VALUE) | 1;
         long treeBytesMax = (long) (TREE_HEAP_FRACTION * Runtime.getRuntime().maxMemory());
         core = new FrontEnd(
-                new FrontEnd.Settings(speaker, config.clientId(), treeBytesMax),
-                () -> password(random),
+                new FrontEnd.Settings(frontEndId, config.clientId(), treeBytesMax),
+                () -> randomPassword(random),
                 new CoreEffects());
     }
 
@@ -138,7 +138,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private void enqueue(Runnable work) {
         try {
             loop.execute(() -> {
-                run(work);
+                runOrStop(work);
                 requestPoll();
             });
         } catch (RejectedExecutionException e) {
@@ -146,7 +146,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
     }
 
-    private static Bytes password(SecureRandom random) {
+    private static Bytes randomPassword(SecureRandom random) {
         byte[] password = new byte[Sessions.PASSWORD_BYTES];
         random.nextBytes(password);
         return Bytes.wrap(password);
@@ -165,7 +165,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     }
 
     /** Runs work on the event loop. Netty would only log an exception, and the core would continue in an unknown state. */
-    private void run(Runnable work) {
+    private void runOrStop(Runnable work) {
         try {
             if (!stopped) {
                 work.run();
@@ -197,7 +197,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
     private void requestPoll() {
         if (!pollQueued && !stopped) {
             pollQueued = true;
-            loop.execute(() -> run(this::poll));
+            loop.execute(() -> runOrStop(this::poll));
         }
     }
 
@@ -205,8 +205,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         pollQueued = false;
         core.tick(now());
         core.processPending(now());
-        dirty.forEach(ClientSocket::flush);
-        dirty.clear();
+        socketsToFlush.forEach(ClientSocket::flush);
+        socketsToFlush.clear();
     }
 
     /**
@@ -225,7 +225,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
             channel.close();
             return;
         }
-        ClientSocket socket = new ClientSocket(++connections, channel);
+        ClientSocket socket = new ClientSocket(++lastConnectionId, channel);
         sockets.put(socket.number, socket);
         channel.config()
                 .setTcpNoDelay(true)
@@ -241,12 +241,12 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         long uptimeMillis = now() - startedMillis;
         if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix) {
             return new ProcessInfo(
-                    port, wallMillis, uptimeMillis, () -> openFiles(unix), unix.getMaxFileDescriptorCount());
+                    port, wallMillis, uptimeMillis, () -> openFileCount(unix), unix.getMaxFileDescriptorCount());
         }
         return new ProcessInfo(port, wallMillis, uptimeMillis, () -> -1, -1);
     }
 
-    private static long openFiles(UnixOperatingSystemMXBean unix) {
+    private static long openFileCount(UnixOperatingSystemMXBean unix) {
         try {
             return unix.getOpenFileDescriptorCount();
         } catch (InternalError e) {
@@ -261,7 +261,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         final Channel channel;
 
         /** Whether reading has stopped, and the connection closes after all queued data has been sent. */
-        boolean ending;
+        boolean closeAfterFlush;
 
         ClientSocket(long number, Channel channel) {
             this.number = number;
@@ -274,7 +274,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
 
         void flush() {
-            if (ending) {
+            if (closeAfterFlush) {
                 channel.write(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
             }
             channel.flush();
@@ -282,15 +282,15 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         }
 
         private void updateReading() {
-            channel.config().setAutoRead(!ending && channel.isWritable() && !core.isFull(number));
+            channel.config().setAutoRead(!closeAfterFlush && channel.isWritable() && !core.isConnectionFull(number));
         }
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
-            run(() -> {
+            runOrStop(() -> {
                 if (message instanceof String word) {
                     send(StandardCharsets.UTF_8.encode(core.fourLetterResponse(word, processInfo(), now())));
-                    ending = true;
+                    closeAfterFlush = true;
                 } else {
                     core.onFrame(number, (byte[]) message, now());
                 }
@@ -313,7 +313,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         @Override
         public void channelInactive(ChannelHandlerContext context) {
             if (sockets.remove(number) != null) {
-                run(() -> core.onDisconnected(number, now()));
+                runOrStop(() -> core.onDisconnected(number, now()));
                 requestPoll();
             }
         }
@@ -336,7 +336,7 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
             ClientSocket socket = sockets.get(connection);
             if (socket != null) {
                 socket.send(frame);
-                dirty.add(socket);
+                socketsToFlush.add(socket);
             }
         }
 
@@ -344,8 +344,8 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         public void close(long connection) {
             ClientSocket socket = sockets.get(connection);
             if (socket != null) {
-                socket.ending = true;
-                dirty.add(socket);
+                socket.closeAfterFlush = true;
+                socketsToFlush.add(socket);
             }
         }
 
@@ -359,16 +359,16 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
 
         @Override
         public void submit(long requestId, Bytes operation) {
-            answer(requestId, client.submit(PREFIX.concat(operation), DEADLINE));
+            completeWhenDone(requestId, client.submit(PREFIX.concat(operation), REQUEST_TIMEOUT));
         }
 
         @Override
         public void read(long requestId, Bytes operation, boolean upToDate) {
             ReadMode mode = upToDate ? ReadMode.FAST : ReadMode.STALE;
-            answer(requestId, client.read(PREFIX.concat(operation), mode, DEADLINE));
+            completeWhenDone(requestId, client.read(PREFIX.concat(operation), mode, REQUEST_TIMEOUT));
         }
 
-        private void answer(long requestId, CompletableFuture<Reply> reply) {
+        private void completeWhenDone(long requestId, CompletableFuture<Reply> reply) {
             var unused = reply.handle((done, failure) -> {
                 enqueue(() -> complete(requestId, done, failure));
                 return requestId;
@@ -402,13 +402,13 @@ public final class ZookeeperFrontEnd implements AutoCloseable {
         public void onQuiet(Place place, Instant asOf) {
             if (!subscribed) {
                 subscribed = true;
-                enqueue(() -> core.setNotifications(true));
+                enqueue(() -> core.setSubscribed(true));
             }
         }
 
         @Override
         public void onEnd(PbftException cause) {
-            enqueue(() -> core.setNotifications(false));
+            enqueue(() -> core.setSubscribed(false));
             if (cause instanceof EventsEndedException ended && ended.reason() == EventsEndedException.Reason.GONE) {
                 subscribe();
             }

@@ -10,15 +10,15 @@ import io.pbft.protocol.message.Message;
  */
 abstract class Behaviour {
     /** Handles a message from the core or the previous behaviour. Forwarding it unchanged is the correct behaviour. */
-    void onSend(NodeId to, Message message, BehaviourContext way) {
-        way.forward(to, message);
+    void onSend(NodeId to, Message message, BehaviourContext context) {
+        context.forward(to, message);
     }
 
     /** Returns whether to deliver an incoming message to the core. */
-    boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
+    boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
         return true;
     }
 
     /** Runs on each tick of the replica's clock. */
-    void tick(BehaviourContext way) {}
+    void tick(BehaviourContext context) {}
 }

@@ -27,8 +27,8 @@ interface BehaviourContext {
      */
     boolean shouldMisbehave(double probability, NodeId to, long about);
 
-    /** Returns 64 random bits determined by {@code about} and {@code which}. */
-    long randomBits(long about, long which);
+    /** Returns 64 random bits determined by {@code about} and {@code drawIndex}. */
+    long randomBits(long about, long drawIndex);
 
     /** Signs with the replica's own key. The statement must name the replica as its signer. */
     <S extends Statement> Signed<S> sign(S statement);
@@ -37,14 +37,14 @@ interface BehaviourContext {
     <S extends Statement> Signed<S> signForOtherCluster(S statement);
 
     /** Signs a client's request with a leaked former key of that client, or with an unregistered key. */
-    Forgery forge(Request request, long chance);
+    ForgedRequest forgeRequest(Request request, long chance);
 
     int self();
 
-    int replicas();
+    int replicaCount();
 
     /** Returns the highest view in any message that the replica has sent. */
-    long view();
+    long highestSentView();
 
     long nowMicros();
 

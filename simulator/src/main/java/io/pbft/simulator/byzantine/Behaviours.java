@@ -12,7 +12,7 @@ final class Behaviours {
     static Optional<Behaviour> create(BehaviourSpec spec, ByzantineHost host) {
         return switch (spec.name()) {
             case "twin" -> Optional.empty();
-            case "silent" -> Optional.of(new PrimaryBehaviours.Silent());
+            case "silent" -> Optional.of(new PrimaryBehaviours.WithholdProposals());
             case "equivocate" -> Optional.of(new PrimaryBehaviours.Equivocate());
             case "wrong-digest" -> Optional.of(new PrimaryBehaviours.WrongDigest());
             case "delay" -> Optional.of(new PrimaryBehaviours.Delay(spec.delayMicros()));
@@ -21,11 +21,11 @@ final class Behaviours {
             case "withhold-bodies" -> Optional.of(new PrimaryBehaviours.WithholdBodies());
             case "false-outlines" -> Optional.of(new FalseOutlines());
             case "sequence-jump" -> Optional.of(new PrimaryBehaviours.SequenceJump());
-            case "bad-time" -> Optional.of(new PrimaryBehaviours.BadTime());
-            case "stale-view" -> Optional.of(new PrimaryBehaviours.StaleView());
-            case "old-requests" -> Optional.of(new PrimaryBehaviours.OldRequests());
+            case "bad-time" -> Optional.of(new PrimaryBehaviours.BadTimestamp());
+            case "stale-view" -> Optional.of(new PrimaryBehaviours.ProposeInWrongView());
+            case "old-requests" -> Optional.of(new PrimaryBehaviours.ReproposeOldRequests());
             case "own-keys" -> Optional.of(new ForgeClientRequests());
-            case "beyond-border" -> Optional.of(new PrimaryBehaviours.BeyondBoundary());
+            case "beyond-border" -> Optional.of(new PrimaryBehaviours.ProposeBeyondBoundary());
             case "mute" -> Optional.of(new ReplicaBehaviours.Mute());
             case "crash" -> Optional.of(new ReplicaBehaviours.Crash());
             case "lie-reply" -> Optional.of(new ReplicaBehaviours.FalseReply());
@@ -43,13 +43,13 @@ final class Behaviours {
             case "selective" -> Optional.of(new ReplicaBehaviours.SelectiveSend(new TreeSet<>(spec.recipients())));
             case "random" -> Optional.of(new RandomMutations());
             case "collude" -> {
-                host.collusionState().join(host.self());
+                host.collusionState().addColluder(host.self());
                 yield Optional.of(new Collusion(host.collusionState()));
             }
-            case "other-cluster" -> Optional.of(new ClientAttacks.OtherCluster());
-            case "false-view" -> Optional.of(new ClientAttacks.FalseView());
-            case "refuse" -> Optional.of(new ClientAttacks.RejectRequests());
-            case "flood-clients" -> Optional.of(new ClientAttacks.FloodClients());
+            case "other-cluster" -> Optional.of(new AttacksOnClients.SignForOtherCluster());
+            case "false-view" -> Optional.of(new AttacksOnClients.FalseView());
+            case "refuse" -> Optional.of(new AttacksOnClients.RejectRequests());
+            case "flood-clients" -> Optional.of(new AttacksOnClients.FloodClients());
             default -> throw new IllegalArgumentException("unknown replica behaviour: " + spec.name());
         };
     }

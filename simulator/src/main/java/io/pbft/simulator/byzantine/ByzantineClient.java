@@ -11,9 +11,9 @@ import io.pbft.simulator.node.ClientNode;
 import io.pbft.simulator.node.RunObserver;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.workload.Call;
-import io.pbft.simulator.world.DecisionKind;
-import io.pbft.simulator.world.MessageKey;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.MessageHash;
+import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -26,16 +26,16 @@ import java.util.Optional;
  * thread-safe.
  */
 public final class ByzantineClient {
-    private static final int RETAINED_MAX = 64;
+    private static final int REPLAY_BUFFER_MAX = 64;
     private static final int FLOOD_PER_TICK = 2;
 
     /** Limits invented operations, because operations without replies slow down the linearizability search. */
-    private static final int INVENTED_MAX = 24;
+    private static final int INVENTED_OPERATIONS_MAX = 24;
 
     /**
      * Limits a greedy client's extra operations. They read a key that is never written, so their order is irrelevant.
      */
-    private static final int GREEDY_MAX = 3_000;
+    private static final int GREEDY_REQUESTS_MAX = 3_000;
 
     private static final int GREEDY_PER_TICK = 300;
     private static final long GREEDY_NUMBER_OFFSET = 1_000_000;
@@ -47,7 +47,7 @@ public final class ByzantineClient {
     private final ClientNode node;
     private final List<BehaviourSpec> specs;
     private final RunObserver observer;
-    private final List<Message> oldMessages = new ArrayList<>();
+    private final List<Message> replayBuffer = new ArrayList<>();
 
     /** Identifies a request by its session and first operation number. */
     private record RequestId(long epoch, long first) {}
@@ -70,22 +70,23 @@ public final class ByzantineClient {
     }
 
     public static void install(World world, ClientNode node, List<BehaviourSpec> specs, RunObserver watch) {
-        ByzantineClient liar = new ByzantineClient(world, node, specs, watch);
-        node.makeByzantine(liar::send, liar::tick);
+        ByzantineClient byzantine = new ByzantineClient(world, node, specs, watch);
+        node.makeByzantine(byzantine::send, byzantine::tick);
     }
 
-    private boolean isActive(String name) {
+    private boolean isBehaviourActive(String name) {
         return specs.stream().anyMatch(spec -> spec.name().equals(name) && spec.isActive(world.now()));
     }
 
     /** Returns whether the limit allows more invented operations. Each is unique, so it has one position in the log. */
     private boolean canInvent(Request request) {
-        return inventedCount + request.operations().size() <= INVENTED_MAX;
+        return inventedCount + request.operations().size() <= INVENTED_OPERATIONS_MAX;
     }
 
     private boolean shouldMisbehave(double probability, long about) {
         return world.keyedRandom()
-                .shouldFire(DecisionKind.LIE, probability, Mix.mix(~node.endpoint(), about), 0, world.now());
+                .shouldInjectFault(
+                        RandomDecisionKind.LIE, probability, SplitMix64.mix(~node.endpoint(), about), 0, world.now());
     }
 
     private void forward(int to, Message message) {
@@ -97,43 +98,47 @@ public final class ByzantineClient {
     }
 
     private void sendForged(String name, int to, Message message, Optional<Message> instead) {
-        world.trace().forgery(node.name(), NodeId.replica(to), MessageKey.of(message), name, instead);
+        world.trace().recordForgery(node.name(), NodeId.replica(to), MessageHash.of(message), name, instead);
         forward(to, message);
     }
 
     private void send(int to, Message message) {
-        if (message instanceof BroadcastRequest spread) {
-            broadcast(to, spread);
+        if (message instanceof BroadcastRequest broadcast) {
+            sendBroadcastRequest(to, broadcast);
             return;
         }
         if (!(message instanceof Signed<?> signed && signed.statement() instanceof Request request)) {
             forward(to, message);
             return;
         }
-        retain(message);
-        long about = Mix.mix(request.firstNumber(), to);
-        if (isActive("partial-spread")
+        saveForReplay(message);
+        long about = SplitMix64.mix(request.firstNumber(), to);
+        if (isBehaviourActive("partial-spread")
                 && request.operationBytes() > 0
-                && shouldMisbehave(0.8, Mix.mix(request.firstNumber(), ticks))) {
+                && shouldMisbehave(0.8, SplitMix64.mix(request.firstNumber(), ticks))) {
             // Suppress the timely retransmission as well.
-            world.trace().event("withhold", node.name(), MessageKey.of(message), to, "partial-spread");
-        } else if (isActive("partial-send")
+            world.trace().recordEvent("withhold", node.name(), MessageHash.of(message), to, "partial-spread");
+        } else if (isBehaviourActive("partial-send")
                 && to != request.firstNumber() % world.options().replicas()
                 && shouldMisbehave(1, about)) {
-            world.trace().event("withhold", node.name(), MessageKey.of(message), to, "partial-send");
-        } else if (isActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
+            world.trace().recordEvent("withhold", node.name(), MessageHash.of(message), to, "partial-send");
+        } else if (isBehaviourActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
             sendForged(
                     "conflicting-requests",
                     to,
                     conflictingRequest(request, request.firstNumber()),
                     Optional.of(message));
-        } else if (isActive("hoard") && shouldMisbehave(1, request.firstNumber())) {
-            hoard(to, request, message);
-        } else if (isActive("number-jump") && canInvent(request) && shouldMisbehave(0.3, request.firstNumber())) {
-            long jump = (world.keyedRandom().randomBits(DecisionKind.MUTATE, about, 1) & 1) == 0 ? 1_000_000_000L : 40;
+        } else if (isBehaviourActive("hoard") && shouldMisbehave(1, request.firstNumber())) {
+            sendHoardingRequest(to, request, message);
+        } else if (isBehaviourActive("number-jump")
+                && canInvent(request)
+                && shouldMisbehave(0.3, request.firstNumber())) {
+            long jump = (world.keyedRandom().randomBits(RandomDecisionKind.MUTATE, about, 1) & 1) == 0
+                    ? 1_000_000_000L
+                    : 40;
             sendForged(
                     "number-jump", to, conflictingRequest(request, request.firstNumber() + jump), Optional.of(message));
-        } else if (isActive("forge") && shouldMisbehave(0.7, about)) {
+        } else if (isBehaviourActive("forge") && shouldMisbehave(0.7, about)) {
             forward(to, message);
             int victim = (int) ((request.client() + 1L) % world.options().clients());
             Request forged = new Request(
@@ -150,25 +155,25 @@ public final class ByzantineClient {
     }
 
     /** Withholds a broadcast request from some replicas, or sends a different request to each. */
-    private void broadcast(int to, BroadcastRequest spread) {
-        Request request = spread.request().statement();
-        retain(spread.request());
-        long about = Mix.mix(request.firstNumber(), to);
-        if (isActive("partial-spread") && shouldMisbehave(0.5, about)) {
-            world.trace().event("withhold", node.name(), MessageKey.of(spread), to, "partial-spread");
-        } else if (isActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
+    private void sendBroadcastRequest(int to, BroadcastRequest broadcast) {
+        Request request = broadcast.request().statement();
+        saveForReplay(broadcast.request());
+        long about = SplitMix64.mix(request.firstNumber(), to);
+        if (isBehaviourActive("partial-spread") && shouldMisbehave(0.5, about)) {
+            world.trace().recordEvent("withhold", node.name(), MessageHash.of(broadcast), to, "partial-spread");
+        } else if (isBehaviourActive("conflicting-requests") && canInvent(request) && shouldMisbehave(0.5, about)) {
             sendForged(
                     "conflicting-requests",
                     to,
                     new BroadcastRequest(conflictingRequest(request, request.firstNumber())),
-                    Optional.of(spread));
+                    Optional.of(broadcast));
         } else {
-            forward(to, spread);
+            forward(to, broadcast);
         }
     }
 
     /** Requests large results and never acknowledges them. */
-    private void hoard(int to, Request request, Message instead) {
+    private void sendHoardingRequest(int to, Request request, Message instead) {
         RequestId place = new RequestId(request.epoch(), request.firstNumber());
         List<Bytes> operations = hoardedOperations.get(place);
         if (operations == null && canInvent(request)) {
@@ -188,11 +193,11 @@ public final class ByzantineClient {
         sendForged("hoard", to, node.sealer().seal(greedy).message(), Optional.of(instead));
     }
 
-    private void retain(Message message) {
-        if (oldMessages.size() < RETAINED_MAX) {
-            oldMessages.add(message);
+    private void saveForReplay(Message message) {
+        if (replayBuffer.size() < REPLAY_BUFFER_MAX) {
+            replayBuffer.add(message);
         } else {
-            oldMessages.set((int) (ticks % RETAINED_MAX), message);
+            replayBuffer.set((int) (ticks % REPLAY_BUFFER_MAX), message);
         }
     }
 
@@ -214,40 +219,41 @@ public final class ByzantineClient {
     }
 
     private Bytes inventOperation(String more) {
-        long number = -1 - inventedCount++ - (long) INVENTED_MAX * node.index();
+        long number = -1 - inventedCount++ - (long) INVENTED_OPERATIONS_MAX * node.index();
         Call call = new Call(number, "put", "k" + Math.floorMod(number, 5), "lie" + number + more, "");
         Bytes operation = call.encode();
-        observer.onInvoked(node.index(), false, call, operation, false);
+        observer.onCallInvoked(node.index(), false, call, operation, false);
         return operation;
     }
 
     private void tick() {
         ticks++;
-        if (oldMessages.isEmpty()) {
+        if (replayBuffer.isEmpty()) {
             return;
         }
-        if (isActive("replay")) {
-            resend("replay", 1);
+        if (isBehaviourActive("replay")) {
+            replayOldRequests("replay", 1);
         }
-        if (isActive("flood")) {
-            resend("flood", FLOOD_PER_TICK);
+        if (isBehaviourActive("flood")) {
+            replayOldRequests("flood", FLOOD_PER_TICK);
         }
-        if (isActive("greedy")) {
+        if (isBehaviourActive("greedy")) {
             sendGreedyRequests();
         }
     }
 
     /** Sends valid requests in a separate session without waiting for replies. */
     private void sendGreedyRequests() {
-        Request own = (Request) ((Signed<?>) oldMessages.get(0)).statement();
-        for (int i = 0; i < GREEDY_PER_TICK && greedyCount < GREEDY_MAX; i++) {
+        Request oldRequest = (Request) ((Signed<?>) replayBuffer.get(0)).statement();
+        for (int i = 0; i < GREEDY_PER_TICK && greedyCount < GREEDY_REQUESTS_MAX; i++) {
             greedyCount++;
-            long number = -GREEDY_NUMBER_OFFSET - greedyCount - (long) GREEDY_MAX * node.index();
+            long number = -GREEDY_NUMBER_OFFSET - greedyCount - (long) GREEDY_REQUESTS_MAX * node.index();
             Call call = new Call(number, "get", "greedy", "", "");
             Bytes operation = call.encode();
-            observer.onInvoked(node.index(), false, call, operation, false);
+            observer.onCallInvoked(node.index(), false, call, operation, false);
             Message request = node.sealer()
-                    .seal(new Request(own.client(), own.epoch() + 1, 1, greedyCount, -1, List.of(operation)))
+                    .seal(new Request(
+                            oldRequest.client(), oldRequest.epoch() + 1, 1, greedyCount, -1, List.of(operation)))
                     .message();
             for (int to = 0; to < world.options().replicas(); to++) {
                 sendForged("greedy", to, request);
@@ -255,13 +261,13 @@ public final class ByzantineClient {
         }
     }
 
-    private void resend(String name, int times) {
+    private void replayOldRequests(String name, int times) {
         for (int i = 0; i < times; i++) {
-            long about = Mix.mix(ticks, i);
-            long chance = world.keyedRandom().randomBits(DecisionKind.MUTATE, about, node.endpoint());
+            long about = SplitMix64.mix(ticks, i);
+            long chance = world.keyedRandom().randomBits(RandomDecisionKind.MUTATE, about, node.endpoint());
             int to = (int) Long.remainderUnsigned(chance, world.options().replicas());
             if (shouldMisbehave(0.6, about)) {
-                Message message = oldMessages.get((int) Long.remainderUnsigned(chance >>> 16, oldMessages.size()));
+                Message message = replayBuffer.get((int) Long.remainderUnsigned(chance >>> 16, replayBuffer.size()));
                 Request request = (Request) ((Signed<?>) message).statement();
                 if (name.equals("flood") && (chance >>> 60) < 4 && canInvent(request)) {
                     message = conflictingRequest(request, request.firstNumber() + 1 + (chance >>> 20 & 15));

@@ -13,13 +13,13 @@ import java.util.Optional;
 interface ByzantineHost {
     int self();
 
-    int replicas();
+    int replicaCount();
 
     /** Returns a sealer for the replica's own key. */
     Sealer sealer();
 
-    /** See {@link BehaviourContext#forge}. */
-    Forgery forge(Request request, long chance);
+    /** See {@link BehaviourContext#forgeRequest}. */
+    ForgedRequest forgeRequest(Request request, long chance);
 
     /** Returns the microseconds since the simulation or the process started. */
     long nowMicros();
@@ -31,7 +31,7 @@ interface ByzantineHost {
     boolean shouldMisbehave(double probability, int stage, NodeId to, long about);
 
     /** Returns 64 random bits for the behaviour at {@code stage}. */
-    long randomBits(int stage, long about, long which);
+    long randomBits(int stage, long about, long drawIndex);
 
     /** Returns the state shared with colluding replicas. */
     CollusionState collusionState();

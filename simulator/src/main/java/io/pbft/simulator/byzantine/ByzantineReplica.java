@@ -29,20 +29,20 @@ public final class ByzantineReplica implements Outbox {
     private record Stage(BehaviourSpec spec, Behaviour behaviour) {}
 
     private final ByzantineHost host;
-    private final List<Stage> stages = new ArrayList<>();
-    private long view;
+    private final List<Stage> behaviourChain = new ArrayList<>();
+    private long highestSentView;
 
     ByzantineReplica(ByzantineHost host, List<BehaviourSpec> specs) {
         this.host = host;
         for (BehaviourSpec spec : specs) {
-            Behaviours.create(spec, host).ifPresent(b -> stages.add(new Stage(spec, b)));
+            Behaviours.create(spec, host).ifPresent(b -> behaviourChain.add(new Stage(spec, b)));
         }
     }
 
     /** Installs the behaviours in {@code specs} between a simulated replica and the network. */
-    public static void install(World world, ReplicaNode node, List<BehaviourSpec> specs, CollusionState conspiracy) {
-        ByzantineReplica liar = new ByzantineReplica(new SimulatedHost(world, node, conspiracy), specs);
-        node.makeByzantine(liar, liar::shouldDeliver, liar::tick);
+    public static void install(World world, ReplicaNode node, List<BehaviourSpec> specs, CollusionState collusion) {
+        ByzantineReplica byzantine = new ByzantineReplica(new SimulatedHost(world, node, collusion), specs);
+        node.makeByzantine(byzantine, byzantine::shouldDeliver, byzantine::tick);
     }
 
     @Override
@@ -54,7 +54,7 @@ public final class ByzantineReplica implements Outbox {
     @Override
     public void broadcast(Message message) {
         trackView(message);
-        for (int i = 0; i < host.replicas(); i++) {
+        for (int i = 0; i < host.replicaCount(); i++) {
             if (i != host.self()) {
                 sendFromStage(0, NodeId.replica(i), message, 0);
             }
@@ -63,21 +63,21 @@ public final class ByzantineReplica implements Outbox {
 
     private void trackView(Message message) {
         if (message instanceof Status status) {
-            view = Math.max(view, status.view());
+            highestSentView = Math.max(highestSentView, status.view());
         } else if (message instanceof Signed<?> signed) {
             if (signed.statement() instanceof Vote vote) {
-                view = Math.max(view, vote.view());
+                highestSentView = Math.max(highestSentView, vote.view());
             } else if (signed.statement() instanceof ViewChange change) {
-                view = Math.max(view, change.view());
+                highestSentView = Math.max(highestSentView, change.view());
             } else if (signed.statement() instanceof NewView newView) {
-                view = Math.max(view, newView.view());
+                highestSentView = Math.max(highestSentView, newView.view());
             }
         }
     }
 
     private void sendFromStage(int from, NodeId to, Message message, long delayMicros) {
-        for (int i = from; i < stages.size(); i++) {
-            Stage stage = stages.get(i);
+        for (int i = from; i < behaviourChain.size(); i++) {
+            Stage stage = behaviourChain.get(i);
             if (stage.spec.isActive(host.nowMicros())) {
                 stage.behaviour.onSend(to, message, new StageContext(i, delayMicros, Optional.of(message)));
                 return;
@@ -88,8 +88,8 @@ public final class ByzantineReplica implements Outbox {
 
     /** Returns whether to deliver an incoming message to the core. */
     boolean shouldDeliver(NodeId from, Message message) {
-        for (int i = 0; i < stages.size(); i++) {
-            Stage stage = stages.get(i);
+        for (int i = 0; i < behaviourChain.size(); i++) {
+            Stage stage = behaviourChain.get(i);
             if (stage.spec.isActive(host.nowMicros())
                     && !stage.behaviour.shouldDeliver(from, message, new StageContext(i, 0, Optional.empty()))) {
                 return false;
@@ -100,8 +100,8 @@ public final class ByzantineReplica implements Outbox {
 
     /** Runs on each tick of the replica's clock, before the core. */
     void tick() {
-        for (int i = 0; i < stages.size(); i++) {
-            Stage stage = stages.get(i);
+        for (int i = 0; i < behaviourChain.size(); i++) {
+            Stage stage = behaviourChain.get(i);
             if (stage.spec.isActive(host.nowMicros())) {
                 stage.behaviour.tick(new StageContext(i, 0, Optional.empty()));
             }
@@ -150,8 +150,8 @@ public final class ByzantineReplica implements Outbox {
         }
 
         @Override
-        public long randomBits(long about, long which) {
-            return host.randomBits(stage, about, which);
+        public long randomBits(long about, long drawIndex) {
+            return host.randomBits(stage, about, drawIndex);
         }
 
         @Override
@@ -165,8 +165,8 @@ public final class ByzantineReplica implements Outbox {
         }
 
         @Override
-        public Forgery forge(Request request, long chance) {
-            return host.forge(request, chance);
+        public ForgedRequest forgeRequest(Request request, long chance) {
+            return host.forgeRequest(request, chance);
         }
 
         @Override
@@ -175,13 +175,13 @@ public final class ByzantineReplica implements Outbox {
         }
 
         @Override
-        public int replicas() {
-            return host.replicas();
+        public int replicaCount() {
+            return host.replicaCount();
         }
 
         @Override
-        public long view() {
-            return view;
+        public long highestSentView() {
+            return highestSentView;
         }
 
         @Override
@@ -195,7 +195,7 @@ public final class ByzantineReplica implements Outbox {
         }
 
         private String behaviourName() {
-            return stages.get(stage).spec.name();
+            return behaviourChain.get(stage).spec.name();
         }
     }
 }

@@ -12,7 +12,7 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -29,58 +29,58 @@ import java.util.Optional;
  * choose among all certificates that they can assemble together, including certificates withheld for several views.
  */
 final class Collusion extends Behaviour {
-    private static final int DELAYED_MAX = 256;
+    private static final int DELAYED_MESSAGES_MAX = 256;
 
     private record DelayedMessage(NodeId to, Message message, long view) {}
 
-    private final CollusionState shared;
+    private final CollusionState collusionState;
     private final List<DelayedMessage> delayedMessages = new ArrayList<>();
 
-    Collusion(CollusionState shared) {
-        this.shared = shared;
+    Collusion(CollusionState collusionState) {
+        this.collusionState = collusionState;
     }
 
     @Override
-    void onSend(NodeId to, Message message, BehaviourContext way) {
+    void onSend(NodeId to, Message message, BehaviourContext context) {
         if (!to.isReplica()) {
-            way.forward(to, message);
+            context.forward(to, message);
             return;
         }
         if (message instanceof Proposal proposal
-                && proposal.prePrepare().statement().replica() == way.self()) {
-            propose(to, proposal, way);
+                && proposal.prePrepare().statement().replica() == context.self()) {
+            propose(to, proposal, context);
         } else if (message instanceof Signed<?> signed
-                && signed.statement().signer().equals(NodeId.replica(way.self()))) {
+                && signed.statement().signer().equals(NodeId.replica(context.self()))) {
             if (signed.statement() instanceof Prepare s) {
-                vote(to, signed, s, digest -> new Prepare(s.view(), s.seq(), digest, way.self()), way);
+                vote(to, signed, s, digest -> new Prepare(s.view(), s.seq(), digest, context.self()), context);
             } else if (signed.statement() instanceof Commit s) {
-                vote(to, signed, s, digest -> new Commit(s.view(), s.seq(), digest, way.self()), way);
+                vote(to, signed, s, digest -> new Commit(s.view(), s.seq(), digest, context.self()), context);
             } else if (signed.statement() instanceof ViewChange s) {
-                sendViewChange(to, signed, s, way);
+                sendViewChange(to, signed, s, context);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         } else {
-            way.forward(to, message);
+            context.forward(to, message);
         }
     }
 
-    private void propose(NodeId to, Proposal honest, BehaviourContext way) {
+    private void propose(NodeId to, Proposal honest, BehaviourContext context) {
         PrePrepare header = honest.prePrepare().statement();
-        long about = Mix.mix(header.view(), header.seq());
-        Batch other = PrimaryBehaviours.alterBatch(honest.batch(), shared.randomBits(about));
-        shared.observe(NodeId.replica(way.self()), honest);
-        if ((shared.randomBits(~about) & 1) == 0) {
-            shared.addPlan(header.view(), header.seq(), header.digest(), other.digest());
+        long about = SplitMix64.mix(header.view(), header.seq());
+        Batch other = PrimaryBehaviours.alterBatch(honest.batch(), collusionState.randomBits(about));
+        collusionState.observe(NodeId.replica(context.self()), honest);
+        if ((collusionState.randomBits(~about) & 1) == 0) {
+            collusionState.addEquivocationPlan(header.view(), header.seq(), header.digest(), other.digest());
         }
-        if (shared.plan(header.view(), header.seq()).isPresent()
-                && shared.isSecondHalf(header.view(), header.seq(), to)
-                && way.shouldMisbehave(1, to, about)) {
-            Proposal lie = PrimaryBehaviours.propose(header.view(), header.seq(), other, way);
-            shared.observe(NodeId.replica(way.self()), lie);
-            way.sendForged(to, lie);
+        if (collusionState.equivocationPlan(header.view(), header.seq()).isPresent()
+                && collusionState.getsSecondBatch(header.view(), header.seq(), to)
+                && context.shouldMisbehave(1, to, about)) {
+            Proposal forged = PrimaryBehaviours.signedProposal(header.view(), header.seq(), other, context);
+            collusionState.observe(NodeId.replica(context.self()), forged);
+            context.sendForged(to, forged);
         } else {
-            way.forward(to, honest);
+            context.forward(to, honest);
         }
     }
 
@@ -89,84 +89,86 @@ final class Collusion extends Behaviour {
         Vote of(Digest digest);
     }
 
-    private void vote(NodeId to, Signed<?> honest, Vote vote, VoteFactory ballot, BehaviourContext way) {
-        shared.observe(NodeId.replica(way.self()), honest);
-        Optional<CollusionState.EquivocationPlan> plan = shared.plan(vote.view(), vote.seq());
+    private void vote(NodeId to, Signed<?> honest, Vote vote, VoteFactory ballot, BehaviourContext context) {
+        collusionState.observe(NodeId.replica(context.self()), honest);
+        Optional<CollusionState.EquivocationPlan> plan = collusionState.equivocationPlan(vote.view(), vote.seq());
         if (plan.isEmpty()) {
-            way.forward(to, honest);
+            context.forward(to, honest);
             return;
         }
-        long about = Mix.mix(vote.view(), vote.seq());
-        Digest told = shared.isSecondHalf(vote.view(), vote.seq(), to)
-                ? plan.get().second()
-                : plan.get().first();
-        Message said = honest;
-        if (!told.equals(vote.digest()) && way.shouldMisbehave(1, to, about)) {
-            Signed<?> lie = way.sign(ballot.of(told));
-            shared.observe(NodeId.replica(way.self()), lie);
-            said = lie;
+        long about = SplitMix64.mix(vote.view(), vote.seq());
+        Digest votedDigest = collusionState.getsSecondBatch(vote.view(), vote.seq(), to)
+                ? plan.get().secondDigest()
+                : plan.get().firstDigest();
+        Message outgoing = honest;
+        if (!votedDigest.equals(vote.digest()) && context.shouldMisbehave(1, to, about)) {
+            Signed<?> forged = context.sign(ballot.of(votedDigest));
+            collusionState.observe(NodeId.replica(context.self()), forged);
+            outgoing = forged;
         }
         boolean commit = vote instanceof Commit;
-        switch (commit ? plan.get().timing() : CollusionState.CommitTiming.IMMEDIATE) {
-            case IMMEDIATE -> sendOrForge(to, honest, said, way);
+        switch (commit ? plan.get().commitTiming() : CollusionState.CommitTiming.IMMEDIATE) {
+            case IMMEDIATE -> sendOrForge(to, honest, outgoing, context);
             case TO_ONE -> {
-                boolean chosen = Long.remainderUnsigned(shared.randomBits(about ^ 1), way.replicas()) == to.index();
-                if (chosen || !way.shouldMisbehave(1, to, ~about)) {
-                    sendOrForge(to, honest, said, way);
+                boolean chosen = Long.remainderUnsigned(collusionState.randomBits(about ^ 1), context.replicaCount())
+                        == to.index();
+                if (chosen || !context.shouldMisbehave(1, to, ~about)) {
+                    sendOrForge(to, honest, outgoing, context);
                 } else {
-                    way.withhold(to, honest);
+                    context.withhold(to, honest);
                 }
             }
             case AT_VIEW_CHANGE -> {
-                if (shared.isViewChangeRequested(vote.view())
-                        || delayedMessages.size() == DELAYED_MAX
-                        || !way.shouldMisbehave(1, to, ~about)) {
-                    sendOrForge(to, honest, said, way);
+                if (collusionState.isViewChangeRequested(vote.view())
+                        || delayedMessages.size() == DELAYED_MESSAGES_MAX
+                        || !context.shouldMisbehave(1, to, ~about)) {
+                    sendOrForge(to, honest, outgoing, context);
                 } else {
-                    way.withhold(to, honest);
-                    delayedMessages.add(new DelayedMessage(to, said, vote.view()));
+                    context.withhold(to, honest);
+                    delayedMessages.add(new DelayedMessage(to, outgoing, vote.view()));
                 }
             }
         }
     }
 
-    private static void sendOrForge(NodeId to, Message honest, Message said, BehaviourContext way) {
-        if (said == honest) {
-            way.forward(to, honest);
+    private static void sendOrForge(NodeId to, Message honest, Message outgoing, BehaviourContext context) {
+        if (outgoing == honest) {
+            context.forward(to, honest);
         } else {
-            way.sendForged(to, said);
+            context.sendForged(to, outgoing);
         }
     }
 
-    private void sendViewChange(NodeId to, Signed<?> message, ViewChange honest, BehaviourContext way) {
-        List<PreparedCertificate> shown = new ArrayList<>();
-        for (long seq : shared.seqsAbove(honest.stable().seq())) {
-            List<PreparedCertificate> known = shared.certificates(seq, honest.view());
-            long chance = shared.randomBits(Mix.mix(honest.view(), seq, ~way.self()));
+    private void sendViewChange(NodeId to, Signed<?> message, ViewChange honest, BehaviourContext context) {
+        List<PreparedCertificate> certificates = new ArrayList<>();
+        for (long seq : collusionState.seqsAbove(honest.stable().seq())) {
+            List<PreparedCertificate> known = collusionState.assembleCertificates(seq, honest.view());
+            long chance = collusionState.randomBits(SplitMix64.mix(honest.view(), seq, ~context.self()));
             if (!known.isEmpty() && (chance & 3) != 0) {
                 // The list is sorted by view, and a correct replica would send the last certificate.
-                shown.add(known.get((chance & 3) == 1 ? 0 : known.size() - 1));
+                certificates.add(known.get((chance & 3) == 1 ? 0 : known.size() - 1));
             }
         }
-        if (shown.equals(honest.prepared()) || !way.shouldMisbehave(1, to, honest.view())) {
-            way.forward(to, message);
+        if (certificates.equals(honest.prepared()) || !context.shouldMisbehave(1, to, honest.view())) {
+            context.forward(to, message);
         } else {
-            way.sendForged(to, way.sign(new ViewChange(honest.view(), honest.stable(), shown, way.self())));
+            context.sendForged(
+                    to, context.sign(new ViewChange(honest.view(), honest.stable(), certificates, context.self())));
         }
     }
 
     @Override
-    boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
-        shared.observe(from, message);
+    boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
+        collusionState.observe(from, message);
         return true;
     }
 
     @Override
-    void tick(BehaviourContext way) {
+    void tick(BehaviourContext context) {
         for (DelayedMessage late : List.copyOf(delayedMessages)) {
-            if (shared.isViewChangeRequested(late.view)) {
+            if (collusionState.isViewChangeRequested(late.view)) {
                 delayedMessages.remove(late);
-                way.sendForged(late.to, late.message);
+                context.sendForged(late.to, late.message);
             }
         }
     }

@@ -10,7 +10,7 @@ import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -41,7 +41,7 @@ public final class CollusionState {
 
     /** The messages collected for a batch. */
     private static final class BatchMessages {
-        private Optional<Signed<PrePrepare>> header = Optional.empty();
+        private Optional<Signed<PrePrepare>> prePrepare = Optional.empty();
         private final SortedMap<Integer, Signed<Prepare>> prepares = new TreeMap<>();
     }
 
@@ -57,10 +57,10 @@ public final class CollusionState {
     /**
      * A slot in which the two halves of the cluster receive different batches.
      *
-     * @param second the digest of the batch for the second half
+     * @param secondDigest the digest of the batch for the second half
      */
-    record EquivocationPlan(Digest first, Digest second, long randomBits) {
-        CommitTiming timing() {
+    record EquivocationPlan(Digest firstDigest, Digest secondDigest, long randomBits) {
+        CommitTiming commitTiming() {
             return switch ((int) (randomBits & 3)) {
                 case 0, 1 -> CommitTiming.IMMEDIATE;
                 case 2 -> CommitTiming.TO_ONE;
@@ -71,9 +71,9 @@ public final class CollusionState {
 
     private final Quorum quorum;
     private final LongUnaryOperator random;
-    private final SortedSet<Integer> members = new TreeSet<>();
-    private final TreeMap<BatchKey, BatchMessages> batches = new TreeMap<>();
-    private final TreeMap<Long, TreeMap<Long, EquivocationPlan>> plans = new TreeMap<>();
+    private final SortedSet<Integer> colluders = new TreeSet<>();
+    private final TreeMap<BatchKey, BatchMessages> messagesByBatch = new TreeMap<>();
+    private final TreeMap<Long, TreeMap<Long, EquivocationPlan>> equivocationPlans = new TreeMap<>();
     private long highestRequestedView;
 
     /** @param random maps a number to 64 random bits that are the same for all colluders */
@@ -82,13 +82,14 @@ public final class CollusionState {
         this.random = random;
     }
 
-    void join(int replica) {
-        members.add(replica);
+    void addColluder(int replica) {
+        colluders.add(replica);
     }
 
     /** Assigns a replica to a half for this slot. Colluders are always in the first half, so that it can commit. */
-    boolean isSecondHalf(long view, long seq, NodeId replica) {
-        return !members.contains(replica.index()) && (random.applyAsLong(Mix.mix(view, seq, replica.index())) & 1) == 1;
+    boolean getsSecondBatch(long view, long seq, NodeId replica) {
+        return !colluders.contains(replica.index())
+                && (random.applyAsLong(SplitMix64.mix(view, seq, replica.index())) & 1) == 1;
     }
 
     /** Returns 64 random bits that are the same for all colluders. */
@@ -96,16 +97,18 @@ public final class CollusionState {
         return random.applyAsLong(about);
     }
 
-    void addPlan(long view, long seq, Digest first, Digest second) {
-        plans.computeIfAbsent(seq, at -> new TreeMap<>())
-                .putIfAbsent(view, new EquivocationPlan(first, second, random.applyAsLong(Mix.mix(seq, view))));
-        if (plans.size() > PLANS_MAX) {
-            plans.pollFirstEntry();
+    void addEquivocationPlan(long view, long seq, Digest first, Digest second) {
+        equivocationPlans
+                .computeIfAbsent(seq, at -> new TreeMap<>())
+                .putIfAbsent(view, new EquivocationPlan(first, second, random.applyAsLong(SplitMix64.mix(seq, view))));
+        if (equivocationPlans.size() > PLANS_MAX) {
+            equivocationPlans.pollFirstEntry();
         }
     }
 
-    Optional<EquivocationPlan> plan(long view, long seq) {
-        return Optional.ofNullable(plans.getOrDefault(seq, new TreeMap<>()).get(view));
+    Optional<EquivocationPlan> equivocationPlan(long view, long seq) {
+        return Optional.ofNullable(
+                equivocationPlans.getOrDefault(seq, new TreeMap<>()).get(view));
     }
 
     /** Records a message that a colluder sent or received. A statement counts only if {@code from} is its signer. */
@@ -115,19 +118,20 @@ public final class CollusionState {
         } else if (message instanceof Signed<?> signed
                 && signed.statement().signer().equals(from)) {
             if (signed.statement() instanceof PrePrepare s) {
-                messagesFor(s.seq(), s.view(), s.digest()).header = Optional.of(signed.as(PrePrepare.class));
+                messagesFor(s.seq(), s.view(), s.digest()).prePrepare = Optional.of(signed.as(PrePrepare.class));
             } else if (signed.statement() instanceof Prepare s) {
                 messagesFor(s.seq(), s.view(), s.digest()).prepares.put(s.replica(), signed.as(Prepare.class));
-            } else if (signed.statement() instanceof ViewChange s && !members.contains(s.replica())) {
+            } else if (signed.statement() instanceof ViewChange s && !colluders.contains(s.replica())) {
                 highestRequestedView = Math.max(highestRequestedView, s.view());
             }
         }
     }
 
     private BatchMessages messagesFor(long seq, long view, Digest digest) {
-        BatchMessages known = batches.computeIfAbsent(new BatchKey(seq, view, digest), place -> new BatchMessages());
-        if (batches.size() > BATCHES_MAX) {
-            batches.pollFirstEntry();
+        BatchMessages known =
+                messagesByBatch.computeIfAbsent(new BatchKey(seq, view, digest), place -> new BatchMessages());
+        if (messagesByBatch.size() > BATCHES_MAX) {
+            messagesByBatch.pollFirstEntry();
         }
         return known;
     }
@@ -138,17 +142,17 @@ public final class CollusionState {
     }
 
     /** Returns all prepared certificates for {@code seq} below {@code view} that can be assembled, sorted by view. */
-    List<PreparedCertificate> certificates(long seq, long view) {
+    List<PreparedCertificate> assembleCertificates(long seq, long view) {
         List<PreparedCertificate> found = new ArrayList<>();
-        batches.forEach((place, known) -> {
-            if (place.seq == seq && place.view < view && known.header.isPresent()) {
+        messagesByBatch.forEach((place, known) -> {
+            if (place.seq == seq && place.view < view && known.prePrepare.isPresent()) {
                 int primary = quorum.primary(place.view);
                 List<Signed<Prepare>> prepares = known.prepares.values().stream()
                         .filter(prepare -> prepare.statement().replica() != primary)
                         .limit(quorum.prepares())
                         .toList();
                 if (prepares.size() == quorum.prepares()) {
-                    found.add(new PreparedCertificate(known.header.get(), prepares));
+                    found.add(new PreparedCertificate(known.prePrepare.get(), prepares));
                 }
             }
         });
@@ -158,7 +162,7 @@ public final class CollusionState {
     /** Returns the sequence numbers above {@code stable} for which messages were collected. */
     SortedSet<Long> seqsAbove(long stable) {
         SortedSet<Long> seqs = new TreeSet<>();
-        batches.keySet().forEach(place -> {
+        messagesByBatch.keySet().forEach(place -> {
             if (place.seq > stable) {
                 seqs.add(place.seq);
             }

@@ -9,7 +9,7 @@ import io.pbft.protocol.message.client.Events;
 import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.Events.ChainMark;
 import io.pbft.protocol.proof.EventChain;
-import io.pbft.simulator.world.MessageKey;
+import io.pbft.simulator.world.MessageHash;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -22,16 +22,16 @@ final class FalseEvents extends Behaviour {
     private static final int FAR_SEQ_OFFSET = 1_000;
 
     @Override
-    void onSend(NodeId to, Message message, BehaviourContext way) {
-        if (!(message instanceof Events events) || !way.shouldMisbehave(0.6, to, MessageKey.of(message))) {
-            way.forward(to, message);
+    void onSend(NodeId to, Message message, BehaviourContext context) {
+        if (!(message instanceof Events events) || !context.shouldMisbehave(0.6, to, MessageHash.of(message))) {
+            context.forward(to, message);
             return;
         }
-        int kind = (int) (way.randomBits(MessageKey.of(message), to.index()) & 7);
+        int kind = (int) (context.randomBits(MessageHash.of(message), to.index()) & 7);
         if (kind == 0) {
-            way.withhold(to, message);
+            context.withhold(to, message);
         } else {
-            way.sendForged(to, falsify(events, kind));
+            context.sendForged(to, falsify(events, kind));
         }
     }
 
@@ -39,21 +39,27 @@ final class FalseEvents extends Behaviour {
         Place upTo = honest.upTo();
         return switch (kind) {
             case 1 ->
-                with(honest, Availability.GONE, Place.endOf(upTo.seq() + FAR_SEQ_OFFSET), List.of(), Optional.empty());
+                forgedEvents(
+                        honest,
+                        Availability.GONE,
+                        Place.endOf(upTo.seq() + FAR_SEQ_OFFSET),
+                        List.of(),
+                        Optional.empty());
             case 2 ->
-                with(
+                forgedEvents(
                         honest,
                         Availability.KEPT,
                         Place.endOf(upTo.seq() + FAR_SEQ_OFFSET),
                         honest.marks(),
                         honest.content());
-            case 3 -> with(honest, Availability.KEPT, upTo, honest.marks(), Optional.empty());
+            case 3 -> forgedEvents(honest, Availability.KEPT, upTo, honest.marks(), Optional.empty());
             case 4 ->
-                with(honest, Availability.KEPT, positionInFirstBatch(honest), List.of(), Optional.of(Bytes.EMPTY));
+                forgedEvents(
+                        honest, Availability.KEPT, positionInFirstBatch(honest), List.of(), Optional.of(Bytes.EMPTY));
             case 5 -> {
                 // Claims that no events occurred or, if there are no marks, that nothing has been executed.
-                Place told = honest.marks().isEmpty() ? Place.START : upTo;
-                yield with(honest, Availability.KEPT, told, List.of(), Optional.of(Bytes.EMPTY));
+                Place reportedUpTo = honest.marks().isEmpty() ? Place.START : upTo;
+                yield forgedEvents(honest, Availability.KEPT, reportedUpTo, List.of(), Optional.of(Bytes.EMPTY));
             }
             default -> alterOneEvent(honest, kind == 6);
         };
@@ -74,7 +80,7 @@ final class FalseEvents extends Behaviour {
     private static Events alterOneEvent(Events honest, boolean less) {
         EventChain chain = new EventChain(true);
         boolean done = false;
-        for (EventChain.Link link :
+        for (EventChain.BatchEvents link :
                 honest.content().map(EventChain::decodeLinks).orElse(List.of())) {
             List<Emitted> events = new ArrayList<>(link.events());
             if (!done) {
@@ -89,11 +95,11 @@ final class FalseEvents extends Behaviour {
                 chain.add(events);
             }
         }
-        return with(honest, Availability.KEPT, honest.upTo(), chain.marks(), Optional.of(chain.content()));
+        return forgedEvents(honest, Availability.KEPT, honest.upTo(), chain.marks(), Optional.of(chain.content()));
     }
 
-    private static Events with(
-            Events honest, Availability standing, Place upTo, List<ChainMark> marks, Optional<Bytes> content) {
-        return new Events(honest.id(), honest.nonce(), standing, upTo, marks, content);
+    private static Events forgedEvents(
+            Events honest, Availability availability, Place upTo, List<ChainMark> marks, Optional<Bytes> content) {
+        return new Events(honest.id(), honest.nonce(), availability, upTo, marks, content);
     }
 }

@@ -7,8 +7,8 @@ import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Outline;
 import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.client.BroadcastRequest;
-import io.pbft.simulator.world.MessageKey;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.MessageHash;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -24,34 +24,35 @@ final class FalseOutlines extends Behaviour {
     private @Nullable Digest lastRequestDigest;
 
     @Override
-    boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
-        if (!(message instanceof BroadcastRequest spread)) {
+    boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
+        if (!(message instanceof BroadcastRequest broadcast)) {
             return true;
         }
-        lastRequestDigest = spread.request().statement().digest();
-        NodeId primary = NodeId.replica((int) (way.view() % way.replicas()));
-        if (primary.index() == way.self() || !way.shouldMisbehave(0.3, primary, MessageKey.of(message))) {
+        lastRequestDigest = broadcast.request().statement().digest();
+        NodeId primary = NodeId.replica((int) (context.highestSentView() % context.replicaCount()));
+        if (primary.index() == context.self() || !context.shouldMisbehave(0.3, primary, MessageHash.of(message))) {
             return true;
         }
-        way.sendForged(primary, new BroadcastAck(lastRequestDigest));
+        context.sendForged(primary, new BroadcastAck(lastRequestDigest));
         return false;
     }
 
     @Override
-    void onSend(NodeId to, Message message, BehaviourContext way) {
-        Optional<Proposal> own = PrimaryBehaviours.ownProposal(message, way)
+    void onSend(NodeId to, Message message, BehaviourContext context) {
+        Optional<Proposal> ownProposal = PrimaryBehaviours.ownProposal(message, context)
                 .filter(proposal -> !proposal.batch().requests().isEmpty());
-        long about = MessageKey.of(message);
-        if (message instanceof BroadcastAck && way.shouldMisbehave(0.5, to, about)) {
-            way.withhold(to, message);
-        } else if (own.isPresent() && way.shouldMisbehave(0.7, to, about)) {
-            way.sendForged(to, outline(own.get(), way.randomBits(Mix.mix(about, to.index()), 0)));
+        long about = MessageHash.of(message);
+        if (message instanceof BroadcastAck && context.shouldMisbehave(0.5, to, about)) {
+            context.withhold(to, message);
+        } else if (ownProposal.isPresent() && context.shouldMisbehave(0.7, to, about)) {
+            context.sendForged(
+                    to, forgeOutline(ownProposal.get(), context.randomBits(SplitMix64.mix(about, to.index()), 0)));
         } else {
-            way.forward(to, message);
+            context.forward(to, message);
         }
     }
 
-    private Outline outline(Proposal proposal, long chance) {
+    private Outline forgeOutline(Proposal proposal, long chance) {
         Digest first = proposal.batch().requests().get(0).statement().digest();
         Outline right = Outline.of(proposal, Set.of(first));
         return switch ((int) (chance & 3)) {

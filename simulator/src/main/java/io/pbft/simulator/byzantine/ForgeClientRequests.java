@@ -10,7 +10,7 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.workload.Call;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -33,57 +33,58 @@ final class ForgeClientRequests extends Behaviour {
         ANY
     }
 
-    private static final int ALTERED_MAX = 64;
-    private static final long NUMBER_OFFSET = 4_000_000_000L;
+    private static final int ALTERED_BATCHES_MAX = 64;
+    private static final long OPERATION_NUMBER_OFFSET = 4_000_000_000L;
 
     /** The altered batches by view and sequence number, so that all receivers get the same batch. */
     private final TreeMap<Long, Batch> alteredBatches = new TreeMap<>();
 
-    private Optional<Forgery> lastForgery = Optional.empty();
+    private Optional<ForgedRequest> lastForgery = Optional.empty();
 
     @Override
-    void onSend(NodeId to, Message message, BehaviourContext way) {
-        Optional<Proposal> own = PrimaryBehaviours.ownProposal(message, way);
-        if (own.isEmpty() || own.get().batch().keys().isEmpty()) {
-            way.forward(to, message);
+    void onSend(NodeId to, Message message, BehaviourContext context) {
+        Optional<Proposal> ownProposal = PrimaryBehaviours.ownProposal(message, context);
+        if (ownProposal.isEmpty() || ownProposal.get().batch().keys().isEmpty()) {
+            context.forward(to, message);
             return;
         }
-        PrePrepare header = own.get().prePrepare().statement();
-        long about = Mix.mix(header.view(), header.seq());
-        if (!way.shouldMisbehave(1, NodeId.replica(0), about)) {
-            way.forward(to, message);
+        PrePrepare header = ownProposal.get().prePrepare().statement();
+        long about = SplitMix64.mix(header.view(), header.seq());
+        if (!context.shouldMisbehave(1, NodeId.replica(0), about)) {
+            context.forward(to, message);
             return;
         }
-        Batch lie = alteredBatches.computeIfAbsent(
-                about, first -> alterBatch(own.get().batch(), about, way));
-        if (alteredBatches.size() > ALTERED_MAX) {
+        Batch forgedBatch = alteredBatches.computeIfAbsent(
+                about, first -> alterBatch(ownProposal.get().batch(), about, context));
+        if (alteredBatches.size() > ALTERED_BATCHES_MAX) {
             alteredBatches.keySet().removeIf(other -> other != about);
         }
-        way.sendForged(to, PrimaryBehaviours.propose(header.view(), header.seq(), lie, way));
+        context.sendForged(to, PrimaryBehaviours.signedProposal(header.view(), header.seq(), forgedBatch, context));
     }
 
-    private Batch alterBatch(Batch batch, long about, BehaviourContext way) {
-        Strategy aim = chooseStrategy(way.randomBits(0, 0));
-        if (aim == Strategy.ANY) {
-            aim = chooseStrategy(Math.floorMod(about, 3));
+    private Batch alterBatch(Batch batch, long about, BehaviourContext context) {
+        Strategy strategy = chooseStrategy(context.randomBits(0, 0));
+        if (strategy == Strategy.ANY) {
+            strategy = chooseStrategy(Math.floorMod(about, 3));
         }
         List<Signed<Request>> requests = new ArrayList<>();
         List<PublicKey> keys = new ArrayList<>();
         for (int i = 0; i < batch.requests().size(); i++) {
             Request real = batch.requests().get(i).statement();
-            boolean starves = aim == Strategy.STARVE && ((real.client() + way.randomBits(0, 1)) & 1) == 0;
+            boolean starves = strategy == Strategy.STARVE && ((real.client() + context.randomBits(0, 1)) & 1) == 0;
             if (!starves) {
                 requests.add(batch.requests().get(i));
                 keys.add(batch.keys().get(i));
             }
-            long next = real.lastNumber() + 1 + (aim == Strategy.BORROW_SIGNATURES ? Math.floorMod(about, 8) : 0);
-            if (starves || aim != Strategy.STARVE) {
-                Forgery forgery = forgeRequest(real, starves ? real.firstNumber() : next, Mix.mix(about, i), way);
-                if (aim == Strategy.BORROW_SIGNATURES && hasForgeryFor(real)) {
-                    forgery = new Forgery(
+            long next = real.lastNumber() + 1 + (strategy == Strategy.BORROW_SIGNATURES ? Math.floorMod(about, 8) : 0);
+            if (starves || strategy != Strategy.STARVE) {
+                ForgedRequest forgery =
+                        forgeRequest(real, starves ? real.firstNumber() : next, SplitMix64.mix(about, i), context);
+                if (strategy == Strategy.BORROW_SIGNATURES && hasForgeryFor(real)) {
+                    forgery = new ForgedRequest(
                             batch.keys().get(i), lastForgery.orElseThrow().request());
                     lastForgery = Optional.empty();
-                } else if (aim == Strategy.BORROW_SIGNATURES) {
+                } else if (strategy == Strategy.BORROW_SIGNATURES) {
                     lastForgery = Optional.of(forgery);
                 }
                 requests.add(forgery.request());
@@ -104,14 +105,14 @@ final class ForgeClientRequests extends Behaviour {
     }
 
     /** Forges a request from the client of {@code real}. It may differ from {@code real} only in its signature. */
-    private static Forgery forgeRequest(Request real, long first, long about, BehaviourContext way) {
-        long chance = way.randomBits(about, 2);
+    private static ForgedRequest forgeRequest(Request real, long first, long about, BehaviourContext context) {
+        long chance = context.randomBits(about, 2);
         List<Bytes> operations = real.operations();
         if (first != real.firstNumber() || (chance & 2) == 0) {
-            long number = -NUMBER_OFFSET - (chance >>> 40);
+            long number = -OPERATION_NUMBER_OFFSET - (chance >>> 40);
             operations = List.of(new Call(number, "put", "k" + (chance >>> 8 & 3), "forged", "").encode());
         }
-        return way.forge(
+        return context.forgeRequest(
                 new Request(real.client(), real.epoch(), real.lowestUnacked(), first, real.replier(), operations),
                 chance);
     }

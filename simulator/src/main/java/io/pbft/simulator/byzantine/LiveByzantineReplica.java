@@ -17,10 +17,10 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.WrappedCore;
 import io.pbft.replica.server.Corruption;
 import io.pbft.simulator.BehaviourSpec;
-import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.FaultPlan;
-import io.pbft.simulator.world.Keyed;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.KeyedRandom;
+import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -58,10 +58,10 @@ public final class LiveByzantineReplica implements Corruption {
 
     @Override
     public Parts corrupt(Config config, Sealer sealer, Parts honest) {
-        ByzantineReplica liar =
+        ByzantineReplica faulty =
                 new ByzantineReplica(new LiveHost(config, sealer, honest.outbox(), seed, crashAction), specs);
         Object lock = new Object();
-        return new Parts(new FilteringCore(honest.core(), liar, lock), new ByzantineOutbox(liar, lock));
+        return new Parts(new FilteringCore(honest.core(), faulty, lock), new ByzantineOutbox(faulty, lock));
     }
 
     private record ByzantineOutbox(ByzantineReplica byzantine, Object lock) implements Outbox {
@@ -101,7 +101,7 @@ public final class LiveByzantineReplica implements Corruption {
         private final Config config;
         private final Sealer sealer;
         private final Outbox realOutbox;
-        private final Keyed keyedRandom;
+        private final KeyedRandom keyedRandom;
         private final Runnable crashAction;
         private final CollusionState collusionState;
         private final long startedNanos = System.nanoTime();
@@ -112,10 +112,10 @@ public final class LiveByzantineReplica implements Corruption {
             this.realOutbox = realOutbox;
             this.crashAction = crashAction;
             // Faults are not recorded, because the list would grow without bound in a long-running process.
-            this.keyedRandom = new Keyed(seed, new FaultPlan());
+            this.keyedRandom = new KeyedRandom(seed, new FaultPlan());
             Quorum quorum = config.quorum();
             this.collusionState =
-                    new CollusionState(quorum, about -> keyedRandom.randomBits(DecisionKind.TRUST, about, 0));
+                    new CollusionState(quorum, about -> keyedRandom.randomBits(RandomDecisionKind.TRUST, about, 0));
         }
 
         @Override
@@ -124,7 +124,7 @@ public final class LiveByzantineReplica implements Corruption {
         }
 
         @Override
-        public int replicas() {
+        public int replicaCount() {
             return config.quorum().replicas();
         }
 
@@ -134,10 +134,10 @@ public final class LiveByzantineReplica implements Corruption {
         }
 
         @Override
-        public Forgery forge(Request request, long chance) {
+        public ForgedRequest forgeRequest(Request request, long chance) {
             Signer signer = new Ed25519()
                     .signer(Digest.of(Bytes.utf8("a liar's key " + chance)).toBytes());
-            return new Forgery(
+            return new ForgedRequest(
                     signer.publicKey(),
                     sealer.of(request.signer(), signer).seal(request).message());
         }
@@ -159,13 +159,14 @@ public final class LiveByzantineReplica implements Corruption {
 
         @Override
         public boolean shouldMisbehave(double probability, int stage, NodeId to, long about) {
-            long key = Mix.mix(config.self(), stage, Mix.mix(to.isReplica() ? 1 : 2, to.index()));
-            return keyedRandom.randomFraction(DecisionKind.LIE, key, about) < probability;
+            long key = SplitMix64.mix(config.self(), stage, SplitMix64.mix(to.isReplica() ? 1 : 2, to.index()));
+            return keyedRandom.randomFraction(RandomDecisionKind.LIE, key, about) < probability;
         }
 
         @Override
-        public long randomBits(int stage, long about, long which) {
-            return keyedRandom.randomBits(DecisionKind.MUTATE, Mix.mix(config.self(), stage, about), which);
+        public long randomBits(int stage, long about, long drawIndex) {
+            return keyedRandom.randomBits(
+                    RandomDecisionKind.MUTATE, SplitMix64.mix(config.self(), stage, about), drawIndex);
         }
 
         @Override
@@ -174,7 +175,7 @@ public final class LiveByzantineReplica implements Corruption {
         }
 
         @Override
-        public void onForged(NodeId to, Message message, String behaviour, Optional<Message> honestly) {
+        public void onForged(NodeId to, Message message, String behaviour, Optional<Message> original) {
             // A real process has no trace. Its peers record evidence of the misbehaviour.
         }
 

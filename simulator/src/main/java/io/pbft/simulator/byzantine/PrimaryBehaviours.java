@@ -13,7 +13,7 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -25,9 +25,9 @@ import java.util.TreeMap;
 final class PrimaryBehaviours {
     private PrimaryBehaviours() {}
 
-    static Optional<Proposal> ownProposal(Message message, BehaviourContext way) {
+    static Optional<Proposal> ownProposal(Message message, BehaviourContext context) {
         return message instanceof Proposal proposal
-                        && proposal.prePrepare().statement().replica() == way.self()
+                        && proposal.prePrepare().statement().replica() == context.self()
                 ? Optional.of(proposal)
                 : Optional.empty();
     }
@@ -37,26 +37,26 @@ final class PrimaryBehaviours {
         List<Signed<Request>> requests = new ArrayList<>(batch.requests());
         if (requests.size() > 1 && (chance & 1) == 0) {
             Collections.reverse(requests);
-            return batch.with(batch.timeMillis(), requests);
+            return batch.withTimeAndRequests(batch.timeMillis(), requests);
         } else if (requests.size() > 1) {
             requests.remove(requests.size() - 1);
-            return batch.with(batch.timeMillis(), requests);
+            return batch.withTimeAndRequests(batch.timeMillis(), requests);
         }
-        return batch.with(batch.timeMillis() + 1, requests);
+        return batch.withTimeAndRequests(batch.timeMillis() + 1, requests);
     }
 
-    static Proposal propose(long view, long seq, Batch batch, BehaviourContext way) {
-        return new Proposal(way.sign(new PrePrepare(view, seq, batch.digest(), way.self())), batch);
+    static Proposal signedProposal(long view, long seq, Batch batch, BehaviourContext context) {
+        return new Proposal(context.sign(new PrePrepare(view, seq, batch.digest(), context.self())), batch);
     }
 
     /** Proposes nothing. */
-    static final class Silent extends Behaviour {
+    static final class WithholdProposals extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            if (ownProposal(message, way).isPresent() && way.shouldMisbehave(1, to, keyOf(message))) {
-                way.withhold(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            if (ownProposal(message, context).isPresent() && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.withhold(to, message);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -73,45 +73,46 @@ final class PrimaryBehaviours {
         });
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent()) {
-                PrePrepare header = own.get().prePrepare().statement();
-                long about = Mix.mix(header.view(), header.seq());
-                if (way.shouldMisbehave(0.5, to, about)) {
-                    Batch other = alterBatch(own.get().batch(), way.randomBits(about, 0));
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent()) {
+                PrePrepare header = ownProposal.get().prePrepare().statement();
+                long about = SplitMix64.mix(header.view(), header.seq());
+                if (context.shouldMisbehave(0.5, to, about)) {
+                    Batch other = alterBatch(ownProposal.get().batch(), context.randomBits(about, 0));
                     alternateDigests.put(List.of(header.view(), header.seq()), other.digest());
-                    way.sendForged(to, propose(header.view(), header.seq(), other, way));
+                    context.sendForged(to, signedProposal(header.view(), header.seq(), other, context));
                     return;
                 }
             } else if (message instanceof Signed<?> signed
                     && signed.statement() instanceof Commit commit
-                    && commit.replica() == way.self()) {
+                    && commit.replica() == context.self()) {
                 Digest other = alternateDigests.get(List.of(commit.view(), commit.seq()));
-                if (other != null && way.shouldMisbehave(0.5, to, Mix.mix(commit.view(), commit.seq()))) {
-                    way.sendForged(to, way.sign(new Commit(commit.view(), commit.seq(), other, way.self())));
+                if (other != null && context.shouldMisbehave(0.5, to, SplitMix64.mix(commit.view(), commit.seq()))) {
+                    context.sendForged(
+                            to, context.sign(new Commit(commit.view(), commit.seq(), other, context.self())));
                     return;
                 }
             }
-            way.forward(to, message);
+            context.forward(to, message);
         }
     }
 
     /** Signs a digest that does not match the batch. */
     static final class WrongDigest extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent() && way.shouldMisbehave(0.7, to, keyOf(message))) {
-                PrePrepare header = own.get().prePrepare().statement();
-                Digest wrong = Digest.of(header.digest().toBytes());
-                way.sendForged(
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent() && context.shouldMisbehave(0.7, to, messageHash(message))) {
+                PrePrepare header = ownProposal.get().prePrepare().statement();
+                Digest wrongDigest = Digest.of(header.digest().toBytes());
+                context.sendForged(
                         to,
                         new Proposal(
-                                way.sign(new PrePrepare(header.view(), header.seq(), wrong, way.self())),
-                                own.get().batch()));
+                                context.sign(new PrePrepare(header.view(), header.seq(), wrongDigest, context.self())),
+                                ownProposal.get().batch()));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -125,12 +126,12 @@ final class PrimaryBehaviours {
         }
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             boolean leads = message instanceof Proposal || message.type() == MessageType.NEW_VIEW;
-            if (leads && way.shouldMisbehave(1, to, keyOf(message))) {
-                way.delay(to, message, delayMicros);
+            if (leads && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.delay(to, message, delayMicros);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -144,12 +145,14 @@ final class PrimaryBehaviours {
         }
 
         @Override
-        boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
-            if ((message instanceof BroadcastRequest spread ? spread.request() : message) instanceof Signed<?> signed
+        boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
+            if ((message instanceof BroadcastRequest broadcast ? broadcast.request() : message)
+                            instanceof Signed<?> signed
                     && signed.statement() instanceof Request request
                     && request.client() == client
-                    && way.shouldMisbehave(1, NodeId.client(client), Mix.mix(request.firstNumber(), way.nowMicros()))) {
-                way.withhold(NodeId.client(client), message);
+                    && context.shouldMisbehave(
+                            1, NodeId.client(client), SplitMix64.mix(request.firstNumber(), context.nowMicros()))) {
+                context.withhold(NodeId.client(client), message);
                 return false;
             }
             return true;
@@ -158,31 +161,36 @@ final class PrimaryBehaviours {
 
     /** Reverses the requests in a batch, and lets later proposals overtake earlier ones. */
     static final class Reorder extends Behaviour {
-        private static final long LATE_MICROS = 40_000;
+        private static final long DELAY_MICROS = 40_000;
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isEmpty()) {
-                way.forward(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isEmpty()) {
+                context.forward(to, message);
                 return;
             }
-            PrePrepare header = own.get().prePrepare().statement();
-            if (header.seq() % 2 == 1 && way.shouldMisbehave(1, to, keyOf(message))) {
-                way.delay(to, message, LATE_MICROS);
-            } else if (own.get().batch().requests().size() > 1 && way.shouldMisbehave(1, to, keyOf(message))) {
+            PrePrepare header = ownProposal.get().prePrepare().statement();
+            if (header.seq() % 2 == 1 && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.delay(to, message, DELAY_MICROS);
+            } else if (ownProposal.get().batch().requests().size() > 1
+                    && context.shouldMisbehave(1, to, messageHash(message))) {
                 List<Signed<Request>> requests =
-                        new ArrayList<>(own.get().batch().requests());
+                        new ArrayList<>(ownProposal.get().batch().requests());
                 Collections.reverse(requests);
-                way.sendForged(
+                context.sendForged(
                         to,
-                        propose(
+                        signedProposal(
                                 header.view(),
                                 header.seq(),
-                                own.get().batch().with(own.get().batch().timeMillis(), requests),
-                                way));
+                                ownProposal
+                                        .get()
+                                        .batch()
+                                        .withTimeAndRequests(
+                                                ownProposal.get().batch().timeMillis(), requests),
+                                context));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -190,14 +198,14 @@ final class PrimaryBehaviours {
     /** Sends some replicas the PRE-PREPARE without its batch, and ignores their requests for the batch. */
     static final class WithholdBodies extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent() && way.shouldMisbehave(0.6, to, keyOf(message))) {
-                way.sendForged(to, own.get().prePrepare());
-            } else if (message instanceof BatchBody && way.shouldMisbehave(1, to, keyOf(message))) {
-                way.withhold(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent() && context.shouldMisbehave(0.6, to, messageHash(message))) {
+                context.sendForged(to, ownProposal.get().prePrepare());
+            } else if (message instanceof BatchBody && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.withhold(to, message);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -205,93 +213,104 @@ final class PrimaryBehaviours {
     /** Skips a few sequence numbers, jumps far beyond the window, or reuses earlier sequence numbers. */
     static final class SequenceJump extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent()) {
-                PrePrepare header = own.get().prePrepare().statement();
-                long about = Mix.mix(header.view(), header.seq());
-                if (way.shouldMisbehave(0.5, NodeId.replica(0), about)) {
-                    long chance = way.randomBits(about, 1);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent()) {
+                PrePrepare header = ownProposal.get().prePrepare().statement();
+                long about = SplitMix64.mix(header.view(), header.seq());
+                if (context.shouldMisbehave(0.5, NodeId.replica(0), about)) {
+                    long chance = context.randomBits(about, 1);
                     long few = 1 + (chance >>> 4 & 7);
                     long jump = switch ((int) (chance & 3)) {
                         case 0 -> 1_000_000;
                         case 1 -> -Math.min(few, header.seq() - 1);
                         default -> few;
                     };
-                    way.sendForged(
+                    context.sendForged(
                             to,
-                            propose(
+                            signedProposal(
                                     header.view(),
                                     header.seq() + jump,
-                                    own.get().batch(),
-                                    way));
+                                    ownProposal.get().batch(),
+                                    context));
                     return;
                 }
             }
-            way.forward(to, message);
+            context.forward(to, message);
         }
     }
 
     /**
      * Proposes each batch a second time beyond the era boundary, after its own CHECKPOINT has announced the boundary.
      */
-    static final class BeyondBoundary extends Behaviour {
+    static final class ProposeBeyondBoundary extends Behaviour {
         private static final int SEQ_OFFSET = 4;
 
         private Optional<Checkpoint.Boundary> boundary = Optional.empty();
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            way.forward(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            context.forward(to, message);
             if (message instanceof Signed<?> signed && signed.statement() instanceof Checkpoint checkpoint) {
                 boundary = checkpoint.boundary();
             }
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent() && boundary.isPresent() && way.shouldMisbehave(0.8, to, keyOf(message))) {
-                PrePrepare header = own.get().prePrepare().statement();
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent()
+                    && boundary.isPresent()
+                    && context.shouldMisbehave(0.8, to, messageHash(message))) {
+                PrePrepare header = ownProposal.get().prePrepare().statement();
                 long seq = boundary.get().seq() + 1 + header.seq() % SEQ_OFFSET;
-                way.sendForged(to, propose(header.view(), seq, own.get().batch(), way));
+                context.sendForged(
+                        to, signedProposal(header.view(), seq, ownProposal.get().batch(), context));
             }
         }
     }
 
     /** Proposes timestamps that go backward or lie far in the future. */
-    static final class BadTime extends Behaviour {
-        private static final long FAR_MILLIS = 3_600_000;
+    static final class BadTimestamp extends Behaviour {
+        private static final long LARGE_SKEW_MILLIS = 3_600_000;
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent()) {
-                PrePrepare header = own.get().prePrepare().statement();
-                long about = Mix.mix(header.view(), header.seq());
-                if (way.shouldMisbehave(0.7, NodeId.replica(0), about)) {
-                    Batch batch = own.get().batch();
-                    long chance = way.randomBits(about, 1);
-                    long step = (chance & 2) == 0 ? FAR_MILLIS : chance >>> 8 & 127;
-                    boolean back = (chance & 1) == 0 || step < FAR_MILLIS;
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent()) {
+                PrePrepare header = ownProposal.get().prePrepare().statement();
+                long about = SplitMix64.mix(header.view(), header.seq());
+                if (context.shouldMisbehave(0.7, NodeId.replica(0), about)) {
+                    Batch batch = ownProposal.get().batch();
+                    long chance = context.randomBits(about, 1);
+                    long step = (chance & 2) == 0 ? LARGE_SKEW_MILLIS : chance >>> 8 & 127;
+                    boolean back = (chance & 1) == 0 || step < LARGE_SKEW_MILLIS;
                     long time = Math.max(1, batch.timeMillis() + (back ? -step : step));
-                    way.sendForged(to, propose(header.view(), header.seq(), batch.with(time, batch.requests()), way));
+                    context.sendForged(
+                            to,
+                            signedProposal(
+                                    header.view(),
+                                    header.seq(),
+                                    batch.withTimeAndRequests(time, batch.requests()),
+                                    context));
                     return;
                 }
             }
-            way.forward(to, message);
+            context.forward(to, message);
         }
     }
 
     /** Proposes in a past or future view in which it is also primary. */
-    static final class StaleView extends Behaviour {
+    static final class ProposeInWrongView extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isPresent() && way.shouldMisbehave(0.6, to, keyOf(message))) {
-                PrePrepare header = own.get().prePrepare().statement();
-                long back = header.view() - way.replicas();
-                long view =
-                        back >= 0 && (way.randomBits(header.seq(), 1) & 1) == 0 ? back : header.view() + way.replicas();
-                way.sendForged(to, propose(view, header.seq(), own.get().batch(), way));
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isPresent() && context.shouldMisbehave(0.6, to, messageHash(message))) {
+                PrePrepare header = ownProposal.get().prePrepare().statement();
+                long back = header.view() - context.replicaCount();
+                long view = back >= 0 && (context.randomBits(header.seq(), 1) & 1) == 0
+                        ? back
+                        : header.view() + context.replicaCount();
+                context.sendForged(
+                        to, signedProposal(view, header.seq(), ownProposal.get().batch(), context));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -301,62 +320,62 @@ final class PrimaryBehaviours {
      * gets a reply. It repeats the first batch that it sees, and uses the next sequence number as soon as a peer
      * commits the previous one.
      */
-    static final class OldRequests extends Behaviour {
+    static final class ReproposeOldRequests extends Behaviour {
         private Optional<Batch> oldBatch = Optional.empty();
         private long view = -1;
-        private long seq;
-        private boolean committed;
+        private long nextSeq;
+        private boolean previousSeqCommitted;
 
         /** The latest proposal timestamp, and the local time at which it was seen. */
-        private long timeMillis;
+        private long latestProposalMillis;
 
         private long seenAtMicros;
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            Optional<Proposal> own = ownProposal(message, way);
-            if (own.isEmpty()) {
-                way.forward(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            Optional<Proposal> ownProposal = ownProposal(message, context);
+            if (ownProposal.isEmpty()) {
+                context.forward(to, message);
                 return;
             }
-            PrePrepare header = own.get().prePrepare().statement();
-            boolean first =
-                    oldBatch.isEmpty() || oldBatch.get().equals(own.get().batch());
-            trackTimestamp(own.get().batch(), way);
+            PrePrepare header = ownProposal.get().prePrepare().statement();
+            boolean first = oldBatch.isEmpty()
+                    || oldBatch.get().equals(ownProposal.get().batch());
+            trackTimestamp(ownProposal.get().batch(), context);
             if (header.view() > view) {
                 view = header.view();
-                seq = header.seq();
-                committed = true;
+                nextSeq = header.seq();
+                previousSeqCommitted = true;
             }
             // The first batch must be executed once before it can be replayed.
             if (first) {
-                seq = Math.max(seq, header.seq() + 1);
-                way.forward(to, message);
-            } else if (way.shouldMisbehave(1, to, keyOf(message))) {
-                way.withhold(to, message);
+                nextSeq = Math.max(nextSeq, header.seq() + 1);
+                context.forward(to, message);
+            } else if (context.shouldMisbehave(1, to, messageHash(message))) {
+                context.withhold(to, message);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
 
         @Override
-        boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
+        boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
             if (message instanceof Proposal proposal) {
-                trackTimestamp(proposal.batch(), way);
+                trackTimestamp(proposal.batch(), context);
             } else if (message instanceof Signed<?> signed
                     && signed.statement() instanceof Commit commit
                     && commit.view() == view
-                    && commit.seq() >= seq - 1) {
-                seq = Math.max(seq, commit.seq() + 1);
-                committed = true;
+                    && commit.seq() >= nextSeq - 1) {
+                nextSeq = Math.max(nextSeq, commit.seq() + 1);
+                previousSeqCommitted = true;
             }
             return true;
         }
 
-        private void trackTimestamp(Batch batch, BehaviourContext way) {
-            if (batch.timeMillis() > timeMillis) {
-                timeMillis = batch.timeMillis();
-                seenAtMicros = way.nowMicros();
+        private void trackTimestamp(Batch batch, BehaviourContext context) {
+            if (batch.timeMillis() > latestProposalMillis) {
+                latestProposalMillis = batch.timeMillis();
+                seenAtMicros = context.nowMicros();
             }
             if (oldBatch.isEmpty() && !batch.requests().isEmpty()) {
                 oldBatch = Optional.of(batch);
@@ -364,25 +383,28 @@ final class PrimaryBehaviours {
         }
 
         @Override
-        void tick(BehaviourContext way) {
-            boolean leads = view >= 0 && way.view() == view;
-            if (!leads || !committed || oldBatch.isEmpty()) {
+        void tick(BehaviourContext context) {
+            boolean leads = view >= 0 && context.highestSentView() == view;
+            if (!leads || !previousSeqCommitted || oldBatch.isEmpty()) {
                 return;
             }
-            committed = false;
-            long now = timeMillis + (way.nowMicros() - seenAtMicros) / 1_000;
-            Proposal lie =
-                    propose(view, seq, oldBatch.get().with(now, oldBatch.get().requests()), way);
-            for (int i = 0; i < way.replicas(); i++) {
+            previousSeqCommitted = false;
+            long now = latestProposalMillis + (context.nowMicros() - seenAtMicros) / 1_000;
+            Proposal forged = signedProposal(
+                    view,
+                    nextSeq,
+                    oldBatch.get().withTimeAndRequests(now, oldBatch.get().requests()),
+                    context);
+            for (int i = 0; i < context.replicaCount(); i++) {
                 NodeId to = NodeId.replica(i);
-                if (i != way.self() && way.shouldMisbehave(1, to, Mix.mix(view, seq))) {
-                    way.sendForged(to, lie);
+                if (i != context.self() && context.shouldMisbehave(1, to, SplitMix64.mix(view, nextSeq))) {
+                    context.sendForged(to, forged);
                 }
             }
         }
     }
 
-    static long keyOf(Message message) {
-        return io.pbft.simulator.world.MessageKey.of(message);
+    static long messageHash(Message message) {
+        return io.pbft.simulator.world.MessageHash.of(message);
     }
 }

@@ -1,6 +1,6 @@
 package io.pbft.simulator.byzantine;
 
-import static io.pbft.simulator.byzantine.PrimaryBehaviours.keyOf;
+import static io.pbft.simulator.byzantine.PrimaryBehaviours.messageHash;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -19,7 +19,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.StableProof;
 import io.pbft.protocol.message.Status;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -34,42 +34,48 @@ final class RandomMutations extends Behaviour {
     private static final double MUTATION_RATE = 0.15;
 
     /** The last message of each type, kept for replay. */
-    private final Map<Integer, Message> lastByType = new TreeMap<>();
+    private final Map<Integer, Message> lastMessageByType = new TreeMap<>();
 
     @Override
-    void onSend(NodeId to, Message message, BehaviourContext way) {
-        long about = keyOf(message);
-        if (!to.isReplica() || !way.shouldMisbehave(MUTATION_RATE, to, about)) {
-            lastByType.put((int) message.type().code(), message);
-            way.forward(to, message);
+    void onSend(NodeId to, Message message, BehaviourContext context) {
+        long about = messageHash(message);
+        if (!to.isReplica() || !context.shouldMisbehave(MUTATION_RATE, to, about)) {
+            lastMessageByType.put((int) message.type().code(), message);
+            context.forward(to, message);
             return;
         }
-        long chance = way.randomBits(about, to.index());
+        long chance = context.randomBits(about, to.index());
         switch ((int) (chance & 7)) {
-            case 0 -> way.withhold(to, message);
-            case 1 -> way.delay(to, message, 1_000 + (chance >>> 8) % 200_000);
+            case 0 -> context.withhold(to, message);
+            case 1 -> context.delay(to, message, 1_000 + (chance >>> 8) % 200_000);
             case 2 -> {
-                way.forward(to, message);
-                way.sendForged(to, lastByType.getOrDefault((int) message.type().code(), message));
+                context.forward(to, message);
+                context.sendForged(
+                        to, lastMessageByType.getOrDefault((int) message.type().code(), message));
             }
-            default -> way.sendForged(to, mutate(message, way, chance >>> 3));
+            default -> context.sendForged(to, mutate(message, context, chance >>> 3));
         }
     }
 
-    private static Message mutate(Message message, BehaviourContext way, long chance) {
+    private static Message mutate(Message message, BehaviourContext context, long chance) {
         if (message instanceof Signed<?> signed) {
-            return mutate(signed, way, chance);
+            return mutate(signed, context, chance);
         } else if (message instanceof Proposal m) {
             PrePrepare header = m.prePrepare().statement();
-            if (header.replica() != way.self()) {
+            if (header.replica() != context.self()) {
                 return m;
             }
             return switch ((int) (chance & 3)) {
-                case 0 -> PrimaryBehaviours.propose(perturb(header.view(), chance), header.seq(), m.batch(), way);
-                case 1 -> PrimaryBehaviours.propose(header.view(), perturb(header.seq(), chance), m.batch(), way);
+                case 0 ->
+                    PrimaryBehaviours.signedProposal(perturb(header.view(), chance), header.seq(), m.batch(), context);
+                case 1 ->
+                    PrimaryBehaviours.signedProposal(header.view(), perturb(header.seq(), chance), m.batch(), context);
                 case 2 ->
-                    PrimaryBehaviours.propose(
-                            header.view(), header.seq(), PrimaryBehaviours.alterBatch(m.batch(), chance >>> 2), way);
+                    PrimaryBehaviours.signedProposal(
+                            header.view(),
+                            header.seq(),
+                            PrimaryBehaviours.alterBatch(m.batch(), chance >>> 2),
+                            context);
                 default -> m.prePrepare();
             };
         } else if (message instanceof Status m) {
@@ -100,43 +106,43 @@ final class RandomMutations extends Behaviour {
         return message;
     }
 
-    private static Message mutate(Signed<?> signed, BehaviourContext way, long chance) {
-        if (!signed.statement().signer().equals(NodeId.replica(way.self()))) {
+    private static Message mutate(Signed<?> signed, BehaviourContext context, long chance) {
+        if (!signed.statement().signer().equals(NodeId.replica(context.self()))) {
             return signed;
         }
-        int self = way.self();
+        int self = context.self();
         if (signed.statement() instanceof Prepare s) {
             return switch ((int) (chance & 3)) {
-                case 0 -> way.sign(new Prepare(perturb(s.view(), chance), s.seq(), s.digest(), self));
-                case 1 -> way.sign(new Prepare(s.view(), perturb(s.seq(), chance), s.digest(), self));
-                case 2 -> way.sign(new Commit(s.view(), s.seq(), s.digest(), self));
-                default -> way.sign(new Prepare(s.view(), s.seq(), bogusDigest(s.digest()), self));
+                case 0 -> context.sign(new Prepare(perturb(s.view(), chance), s.seq(), s.digest(), self));
+                case 1 -> context.sign(new Prepare(s.view(), perturb(s.seq(), chance), s.digest(), self));
+                case 2 -> context.sign(new Commit(s.view(), s.seq(), s.digest(), self));
+                default -> context.sign(new Prepare(s.view(), s.seq(), bogusDigest(s.digest()), self));
             };
         } else if (signed.statement() instanceof Commit s) {
             return switch ((int) (chance & 3)) {
-                case 0 -> way.sign(new Commit(perturb(s.view(), chance), s.seq(), s.digest(), self));
-                case 1 -> way.sign(new Commit(s.view(), perturb(s.seq(), chance), s.digest(), self));
-                case 2 -> way.sign(new Prepare(s.view(), s.seq(), s.digest(), self));
-                default -> way.sign(new Commit(s.view(), s.seq(), bogusDigest(s.digest()), self));
+                case 0 -> context.sign(new Commit(perturb(s.view(), chance), s.seq(), s.digest(), self));
+                case 1 -> context.sign(new Commit(s.view(), perturb(s.seq(), chance), s.digest(), self));
+                case 2 -> context.sign(new Prepare(s.view(), s.seq(), s.digest(), self));
+                default -> context.sign(new Commit(s.view(), s.seq(), bogusDigest(s.digest()), self));
             };
         } else if (signed.statement() instanceof Checkpoint s) {
             return (chance & 1) == 0
-                    ? way.sign(new Checkpoint(perturb(s.seq(), chance), s.state(), self))
-                    : way.sign(new Checkpoint(s.seq(), bogusDigest(s.state()), self));
+                    ? context.sign(new Checkpoint(perturb(s.seq(), chance), s.state(), self))
+                    : context.sign(new Checkpoint(s.seq(), bogusDigest(s.state()), self));
         } else if (signed.statement() instanceof ViewChange s) {
-            return mutate(s, way, chance);
+            return mutate(s, context, chance);
         } else if (signed.statement() instanceof NewView s) {
             List<Signed<ViewChange>> changes = new ArrayList<>(s.viewChanges());
             if ((chance & 1) == 0 && !changes.isEmpty()) {
                 changes.remove((int) Long.remainderUnsigned(chance >>> 1, changes.size()));
             }
-            return way.sign(new NewView(
+            return context.sign(new NewView(
                     (chance & 1) == 0 ? s.view() : perturb(s.view(), chance), changes, s.proposals(), self));
         }
         return signed;
     }
 
-    private static Message mutate(ViewChange s, BehaviourContext way, long chance) {
+    private static Message mutate(ViewChange s, BehaviourContext context, long chance) {
         List<PreparedCertificate> prepared = new ArrayList<>(s.prepared());
         if (!prepared.isEmpty()) {
             int victim = (int) Long.remainderUnsigned(chance >>> 8, prepared.size());
@@ -153,12 +159,12 @@ final class RandomMutations extends Behaviour {
             }
         }
         long view = (chance & 3) == 0 ? perturb(s.view(), chance) : s.view();
-        return way.sign(new ViewChange(view, s.stable(), prepared, way.self()));
+        return context.sign(new ViewChange(view, s.stable(), prepared, context.self()));
     }
 
     /** Returns a nearby number, or occasionally a distant number. */
     private static long perturb(long value, long chance) {
-        long bits = Mix.mix(chance, value);
+        long bits = SplitMix64.mix(chance, value);
         long step = (bits & 15) == 0 ? 1_000_000 : 1 + (bits >>> 4 & 3);
         return Math.max(0, (bits & 256) == 0 ? value + step : value - step);
     }

@@ -1,6 +1,6 @@
 package io.pbft.simulator.byzantine;
 
-import static io.pbft.simulator.byzantine.PrimaryBehaviours.keyOf;
+import static io.pbft.simulator.byzantine.PrimaryBehaviours.messageHash;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -30,7 +30,7 @@ import io.pbft.protocol.message.client.ReadReply;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Reply;
 import io.pbft.protocol.message.client.Request;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -46,11 +46,11 @@ final class ReplicaBehaviours {
     /** Sends nothing. */
     static final class Mute extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            if (way.shouldMisbehave(1, to, keyOf(message))) {
-                way.withhold(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            if (context.shouldMisbehave(1, to, messageHash(message))) {
+                context.withhold(to, message);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -58,27 +58,27 @@ final class ReplicaBehaviours {
     /** Crashes the replica when the behaviour is enabled. */
     static final class Crash extends Behaviour {
         @Override
-        void tick(BehaviourContext way) {
-            way.crash();
+        void tick(BehaviourContext context) {
+            context.crash();
         }
     }
 
     /** Signs incorrect results, or sends results that its signature does not cover. */
     static final class FalseReply extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (message instanceof Reply reply
                     && !reply.items().isEmpty()
-                    && way.shouldMisbehave(0.8, to, keyOf(message))) {
-                long chance = way.randomBits(keyOf(message), to.index());
-                int besides = (chance >> 3 & 7) == 0 ? 1 : 0;
-                way.sendForged(
+                    && context.shouldMisbehave(0.8, to, messageHash(message))) {
+                long chance = context.randomBits(messageHash(message), to.index());
+                int clientOffset = (chance >> 3 & 7) == 0 ? 1 : 0;
+                context.sendForged(
                         to,
                         (chance & 3) == 0
                                 ? withUnsignedResults(reply, (chance & 4) == 0)
-                                : falsify(reply, besides, way));
+                                : falsify(reply, clientOffset, context));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
 
@@ -96,19 +96,19 @@ final class ReplicaBehaviours {
             return new Reply(reply.root(), items);
         }
 
-        static Reply falsify(Reply reply, BehaviourContext way) {
-            return falsify(reply, 0, way);
+        static Reply falsify(Reply reply, BehaviourContext context) {
+            return falsify(reply, 0, context);
         }
 
-        /** Signs incorrect results. A nonzero {@code besides} is added to the client ID in each leaf. */
-        private static Reply falsify(Reply reply, int besides, BehaviourContext way) {
+        /** Signs incorrect results. A nonzero {@code clientOffset} is added to the client ID in each leaf. */
+        private static Reply falsify(Reply reply, int clientOffset, BehaviourContext context) {
             Bytes result = Bytes.utf8("lie");
             List<ReplyLeaf> leaves = new ArrayList<>();
             List<Digest> hashes = new ArrayList<>();
             for (Reply.Item item : reply.items()) {
                 ReplyLeaf leaf = item.leaf();
-                ReplyLeaf lie = new ReplyLeaf(
-                        leaf.client() + besides,
+                ReplyLeaf falsified = new ReplyLeaf(
+                        leaf.client() + clientOffset,
                         leaf.epoch(),
                         leaf.number(),
                         leaf.seq(),
@@ -116,8 +116,8 @@ final class ReplicaBehaviours {
                         leaf.operation(),
                         Outcome.EXECUTED,
                         Digest.of(result));
-                leaves.add(lie);
-                hashes.add(MerkleTree.leafHash(Codec.leafBytes(lie)));
+                leaves.add(falsified);
+                hashes.add(MerkleTree.leafHash(Codec.encodeLeaf(falsified)));
             }
             MerkleTree tree = MerkleTree.of(hashes);
             List<Reply.Item> items = new ArrayList<>();
@@ -125,7 +125,7 @@ final class ReplicaBehaviours {
                 items.add(new Reply.Item(leaves.get(i), Optional.of(result), i, tree.path(i)));
             }
             long view = reply.root().statement().view();
-            return new Reply(way.sign(new ReplyRoot(view, tree.root(), tree.size(), way.self())), items);
+            return new Reply(context.sign(new ReplyRoot(view, tree.root(), tree.size(), context.self())), items);
         }
     }
 
@@ -135,7 +135,7 @@ final class ReplicaBehaviours {
      */
     static final class StaleRead extends Behaviour {
         private static final Bytes EMPTY_RESULT = Bytes.utf8("-");
-        private static final int RETAINED_MAX = 256;
+        private static final int TRACKED_READS_MAX = 256;
 
         private record ReadId(NodeId client, long nonce) {}
 
@@ -148,7 +148,7 @@ final class ReplicaBehaviours {
         private final Map<Bytes, RecentReplies> recentReplies = new LinkedHashMap<>();
 
         @Override
-        boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
+        boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
             if (message instanceof ReadRequest request) {
                 putBounded(pendingReads, new ReadId(from, request.nonce()), request.operation());
             }
@@ -157,38 +157,38 @@ final class ReplicaBehaviours {
 
         private static <K, V> void putBounded(Map<K, V> map, K key, V value) {
             map.put(key, value);
-            if (map.size() > RETAINED_MAX) {
+            if (map.size() > TRACKED_READS_MAX) {
                 map.remove(map.keySet().iterator().next());
             }
         }
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (!(message instanceof ReadReply reply)) {
-                way.forward(to, message);
+                context.forward(to, message);
                 return;
             }
             Optional<ReadReply> before = Optional.ofNullable(pendingReads.remove(new ReadId(to, reply.nonce())))
                     .flatMap(operation -> recordReply(operation, reply));
-            if (!way.shouldMisbehave(1, to, keyOf(message))) {
-                way.forward(to, message);
+            if (!context.shouldMisbehave(1, to, messageHash(message))) {
+                context.forward(to, message);
                 return;
             }
-            boolean stale = (way.randomBits(keyOf(message), to.index()) & 1) == 0;
+            boolean stale = (context.randomBits(messageHash(message), to.index()) & 1) == 0;
             boolean full = reply.result().isPresent();
-            ReadReply told = before.filter(
+            ReadReply served = before.filter(
                             old -> stale && (!full || old.result().isPresent()))
                     .orElse(new ReadReply(
                             0, 0, 0, Outcome.EXECUTED, Digest.of(EMPTY_RESULT), Optional.of(EMPTY_RESULT)));
-            way.sendForged(
+            context.sendForged(
                     to,
                     new ReadReply(
                             reply.nonce(),
                             reply.seq(),
                             reply.timeMillis(),
-                            told.outcome(),
-                            told.digest(),
-                            full ? told.result() : Optional.empty()));
+                            served.outcome(),
+                            served.digest(),
+                            full ? served.result() : Optional.empty()));
         }
 
         /** Records {@code reply} and returns the previous distinct result of {@code operation}. */
@@ -215,56 +215,58 @@ final class ReplicaBehaviours {
         private Optional<Proposal> lastProposal = Optional.empty();
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (message instanceof Proposal proposal
-                    && proposal.prePrepare().statement().replica() == way.self()
+                    && proposal.prePrepare().statement().replica() == context.self()
                     && !proposal.batch().requests().isEmpty()
-                    && way.shouldMisbehave(0.2, NodeId.replica(0), keyOf(message))) {
-                way.sendForged(to, forgeProposal(proposal, way));
+                    && context.shouldMisbehave(0.2, NodeId.replica(0), messageHash(message))) {
+                context.sendForged(to, forgeProposal(proposal, context));
                 return;
             }
             if (message instanceof Reply reply
                     && !reply.items().isEmpty()
-                    && way.shouldMisbehave(0.3, to, keyOf(message))) {
-                Reply lie = FalseReply.falsify(reply, way);
-                for (int other = 0; other < way.replicas(); other++) {
-                    ReplyRoot own = lie.root().statement();
+                    && context.shouldMisbehave(0.3, to, messageHash(message))) {
+                Reply falsified = FalseReply.falsify(reply, context);
+                for (int other = 0; other < context.replicaCount(); other++) {
+                    ReplyRoot own = falsified.root().statement();
                     ReplyRoot root = new ReplyRoot(own.view(), own.root(), own.leaves(), other);
-                    way.sendForged(to, new Reply(new Signed<>(root, lie.root().signature()), lie.items()));
+                    context.sendForged(
+                            to, new Reply(new Signed<>(root, falsified.root().signature()), falsified.items()));
                 }
                 return;
             }
-            if (message instanceof Decision decision && way.shouldMisbehave(0.5, to, keyOf(message))) {
-                way.sendForged(
+            if (message instanceof Decision decision && context.shouldMisbehave(0.5, to, messageHash(message))) {
+                context.sendForged(
                         to,
                         forgeDecision(
                                 decision.certificate().view(),
                                 decision.certificate().seq(),
                                 decision.batch(),
-                                way));
+                                context));
                 return;
             }
-            way.forward(to, message);
+            context.forward(to, message);
             Optional<Proposal> about = lastProposalFor(message);
-            if (about.isPresent() && to.isReplica() && way.shouldMisbehave(0.2, to, ~keyOf(message))) {
+            if (about.isPresent() && to.isReplica() && context.shouldMisbehave(0.2, to, ~messageHash(message))) {
                 PrePrepare header = about.get().prePrepare().statement();
-                way.sendForged(
+                context.sendForged(
                         to,
-                        forgeDecision(header.view(), header.seq(), about.get().batch(), way));
+                        forgeDecision(header.view(), header.seq(), about.get().batch(), context));
             }
             if (message instanceof Signed<?> signed
                     && signed.statement() instanceof Vote vote
-                    && way.shouldMisbehave(0.5, to, keyOf(message))) {
-                int other = (int) Long.remainderUnsigned(way.randomBits(keyOf(message), to.index()), way.replicas());
+                    && context.shouldMisbehave(0.5, to, messageHash(message))) {
+                int other = (int) Long.remainderUnsigned(
+                        context.randomBits(messageHash(message), to.index()), context.replicaCount());
                 Vote forged = vote instanceof Commit
                         ? new Commit(vote.view(), vote.seq(), vote.digest(), other)
                         : new Prepare(vote.view(), vote.seq(), vote.digest(), other);
-                way.sendForged(to, new Signed<>(forged, signed.signature()));
+                context.sendForged(to, new Signed<>(forged, signed.signature()));
             }
         }
 
         @Override
-        boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
+        boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
             if (message instanceof Proposal proposal) {
                 lastProposal = Optional.of(proposal);
             }
@@ -279,19 +281,19 @@ final class ReplicaBehaviours {
         }
 
         /** Forges a decision for an altered batch. Every COMMIT in the quorum carries this replica's signature. */
-        private static Decision forgeDecision(long view, long seq, Batch honest, BehaviourContext way) {
-            Batch batch = PrimaryBehaviours.alterBatch(honest, way.randomBits(Mix.mix(view, seq), 1));
-            Commit own = new Commit(view, seq, batch.digest(), way.self());
-            Signed<Commit> signed = way.sign(own);
+        private static Decision forgeDecision(long view, long seq, Batch honest, BehaviourContext context) {
+            Batch batch = PrimaryBehaviours.alterBatch(honest, context.randomBits(SplitMix64.mix(view, seq), 1));
+            Commit own = new Commit(view, seq, batch.digest(), context.self());
+            Signed<Commit> signed = context.sign(own);
             List<Signed<Commit>> commits = new ArrayList<>();
-            for (int other = 0; commits.size() < new Quorum(way.replicas()).quorum(); other++) {
+            for (int other = 0; commits.size() < new Quorum(context.replicaCount()).quorum(); other++) {
                 commits.add(new Signed<>(new Commit(view, seq, batch.digest(), other), signed.signature()));
             }
             return new Decision(new CommitCertificate(view, seq, batch.digest(), commits), batch);
         }
 
         /** Replaces the operations of the first request but keeps the client's original signature. */
-        private static Proposal forgeProposal(Proposal proposal, BehaviourContext way) {
+        private static Proposal forgeProposal(Proposal proposal, BehaviourContext context) {
             Batch batch = proposal.batch();
             List<Signed<Request>> requests = new ArrayList<>(batch.requests());
             Signed<Request> honest = requests.get(0);
@@ -310,25 +312,26 @@ final class ReplicaBehaviours {
                                     operations),
                             honest.signature()));
             PrePrepare header = proposal.prePrepare().statement();
-            return PrimaryBehaviours.propose(
-                    header.view(), header.seq(), batch.with(batch.timeMillis(), requests), way);
+            return PrimaryBehaviours.signedProposal(
+                    header.view(), header.seq(), batch.withTimeAndRequests(batch.timeMillis(), requests), context);
         }
     }
 
     /** Signs checkpoints of nonexistent states, either a different state per receiver or the same for all. */
     static final class BadCheckpoint extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (message instanceof Signed<?> signed
                     && signed.statement() instanceof Checkpoint checkpoint
-                    && checkpoint.replica() == way.self()
-                    && way.shouldMisbehave(0.8, to, keyOf(message))) {
-                boolean each = (way.randomBits(checkpoint.seq(), 0) & 1) == 0;
+                    && checkpoint.replica() == context.self()
+                    && context.shouldMisbehave(0.8, to, messageHash(message))) {
+                boolean each = (context.randomBits(checkpoint.seq(), 0) & 1) == 0;
                 byte[] noise = Bytes.utf8("state " + (each ? to.index() : 0) + " of " + checkpoint.seq())
                         .toByteArray();
-                way.sendForged(to, way.sign(new Checkpoint(checkpoint.seq(), Digest.of(noise), way.self())));
+                context.sendForged(
+                        to, context.sign(new Checkpoint(checkpoint.seq(), Digest.of(noise), context.self())));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -336,21 +339,24 @@ final class ReplicaBehaviours {
     /** Serves corrupt state chunks. */
     static final class BadStateChunk extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (message instanceof StateNodes nodes
                     && !nodes.nodes().isEmpty()
-                    && way.shouldMisbehave(0.7, to, keyOf(message))) {
-                List<StateNodes.Node> spoilt = new ArrayList<>(nodes.nodes());
-                int victim = (int) Long.remainderUnsigned(way.randomBits(keyOf(message), 1), spoilt.size());
-                StateNodes.Node node = spoilt.get(victim);
+                    && context.shouldMisbehave(0.7, to, messageHash(message))) {
+                List<StateNodes.Node> corrupted = new ArrayList<>(nodes.nodes());
+                int victim =
+                        (int) Long.remainderUnsigned(context.randomBits(messageHash(message), 1), corrupted.size());
+                StateNodes.Node node = corrupted.get(victim);
                 byte[] content = node.content().toByteArray();
                 if (content.length > 0) {
-                    content[(int) Long.remainderUnsigned(way.randomBits(keyOf(message), 2), content.length)] ^= 1;
+                    content[
+                            (int) Long.remainderUnsigned(
+                                    context.randomBits(messageHash(message), 2), content.length)] ^= 1;
                 }
-                spoilt.set(victim, new StateNodes.Node(node.path(), Bytes.wrap(content)));
-                way.sendForged(to, new StateNodes(nodes.seq(), nodes.available(), spoilt));
+                corrupted.set(victim, new StateNodes.Node(node.path(), Bytes.wrap(content)));
+                context.sendForged(to, new StateNodes(nodes.seq(), nodes.available(), corrupted));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -364,11 +370,11 @@ final class ReplicaBehaviours {
         }
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            if (message instanceof StateNodes nodes && way.shouldMisbehave(1, to, keyOf(message))) {
-                way.delay(to, new StateNodes(nodes.seq(), false, List.of()), delayMicros);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            if (message instanceof StateNodes nodes && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.delay(to, new StateNodes(nodes.seq(), false, List.of()), delayMicros);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -382,11 +388,13 @@ final class ReplicaBehaviours {
         }
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
-            if (to.isReplica() && !recipients.contains(to.index()) && way.shouldMisbehave(1, to, keyOf(message))) {
-                way.withhold(to, message);
+        void onSend(NodeId to, Message message, BehaviourContext context) {
+            if (to.isReplica()
+                    && !recipients.contains(to.index())
+                    && context.shouldMisbehave(1, to, messageHash(message))) {
+                context.withhold(to, message);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -396,8 +404,8 @@ final class ReplicaBehaviours {
      * old requests again.
      */
     static final class Replay extends Behaviour {
-        private static final int RETAINED_MAX = 256;
-        private static final int PER_TICK = 2;
+        private static final int REPLAY_BUFFER_MAX = 256;
+        private static final int MESSAGES_PER_TICK = 2;
 
         private record SentReply(NodeId client, Message response) {}
 
@@ -405,42 +413,43 @@ final class ReplicaBehaviours {
         private long replyCount;
 
         private final List<Message> oldMessages = new ArrayList<>();
-        private final List<Signed<Request>> requests = new ArrayList<>();
+        private final List<Signed<Request>> oldRequests = new ArrayList<>();
 
         /** The substituted batches, by view and sequence number. */
         private final Map<Long, Optional<Batch>> substitutedBatches = new LinkedHashMap<>();
 
-        private long count;
+        private long savedMessageCount;
 
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (to.isReplica()) {
-                retain(message);
-            } else if (oldReplies.size() < RETAINED_MAX) {
+                saveForReplay(message);
+            } else if (oldReplies.size() < REPLAY_BUFFER_MAX) {
                 oldReplies.add(new SentReply(to, message));
             } else {
-                oldReplies.set((int) (replyCount++ % RETAINED_MAX), new SentReply(to, message));
+                oldReplies.set((int) (replyCount++ % REPLAY_BUFFER_MAX), new SentReply(to, message));
             }
             if (message instanceof Proposal proposal
-                    && proposal.prePrepare().statement().replica() == way.self()) {
-                propose(to, proposal, way);
+                    && proposal.prePrepare().statement().replica() == context.self()) {
+                propose(to, proposal, context);
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
 
-        private void propose(NodeId to, Proposal honest, BehaviourContext way) {
+        private void propose(NodeId to, Proposal honest, BehaviourContext context) {
             PrePrepare header = honest.prePrepare().statement();
-            long about = Mix.mix(header.view(), header.seq());
+            long about = SplitMix64.mix(header.view(), header.seq());
             Optional<Batch> again = substitutedBatches.computeIfAbsent(
-                    about, key -> withOldRequest(honest.batch(), way.randomBits(about, 2)));
-            if (substitutedBatches.size() > RETAINED_MAX) {
+                    about, key -> withOldRequest(honest.batch(), context.randomBits(about, 2)));
+            if (substitutedBatches.size() > REPLAY_BUFFER_MAX) {
                 substitutedBatches.remove(substitutedBatches.keySet().iterator().next());
             }
-            if (again.isPresent() && way.shouldMisbehave(0.4, NodeId.replica(0), about)) {
-                way.sendForged(to, PrimaryBehaviours.propose(header.view(), header.seq(), again.get(), way));
+            if (again.isPresent() && context.shouldMisbehave(0.4, NodeId.replica(0), about)) {
+                context.sendForged(
+                        to, PrimaryBehaviours.signedProposal(header.view(), header.seq(), again.get(), context));
             } else {
-                way.forward(to, honest);
+                context.forward(to, honest);
             }
         }
 
@@ -450,56 +459,58 @@ final class ReplicaBehaviours {
          */
         private Optional<Batch> withOldRequest(Batch batch, long chance) {
             List<Signed<Request>> more = new ArrayList<>(batch.requests());
-            if (!batch.requests().isEmpty() && !requests.isEmpty()) {
+            if (!batch.requests().isEmpty() && !oldRequests.isEmpty()) {
                 boolean twice = (chance & 14) == 0;
-                Signed<Request> old =
-                        twice ? more.get(0) : requests.get((int) Long.remainderUnsigned(chance >>> 4, requests.size()));
+                Signed<Request> old = twice
+                        ? more.get(0)
+                        : oldRequests.get((int) Long.remainderUnsigned(chance >>> 4, oldRequests.size()));
                 more.add((chance & 1) == 0 ? 0 : more.size(), old);
             }
             for (Signed<Request> request : batch.requests()) {
-                if (!requests.contains(request)) {
-                    requests.add(request);
+                if (!oldRequests.contains(request)) {
+                    oldRequests.add(request);
                 }
             }
-            while (requests.size() > RETAINED_MAX) {
-                requests.remove(0);
+            while (oldRequests.size() > REPLAY_BUFFER_MAX) {
+                oldRequests.remove(0);
             }
             return more.size() == batch.requests().size()
                     ? Optional.empty()
-                    : Optional.of(batch.with(batch.timeMillis(), more));
+                    : Optional.of(batch.withTimeAndRequests(batch.timeMillis(), more));
         }
 
         @Override
-        boolean shouldDeliver(NodeId from, Message message, BehaviourContext way) {
-            retain(message);
+        boolean shouldDeliver(NodeId from, Message message, BehaviourContext context) {
+            saveForReplay(message);
             return true;
         }
 
-        private void retain(Message message) {
-            if (oldMessages.size() < RETAINED_MAX) {
+        private void saveForReplay(Message message) {
+            if (oldMessages.size() < REPLAY_BUFFER_MAX) {
                 oldMessages.add(message);
             } else {
-                oldMessages.set((int) (count % RETAINED_MAX), message);
+                oldMessages.set((int) (savedMessageCount % REPLAY_BUFFER_MAX), message);
             }
-            count++;
+            savedMessageCount++;
         }
 
         @Override
-        void tick(BehaviourContext way) {
-            for (int i = 0; i < PER_TICK && !oldMessages.isEmpty(); i++) {
-                long now = Mix.mix(way.nowMicros(), i);
-                NodeId to = NodeId.replica((int) Long.remainderUnsigned(way.randomBits(now, 0), way.replicas()));
+        void tick(BehaviourContext context) {
+            for (int i = 0; i < MESSAGES_PER_TICK && !oldMessages.isEmpty(); i++) {
+                long now = SplitMix64.mix(context.nowMicros(), i);
+                NodeId to = NodeId.replica(
+                        (int) Long.remainderUnsigned(context.randomBits(now, 0), context.replicaCount()));
                 Message message =
-                        oldMessages.get((int) Long.remainderUnsigned(way.randomBits(now, 1), oldMessages.size()));
-                if (to.index() != way.self() && way.shouldMisbehave(0.5, to, now)) {
-                    way.sendForged(to, message);
+                        oldMessages.get((int) Long.remainderUnsigned(context.randomBits(now, 1), oldMessages.size()));
+                if (to.index() != context.self() && context.shouldMisbehave(0.5, to, now)) {
+                    context.sendForged(to, message);
                 }
             }
-            for (int i = 0; i < PER_TICK && !oldReplies.isEmpty(); i++) {
-                long now = Mix.mix(way.nowMicros(), ~i);
-                NodeId to = pickReply(way.randomBits(now, 0)).client();
-                if (way.shouldMisbehave(0.5, to, now)) {
-                    way.sendForged(to, pickReply(way.randomBits(now, 1)).response());
+            for (int i = 0; i < MESSAGES_PER_TICK && !oldReplies.isEmpty(); i++) {
+                long now = SplitMix64.mix(context.nowMicros(), ~i);
+                NodeId to = pickReply(context.randomBits(now, 0)).client();
+                if (context.shouldMisbehave(0.5, to, now)) {
+                    context.sendForged(to, pickReply(context.randomBits(now, 1)).response());
                 }
             }
         }
@@ -511,31 +522,32 @@ final class ReplicaBehaviours {
 
     /** Sends a flood of useless messages that are expensive to verify. */
     static final class Flood extends Behaviour {
-        private static final int PER_TICK = 6;
+        private static final int MESSAGES_PER_TICK = 6;
 
         @Override
-        void tick(BehaviourContext way) {
-            for (int i = 0; i < PER_TICK; i++) {
-                long about = Mix.mix(way.nowMicros(), i);
-                NodeId to = NodeId.replica((int) Long.remainderUnsigned(way.randomBits(about, 0), way.replicas()));
-                if (to.index() != way.self() && way.shouldMisbehave(0.7, to, about)) {
-                    way.sendForged(to, junk(way, about));
+        void tick(BehaviourContext context) {
+            for (int i = 0; i < MESSAGES_PER_TICK; i++) {
+                long about = SplitMix64.mix(context.nowMicros(), i);
+                NodeId to = NodeId.replica(
+                        (int) Long.remainderUnsigned(context.randomBits(about, 0), context.replicaCount()));
+                if (to.index() != context.self() && context.shouldMisbehave(0.7, to, about)) {
+                    context.sendForged(to, junkMessage(context, about));
                 }
             }
         }
 
-        private static Message junk(BehaviourContext way, long about) {
-            long chance = way.randomBits(about, 1);
+        private static Message junkMessage(BehaviourContext context, long about) {
+            long chance = context.randomBits(about, 1);
             Digest digest = Digest.of(Bytes.utf8("junk " + chance));
             long far = chance >>> 40;
             return switch ((int) (chance & 7)) {
-                case 0 -> new Status(way.view() + far, true, far, far, false, far);
+                case 0 -> new Status(context.highestSentView() + far, true, far, far, false, far);
                 case 1 -> (far & 1) == 0 ? new BatchFetch(List.of(digest)) : new StateFetch(~far, List.of());
                 case 2 -> new StateFetch(far & 63, List.of(Bytes.EMPTY));
-                case 3 -> way.sign(new Commit(way.view() + (far & 3), far, digest, way.self()));
-                case 4 -> way.sign(new Prepare(far, far & 63, digest, way.self()));
-                case 5 -> way.sign(new Checkpoint(far, digest, way.self()));
-                case 6 -> way.sign(new Commit(way.view(), far & 63, digest, way.self()));
+                case 3 -> context.sign(new Commit(context.highestSentView() + (far & 3), far, digest, context.self()));
+                case 4 -> context.sign(new Prepare(far, far & 63, digest, context.self()));
+                case 5 -> context.sign(new Checkpoint(far, digest, context.self()));
+                case 6 -> context.sign(new Commit(context.highestSentView(), far & 63, digest, context.self()));
                 default -> new Status(0, false, 0, 0, false);
             };
         }

@@ -7,9 +7,9 @@ import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.node.NodeKey;
 import io.pbft.simulator.node.ReplicaNode;
 import io.pbft.simulator.node.World;
-import io.pbft.simulator.world.DecisionKind;
-import io.pbft.simulator.world.MessageKey;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.MessageHash;
+import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.List;
 import java.util.Optional;
 
@@ -21,7 +21,7 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
     }
 
     @Override
-    public int replicas() {
+    public int replicaCount() {
         return world.options().replicas();
     }
 
@@ -31,12 +31,12 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
     }
 
     @Override
-    public Forgery forge(Request request, long chance) {
+    public ForgedRequest forgeRequest(Request request, long chance) {
         List<NodeKey> leaked = world.leakedKeys(request.signer());
         NodeKey key = leaked.isEmpty() || (chance & 1) == 0
                 ? world.newKey(request.signer())
                 : leaked.get((int) Long.remainderUnsigned(chance >>> 1, leaked.size()));
-        return new Forgery(key.publicKey(), key.sealer().seal(request).message());
+        return new ForgedRequest(key.publicKey(), key.sealer().seal(request).message());
     }
 
     @Override
@@ -51,28 +51,29 @@ record SimulatedHost(World world, ReplicaNode node, CollusionState collusionStat
 
     @Override
     public boolean shouldMisbehave(double probability, int stage, NodeId to, long about) {
-        long key = Mix.mix(node.endpoint(), stage, Mix.mix(to.isReplica() ? 1 : 2, to.index()));
-        return world.keyedRandom().shouldFire(DecisionKind.LIE, probability, key, about, world.now());
+        long key = SplitMix64.mix(node.endpoint(), stage, SplitMix64.mix(to.isReplica() ? 1 : 2, to.index()));
+        return world.keyedRandom().shouldInjectFault(RandomDecisionKind.LIE, probability, key, about, world.now());
     }
 
     @Override
-    public long randomBits(int stage, long about, long which) {
-        return world.keyedRandom().randomBits(DecisionKind.MUTATE, Mix.mix(node.endpoint(), stage, about), which);
+    public long randomBits(int stage, long about, long drawIndex) {
+        return world.keyedRandom()
+                .randomBits(RandomDecisionKind.MUTATE, SplitMix64.mix(node.endpoint(), stage, about), drawIndex);
     }
 
     @Override
     public void onForged(NodeId to, Message message, String behaviour, Optional<Message> honest) {
-        world.trace().forgery(node.name(), to, MessageKey.of(message), behaviour, honest);
+        world.trace().recordForgery(node.name(), to, MessageHash.of(message), behaviour, honest);
     }
 
     @Override
     public void onWithheld(NodeId to, Message message, String behaviour) {
-        world.trace().event("withhold", node.name(), MessageKey.of(message), to.index(), behaviour);
+        world.trace().recordEvent("withhold", node.name(), MessageHash.of(message), to.index(), behaviour);
     }
 
     @Override
     public void onDelayed(NodeId to, Message message, long micros, String behaviour) {
-        world.trace().event("delay", node.name(), MessageKey.of(message), micros, behaviour);
+        world.trace().recordEvent("delay", node.name(), MessageHash.of(message), micros, behaviour);
     }
 
     @Override

@@ -1,6 +1,6 @@
 package io.pbft.simulator.byzantine;
 
-import static io.pbft.simulator.byzantine.PrimaryBehaviours.keyOf;
+import static io.pbft.simulator.byzantine.PrimaryBehaviours.messageHash;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
@@ -15,7 +15,7 @@ import io.pbft.protocol.message.Prepare;
 import io.pbft.protocol.message.PreparedCertificate;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -30,27 +30,29 @@ final class ViewChangeBehaviours {
      */
     static final class ConflictingViewChange extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (message instanceof Signed<?> signed
                     && signed.statement() instanceof ViewChange change
-                    && change.replica() == way.self()
-                    && way.shouldMisbehave(0.7, to, keyOf(message))) {
-                List<PreparedCertificate> some = new ArrayList<>();
+                    && change.replica() == context.self()
+                    && context.shouldMisbehave(0.7, to, messageHash(message))) {
+                List<PreparedCertificate> subset = new ArrayList<>();
                 for (PreparedCertificate certificate : change.prepared()) {
-                    if ((way.randomBits(Mix.mix(to.index(), certificate.seq()), change.view()) & 1) == 0) {
-                        some.add(certificate);
+                    if ((context.randomBits(SplitMix64.mix(to.index(), certificate.seq()), change.view()) & 1) == 0) {
+                        subset.add(certificate);
                     }
                 }
-                long chance = way.randomBits(change.view(), to.index());
+                long chance = context.randomBits(change.view(), to.index());
                 CheckpointCertificate stable = (chance & 3) == 0 ? CheckpointCertificate.GENESIS : change.stable();
-                if ((chance & 12) == 0 && !some.isEmpty()) {
-                    some.set(0, (chance & 16) == 0 ? forgeCertificate(some.get(0)) : withTooFewPrepares(some.get(0)));
+                if ((chance & 12) == 0 && !subset.isEmpty()) {
+                    subset.set(
+                            0,
+                            (chance & 16) == 0 ? forgeCertificate(subset.get(0)) : withTooFewPrepares(subset.get(0)));
                 } else if ((chance & 12) == 4) {
                     stable = forgeCertificate(stable);
                 }
-                way.sendForged(to, way.sign(new ViewChange(change.view(), stable, some, way.self())));
+                context.sendForged(to, context.sign(new ViewChange(change.view(), stable, subset, context.self())));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
     }
@@ -94,23 +96,25 @@ final class ViewChangeBehaviours {
 
     /** Continually requests view changes. */
     static final class ViewChangeSpam extends Behaviour {
-        private static final int EVERY_TICKS = 5;
+        private static final int INTERVAL_TICKS = 5;
 
         private long ticks;
 
         @Override
-        void tick(BehaviourContext way) {
-            if (ticks++ % EVERY_TICKS != 0) {
+        void tick(BehaviourContext context) {
+            if (ticks++ % INTERVAL_TICKS != 0) {
                 return;
             }
-            long ahead = 1 + (way.randomBits(ticks, 0) & 3);
-            long view = (way.randomBits(ticks, 1) & 15) == 0 ? Long.MAX_VALUE - ahead : way.view() + ahead;
+            long ahead = 1 + (context.randomBits(ticks, 0) & 3);
+            long view = (context.randomBits(ticks, 1) & 15) == 0
+                    ? Long.MAX_VALUE - ahead
+                    : context.highestSentView() + ahead;
             Signed<ViewChange> spam =
-                    way.sign(new ViewChange(view, CheckpointCertificate.GENESIS, List.of(), way.self()));
-            for (int i = 0; i < way.replicas(); i++) {
+                    context.sign(new ViewChange(view, CheckpointCertificate.GENESIS, List.of(), context.self()));
+            for (int i = 0; i < context.replicaCount(); i++) {
                 NodeId to = NodeId.replica(i);
-                if (i != way.self() && way.shouldMisbehave(0.8, to, ticks)) {
-                    way.sendForged(to, spam);
+                if (i != context.self() && context.shouldMisbehave(0.8, to, ticks)) {
+                    context.sendForged(to, spam);
                 }
             }
         }
@@ -119,34 +123,34 @@ final class ViewChangeBehaviours {
     /** Sends a NEW-VIEW that has too few VIEW-CHANGEs, or proposals that do not follow from them. */
     static final class BadNewView extends Behaviour {
         @Override
-        void onSend(NodeId to, Message message, BehaviourContext way) {
+        void onSend(NodeId to, Message message, BehaviourContext context) {
             if (message instanceof Signed<?> signed
                     && signed.statement() instanceof NewView newView
-                    && newView.replica() == way.self()
-                    && way.shouldMisbehave(0.8, to, keyOf(message))) {
-                way.sendForged(to, way.sign(withBadProposals(newView, way, to)));
+                    && newView.replica() == context.self()
+                    && context.shouldMisbehave(0.8, to, messageHash(message))) {
+                context.sendForged(to, context.sign(withBadProposals(newView, context, to)));
             } else {
-                way.forward(to, message);
+                context.forward(to, message);
             }
         }
 
-        private static NewView withBadProposals(NewView honest, BehaviourContext way, NodeId to) {
+        private static NewView withBadProposals(NewView honest, BehaviourContext context, NodeId to) {
             List<Signed<PrePrepare>> proposals = new ArrayList<>(honest.proposals());
-            long chance = way.randomBits(honest.view(), to.index());
+            long chance = context.randomBits(honest.view(), to.index());
             if ((chance & 0x70) == 0) {
-                return withoutQuorum(honest, (chance & 0x80) == 0, way);
+                return withoutQuorum(honest, (chance & 0x80) == 0, context);
             } else if ((chance & 0x70) == 0x10 && !proposals.isEmpty()) {
                 // Use a proposal from a later view in which this replica is also primary.
                 PrePrepare first = proposals.get(0).statement();
                 proposals.set(
                         0,
-                        way.sign(new PrePrepare(
-                                honest.view() + way.replicas(), first.seq(), first.digest(), way.self())));
-                return new NewView(honest.view(), honest.viewChanges(), proposals, way.self());
+                        context.sign(new PrePrepare(
+                                honest.view() + context.replicaCount(), first.seq(), first.digest(), context.self())));
+                return new NewView(honest.view(), honest.viewChanges(), proposals, context.self());
             }
             if (proposals.isEmpty()) {
                 long seq = 1 + (chance >>> 8 & 31);
-                proposals.add(way.sign(new PrePrepare(honest.view(), seq, Batch.NULL.digest(), way.self())));
+                proposals.add(context.sign(new PrePrepare(honest.view(), seq, Batch.NULL.digest(), context.self())));
             } else if ((chance & 3) == 0) {
                 proposals.remove(proposals.size() - 1);
             } else {
@@ -155,20 +159,20 @@ final class ViewChangeBehaviours {
                 Digest digest = old.digest().equals(Batch.NULL.digest()) || (chance & 3) == 1
                         ? Digest.of(Bytes.utf8("no such batch"))
                         : Batch.NULL.digest();
-                proposals.set(victim, way.sign(new PrePrepare(old.view(), old.seq(), digest, way.self())));
+                proposals.set(victim, context.sign(new PrePrepare(old.view(), old.seq(), digest, context.self())));
             }
-            return new NewView(honest.view(), honest.viewChanges(), proposals, way.self());
+            return new NewView(honest.view(), honest.viewChanges(), proposals, context.self());
         }
 
         /**
          * Returns an empty NEW-VIEW backed only by this replica's VIEW-CHANGE, included once or repeated to fill a
          * quorum.
          */
-        private static NewView withoutQuorum(NewView honest, boolean once, BehaviourContext way) {
-            Signed<ViewChange> own =
-                    way.sign(new ViewChange(honest.view(), CheckpointCertificate.GENESIS, List.of(), way.self()));
+        private static NewView withoutQuorum(NewView honest, boolean once, BehaviourContext context) {
+            Signed<ViewChange> ownViewChange = context.sign(
+                    new ViewChange(honest.view(), CheckpointCertificate.GENESIS, List.of(), context.self()));
             int copies = once ? 1 : honest.viewChanges().size();
-            return new NewView(honest.view(), Collections.nCopies(copies, own), List.of(), way.self());
+            return new NewView(honest.view(), Collections.nCopies(copies, ownViewChange), List.of(), context.self());
         }
     }
 }

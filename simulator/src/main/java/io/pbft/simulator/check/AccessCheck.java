@@ -9,9 +9,9 @@ import io.pbft.protocol.Outcome;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Signed;
@@ -36,11 +36,11 @@ import java.util.function.Supplier;
  * and served keys of correct replicas with that registry. Not thread-safe.
  */
 final class AccessCheck {
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final GenesisRegistry genesis;
     private final Digest clusterId;
     private final SignatureScheme scheme;
-    private final EraBoundaryCheck boundaries;
+    private final EraBoundaryCheck boundaryCheck;
 
     /** The keys of all past and present replicas, which no client or administrator may use. */
     private final Set<PublicKey> replicaKeys = new HashSet<>();
@@ -59,7 +59,7 @@ final class AccessCheck {
     /** The last executed sequence number, and whether its administrative replies have been processed. */
     private long lastSeq;
 
-    private boolean repliesChecked = true;
+    private boolean adminRepliesChecked = true;
 
     /** Administrative operations take effect after this sequence number. */
     private long activationSeq;
@@ -73,21 +73,21 @@ final class AccessCheck {
      * @param window the log window of the first era
      */
     AccessCheck(
-            Findings findings,
+            ViolationCollector findings,
             GenesisRegistry genesis,
             Digest clusterId,
             SignatureScheme scheme,
-            EraBoundaryCheck boundaries,
+            EraBoundaryCheck boundaryCheck,
             int window) {
         this.window = window;
         this.activationSeq = genesis.activeAfterSeq();
-        this.boundaries = boundaries;
+        this.boundaryCheck = boundaryCheck;
         this.findings = findings;
         this.genesis = genesis;
         this.clusterId = clusterId;
         this.scheme = scheme;
         TreeMap<Integer, Registration> first = new TreeMap<>();
-        genesis.registrations().forEach(one -> first.put(one.id(), one));
+        genesis.registrations().forEach(item -> first.put(item.id(), item));
         registryBySeq.put(0L, first);
         replicaKeys.addAll(genesis.replicaKeys());
     }
@@ -105,10 +105,10 @@ final class AccessCheck {
         if (genesis.requiredApprovals() == 0) {
             return;
         }
-        if (effect instanceof Effect.JournalAndSend bind) {
-            if (bind.promise() instanceof Promise.SendPrePrepare propose) {
+        if (effect instanceof Effect.JournalAndSend journalAndSend) {
+            if (journalAndSend.promise() instanceof Promise.SendPrePrepare propose) {
                 onProposed(propose.prePrepare().digest(), propose.batch());
-            } else if (bind.promise() instanceof Promise.SendPrepare agree) {
+            } else if (journalAndSend.promise() instanceof Promise.SendPrepare agree) {
                 onProposed(agree.prepare().digest(), agree.proposal().batch());
             }
         } else if (effect instanceof Effect.Execute execute) {
@@ -118,7 +118,7 @@ final class AccessCheck {
         } else if (effect instanceof Effect.RunQuery query) {
             Optional<Registration> client = activeRegistration(query.client(), query.seq());
             require(
-                    client.filter(one -> one.rights().equals(query.permissions()))
+                    client.filter(item -> item.rights().equals(query.permissions()))
                             .isPresent(),
                     () -> "replica " + replica + " lets client " + query.client() + " read after " + query.seq()
                             + " with " + query.permissions() + ", and it is " + client);
@@ -128,7 +128,7 @@ final class AccessCheck {
     private void onExecuted(int replica, Effect.Execute execute) {
         if (execute.seq() == lastSeq + 1) {
             lastSeq = execute.seq();
-            repliesChecked = false;
+            adminRepliesChecked = false;
         }
         Batch batch = batches.get(execute.seed());
         if (execute.seq() != lastSeq || batch == null) {
@@ -137,8 +137,8 @@ final class AccessCheck {
         for (Effect.OperationCall call : execute.calls()) {
             Optional<Registration> client = activeRegistration(call.client(), lastSeq - 1);
             require(
-                    client.filter(one -> one.rights().equals(call.permissions())
-                                    && checkAuthorized(lastSeq, batch, call, one.key()))
+                    client.filter(item -> item.rights().equals(call.permissions())
+                                    && isSignedWithKey(lastSeq, batch, call, item.key()))
                             .isPresent(),
                     () -> "replica " + replica + " executes at " + execute.seq() + " for client " + call.client()
                             + " with " + call.permissions() + ": "
@@ -147,7 +147,7 @@ final class AccessCheck {
             if (call.client() >= Administrators.FIRST_ID) {
                 boolean isAgreed = AdminOperation.decode(call.operation())
                                 instanceof AdminOperation.ActivateService serve
-                        && isApproved(serve.change().approvals())
+                        && hasEnoughApprovals(serve.change().approvals())
                         && serve.change().isSigned(clusterId, scheme)
                         && execute.timeMillis() <= serve.change().change().validUntilMillis();
                 require(
@@ -158,7 +158,7 @@ final class AccessCheck {
         }
     }
 
-    private boolean checkAuthorized(long seq, Batch batch, Effect.OperationCall call, PublicKey key) {
+    private boolean isSignedWithKey(long seq, Batch batch, Effect.OperationCall call, PublicKey key) {
         if (seq <= activationSeq || batch.keys().isEmpty()) {
             // Batches from version 1 carry no keys. Their requests are verified with the initial keys elsewhere.
             return seq <= activationSeq && batch.keys().isEmpty();
@@ -176,16 +176,17 @@ final class AccessCheck {
 
     /** The first replica to execute a sequence number emits all its replies together, in execution order. */
     private void onAdminReply(int replica, Effect.SendReplies reply) {
-        if (repliesChecked || reply.replies().stream().noneMatch(answer -> answer.seq() == lastSeq)) {
+        if (adminRepliesChecked || reply.replies().stream().noneMatch(response -> response.seq() == lastSeq)) {
             return;
         }
-        repliesChecked = true;
-        for (Effect.UnsignedReply answer : reply.replies()) {
-            if (answer.client() >= Administrators.FIRST_ID
-                    && answer.seq() == lastSeq
-                    && answer.outcome() == Outcome.EXECUTED
-                    && !answer.result().isEmpty()) {
-                findOperation(answer.operation()).ifPresent(operation -> checkResult(replica, operation, answer));
+        adminRepliesChecked = true;
+        for (Effect.UnsignedReply response : reply.replies()) {
+            if (response.client() >= Administrators.FIRST_ID
+                    && response.seq() == lastSeq
+                    && response.outcome() == Outcome.EXECUTED
+                    && !response.result().isEmpty()) {
+                findAdminOperation(response.operation())
+                        .ifPresent(operation -> checkAdminResult(replica, operation, response));
             }
         }
     }
@@ -196,75 +197,84 @@ final class AccessCheck {
         }
         for (Signed<Request> request : batch.requests()) {
             if (request.statement().client() >= Administrators.FIRST_ID) {
-                request.statement().operations().forEach(one -> adminOperations.put(Digest.of(one), one));
+                request.statement().operations().forEach(item -> adminOperations.put(Digest.of(item), item));
             }
         }
     }
 
     /** Finds an administrative operation by digest among all proposed batches. */
-    private Optional<AdminOperation> findOperation(Digest digest) {
+    private Optional<AdminOperation> findAdminOperation(Digest digest) {
         return Optional.ofNullable(adminOperations.get(digest)).map(AdminOperation::decode);
     }
 
-    private void checkResult(int replica, AdminOperation operation, Effect.UnsignedReply answer) {
-        AdminResult told = AdminResult.decode(answer.result());
+    private void checkAdminResult(int replica, AdminOperation operation, Effect.UnsignedReply response) {
+        AdminResult result = AdminResult.decode(response.result());
         if (operation instanceof AdminOperation.ActivateRegistry || lastSeq <= activationSeq) {
-            checkActivation(replica, operation, told);
+            checkActivation(replica, operation, result);
             return;
         }
         if (operation instanceof AdminOperation.ChangeRegistration make
-                && told instanceof AdminResult.ChangeResult made) {
-            boolean allowed = isAllowed(make.change(), answer.timeMillis());
+                && result instanceof AdminResult.ChangeResult changeResult) {
+            boolean allowed = isRegistrationAllowed(make.change(), response.timeMillis());
             if (allowed) {
                 applyRegistration(make.change().change().registration());
             }
             require(
-                    allowed == (made.verdict() == AdminResult.Verdict.DONE) && made.number() == configNumber,
-                    () -> "replica " + replica + " answers " + made + " at " + lastSeq + " to " + make + ", which is "
+                    allowed == (changeResult.verdict() == AdminResult.Verdict.DONE)
+                            && changeResult.number() == configNumber,
+                    () -> "replica " + replica + " answers " + changeResult + " at " + lastSeq + " to " + make
+                            + ", which is "
                             + (allowed ? "" : "not ") + "allowed, and the configuration has the number "
                             + configNumber);
         } else if (operation instanceof AdminOperation.AdoptPlan adopt
-                && told instanceof AdminResult.ChangeResult made) {
-            boolean isAuthorized = RecoveryAgents.isAgent(answer.client())
-                    ? checkRenewal(adopt.plan(), answer, made)
-                    : isApproved(adopt.plan().approvals());
-            checkPlan(replica, adopt.plan(), isAuthorized, made, boundaries::onPlanAdopted);
-        } else if (operation instanceof AdminOperation.AwaitLearners await
-                && told instanceof AdminResult.ChangeResult made) {
+                && result instanceof AdminResult.ChangeResult changeResult) {
+            boolean isAuthorized = RecoveryAgentIds.isAgent(response.client())
+                    ? checkRenewal(adopt.plan(), response, changeResult)
+                    : hasEnoughApprovals(adopt.plan().approvals());
+            checkPlan(replica, adopt.plan(), isAuthorized, changeResult, boundaryCheck::onPlanAdopted);
+        } else if (operation instanceof AdminOperation.StagePlanForLearners await
+                && result instanceof AdminResult.ChangeResult changeResult) {
             checkPlan(
-                    replica, await.plan(), isApproved(await.plan().approvals()), made, boundaries::onAwaitingLearners);
-        } else if (operation instanceof AdminOperation.LearnerReady && told instanceof AdminResult.ChangeResult made) {
-            boolean isToJoin = Learners.isLearner(answer.client())
-                    && boundaries.onLearnerReady(lastSeq, Learners.replicaId(answer.client()));
+                    replica,
+                    await.plan(),
+                    hasEnoughApprovals(await.plan().approvals()),
+                    changeResult,
+                    boundaryCheck::onAwaitingLearners);
+        } else if (operation instanceof AdminOperation.LearnerReady
+                && result instanceof AdminResult.ChangeResult changeResult) {
+            boolean isToJoin = LearnerIds.isLearner(response.client())
+                    && boundaryCheck.onLearnerReady(lastSeq, LearnerIds.replicaId(response.client()));
             require(
-                    isToJoin == (made.verdict() == AdminResult.Verdict.DONE),
-                    () -> "replica " + replica + " answers " + made + " at " + lastSeq + " to client " + answer.client()
-                            + ", which is " + (isToJoin ? "" : "not ") + "to join and says that it has the state");
-        } else if (operation instanceof AdminOperation.ListRegistrations asked
-                && told instanceof AdminResult.RegistrationPage page) {
+                    isToJoin == (changeResult.verdict() == AdminResult.Verdict.DONE),
+                    () -> "replica " + replica + " answers " + changeResult + " at " + lastSeq + " to client "
+                            + response.client() + ", which is " + (isToJoin ? "" : "not ")
+                            + "to join and says that it has the state");
+        } else if (operation instanceof AdminOperation.ListRegistrations listRequest
+                && result instanceof AdminResult.RegistrationPage page) {
             List<Registration> expected = new ArrayList<>(
-                    registryAfter(lastSeq).tailMap(asked.fromId(), true).values());
-            int shown = Math.min(page.registrations().size(), expected.size());
+                    registryAfter(lastSeq).tailMap(listRequest.fromId(), true).values());
+            int listedCount = Math.min(page.registrations().size(), expected.size());
             require(
                     page.configuration() == configNumber
-                            && page.registrations().equals(expected.subList(0, shown))
-                            && page.hasMore() == (shown < expected.size())
-                            && (shown > 0 || expected.isEmpty()),
+                            && page.registrations().equals(expected.subList(0, listedCount))
+                            && page.hasMore() == (listedCount < expected.size())
+                            && (listedCount > 0 || expected.isEmpty()),
                     () -> "replica " + replica + " says at " + lastSeq + " that these are registered: " + page
                             + "; the order gives number " + configNumber + " and " + registryAfter(lastSeq));
         }
     }
 
     /** Reports an accepted renewal that breaks a rule. Returns whether the preceding era has a plan to renew. */
-    private boolean checkRenewal(Plan.Approved approved, Effect.UnsignedReply answer, AdminResult.ChangeResult made) {
-        int owner = RecoveryAgents.replicaId(answer.client());
+    private boolean checkRenewal(
+            Plan.Approved approved, Effect.UnsignedReply response, AdminResult.ChangeResult changeResult) {
+        int owner = RecoveryAgentIds.replicaId(response.client());
         Set<PublicKey> used = new HashSet<>(replicaKeys);
-        registryBySeq.values().forEach(registry -> registry.values().forEach(one -> used.add(one.key())));
-        Optional<Plan> before = boundaries.plan(approved.plan().era() - 1, lastSeq);
-        if (made.verdict() == AdminResult.Verdict.DONE) {
-            before.flatMap(plan -> RenewalCheck.violation(plan, approved, owner, answer.timeMillis(), used))
-                    .ifPresent(why -> findings.report(
-                            Check.ACCESS, "the renewal of replica " + owner + " at " + lastSeq + " " + why));
+        registryBySeq.values().forEach(registry -> registry.values().forEach(item -> used.add(item.key())));
+        Optional<Plan> before = boundaryCheck.planThatCreated(approved.plan().era() - 1, lastSeq);
+        if (changeResult.verdict() == AdminResult.Verdict.DONE) {
+            before.flatMap(plan -> KeyRenewalCheck.findViolation(plan, approved, owner, response.timeMillis(), used))
+                    .ifPresent(problem -> findings.report(
+                            Check.ACCESS, "the renewal of replica " + owner + " at " + lastSeq + " " + problem));
         }
         return before.isPresent();
     }
@@ -273,52 +283,52 @@ final class AccessCheck {
             int replica,
             Plan.Approved approved,
             boolean isAuthorized,
-            AdminResult.ChangeResult made,
+            AdminResult.ChangeResult changeResult,
             BiConsumer<Long, Plan> accepted) {
-        if (made.verdict() == AdminResult.Verdict.DONE) {
+        if (changeResult.verdict() == AdminResult.Verdict.DONE) {
             require(
                     isAuthorized && approved.isSigned(clusterId, scheme),
                     () -> "replica " + replica + " takes at " + lastSeq + " what too few have signed: " + approved);
             configNumber++;
-            approved.plan().replicas().forEach(one -> replicaKeys.add(one.publicKey()));
+            approved.plan().replicas().forEach(item -> replicaKeys.add(item.publicKey()));
             accepted.accept(lastSeq, approved.plan());
         }
         require(
-                made.number() == configNumber,
-                () -> "replica " + replica + " answers " + made + " at " + lastSeq + " to a plan, and the configuration"
-                        + " has the number " + configNumber);
+                changeResult.number() == configNumber,
+                () -> "replica " + replica + " answers " + changeResult + " at " + lastSeq
+                        + " to a plan, and the configuration" + " has the number " + configNumber);
     }
 
     /** Before activation, administrators can only request the activation, and it happens only once. */
-    private void checkActivation(int replica, AdminOperation operation, AdminResult told) {
-        boolean asksForIt = operation instanceof AdminOperation.ActivateRegistry;
-        if (asksForIt && activationSeq == GenesisRegistry.NOT_ACTIVATED) {
+    private void checkActivation(int replica, AdminOperation operation, AdminResult result) {
+        boolean isActivation = operation instanceof AdminOperation.ActivateRegistry;
+        if (isActivation && activationSeq == GenesisRegistry.NOT_ACTIVATED) {
             activationSeq = lastSeq + window;
         }
-        AdminResult expected = asksForIt
+        AdminResult expected = isActivation
                 ? new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activationSeq)
                 : new AdminResult.ChangeResult(AdminResult.Verdict.NOT_POSSIBLE, configNumber);
         require(
-                told.equals(expected),
-                () -> "replica " + replica + " answers " + told + " at " + lastSeq + " to " + operation + ", expected "
-                        + expected);
+                result.equals(expected),
+                () -> "replica " + replica + " answers " + result + " at " + lastSeq + " to " + operation
+                        + ", expected " + expected);
     }
 
-    private boolean isApproved(List<Change.Approval> approvals) {
+    private boolean hasEnoughApprovals(List<Change.Approval> approvals) {
         Set<PublicKey> signed = new HashSet<>();
         approvals.forEach(approval -> signed.add(approval.signerKey()));
         return registryAfter(lastSeq).values().stream()
-                        .filter(one -> one.isAdministrator() && signed.contains(one.key()))
+                        .filter(item -> item.isAdministrator() && signed.contains(item.key()))
                         .count()
                 >= genesis.requiredApprovals();
     }
 
-    private boolean isAllowed(Change.Approved approved, long timeMillis) {
+    private boolean isRegistrationAllowed(Change.Approved approved, long timeMillis) {
         Registration next = approved.change().registration();
         Registration before = registryAfter(lastSeq).get(next.id());
         boolean isFree = !replicaKeys.contains(next.key())
                 && registryAfter(lastSeq).values().stream()
-                        .noneMatch(one -> one.key().equals(next.key()));
+                        .noneMatch(item -> item.key().equals(next.key()));
         boolean fits = before == null
                 ? next.configuration() == 0 && next.active() && isFree && next.id() == clientCount()
                 : before.active()
@@ -326,14 +336,14 @@ final class AccessCheck {
                         && (next.key().equals(before.key()) || (isFree && next.active()))
                         && (next.active() || !next.isAdministrator());
         return fits
-                && isApproved(approved.approvals())
+                && hasEnoughApprovals(approved.approvals())
                 && approved.isSigned(clusterId, scheme)
                 && timeMillis <= approved.change().validUntilMillis();
     }
 
     private long clientCount() {
         return registryAfter(lastSeq).values().stream()
-                .filter(one -> !one.isAdministrator())
+                .filter(item -> !item.isAdministrator())
                 .count();
     }
 
@@ -351,13 +361,15 @@ final class AccessCheck {
         Map<Integer, PublicKey> expected = new TreeMap<>();
         registryAfter(seq).values().stream()
                 .filter(Registration::active)
-                .forEach(one -> expected.put(one.id(), one.key()));
-        boundaries.learners(era, seq).forEach(one -> expected.put(Learners.clientId(one.id()), one.publicKey()));
-        boundaries
-                .plan(era, seq)
+                .forEach(item -> expected.put(item.id(), item.key()));
+        boundaryCheck
+                .learners(era, seq)
+                .forEach(item -> expected.put(LearnerIds.clientId(item.id()), item.publicKey()));
+        boundaryCheck
+                .planThatCreated(era, seq)
                 .ifPresent(plan -> plan.recovery()
                         .agents()
-                        .forEach(agent -> expected.put(RecoveryAgents.clientId(agent.replica()), agent.key())));
+                        .forEach(agent -> expected.put(RecoveryAgentIds.clientId(agent.replica()), agent.key())));
         require(
                 keys.equals(expected),
                 () -> "replica " + replica + " serves " + keys + " after " + seq + ", and the order gives " + expected);

@@ -37,14 +37,14 @@ import java.util.stream.IntStream;
  * set O itself. Not thread-safe.
  */
 final class CertificateCheck {
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final List<Integer> members;
 
     /** The initial checkpoint, which needs no proof. */
-    private final long base;
+    private final long baseSeq;
 
     private final Digest baseState;
-    private final int interval;
+    private final int checkpointInterval;
     private final Predicate<Signed<?>> isSigned;
     private final BiPredicate<PublicKey, Signed<?>> isSignedBy;
 
@@ -57,15 +57,15 @@ final class CertificateCheck {
     private final Set<Object> checkedCertificates = Collections.newSetFromMap(new IdentityHashMap<>());
 
     /** The context for a violation message. It is built lazily because violations are rare. */
-    private Supplier<String> context = () -> "";
+    private Supplier<String> violationContext = () -> "";
 
     /** Creates a checker for a cluster whose batches carry no keys. */
-    CertificateCheck(Findings findings, int replicas, int interval, Predicate<Signed<?>> isSigned) {
+    CertificateCheck(ViolationCollector findings, int replicas, int checkpointInterval, Predicate<Signed<?>> isSigned) {
         this(
                 findings,
                 IntStream.range(0, replicas).boxed().toList(),
                 CheckpointCertificate.GENESIS,
-                interval,
+                checkpointInterval,
                 isSigned,
                 (key, statement) -> false);
     }
@@ -74,29 +74,29 @@ final class CertificateCheck {
      * Creates a checker for one era.
      *
      * @param members the IDs of the voting replicas, in ascending order
-     * @param base the checkpoint at which the era starts
+     * @param baseSeq the checkpoint at which the era starts
      * @param isSigned verifies that a statement is signed by the signer that it names
      * @param isSignedBy verifies that a statement is signed with a given key
      */
     CertificateCheck(
-            Findings findings,
+            ViolationCollector findings,
             List<Integer> members,
-            CheckpointCertificate base,
-            int interval,
+            CheckpointCertificate baseSeq,
+            int checkpointInterval,
             Predicate<Signed<?>> isSigned,
             BiPredicate<PublicKey, Signed<?>> isSignedBy) {
         this.findings = findings;
         this.members = members;
-        this.base = base.seq();
-        this.baseState = base.state();
-        this.interval = interval;
+        this.baseSeq = baseSeq.seq();
+        this.baseState = baseSeq.state();
+        this.checkpointInterval = checkpointInterval;
         this.isSigned = isSigned;
         this.isSignedBy = isSignedBy;
     }
 
     /** Checks a message that a correct replica sends. */
     void onSent(int replica, Message message) {
-        context = () -> "replica " + replica + " sends a " + message.type();
+        violationContext = () -> "replica " + replica + " sends a " + message.type();
         if (message instanceof Decision decision) {
             checkCommitted(decision.certificate());
             checkBatch(decision.certificate().digest(), decision.batch());
@@ -109,18 +109,18 @@ final class CertificateCheck {
 
     /** Checks the certificates in an effect of a correct replica, such as the proof that it journals with a vote. */
     public void onEffect(int replica, Effect effect) {
-        if (effect instanceof Effect.JournalAndSend bind) {
-            context = () -> "replica " + replica + " writes down a "
-                    + bind.promise().getClass().getSimpleName();
-            checkPromise(bind.promise());
+        if (effect instanceof Effect.JournalAndSend journalAndSend) {
+            violationContext = () -> "replica " + replica + " writes down a "
+                    + journalAndSend.promise().getClass().getSimpleName();
+            checkPromise(journalAndSend.promise());
         } else if (effect instanceof Effect.PersistStableProof keep) {
-            context = () -> "replica " + replica + " moves its window";
+            violationContext = () -> "replica " + replica + " moves its window";
             checkStable(keep.stable());
         } else if (effect instanceof Effect.TruncateJournal truncate) {
-            context = () -> "replica " + replica + " forgets what is behind its stable checkpoint";
+            violationContext = () -> "replica " + replica + " forgets what is behind its stable checkpoint";
             checkStable(truncate.stable());
         } else if (effect instanceof Effect.InstallState install) {
-            context = () -> "replica " + replica + " fetches a state";
+            violationContext = () -> "replica " + replica + " fetches a state";
             checkTransferTarget(install.checkpoint());
         }
     }
@@ -140,7 +140,7 @@ final class CertificateCheck {
             checkNewView(p.newView().statement());
         } else if (promise instanceof Promise.SendNewView p) {
             checkViewChanges(p.view(), p.viewChanges());
-            checkProposals(p.view(), p.viewChanges(), p.proposals());
+            checkNewViewProposals(p.view(), p.viewChanges(), p.proposals());
         }
     }
 
@@ -176,13 +176,13 @@ final class CertificateCheck {
         checkSignature(certificate.prePrepare());
         Set<Integer> backups = checkVotes(certificate.prepares(), header.view(), header.seq(), header.digest());
         backups.remove(primary);
-        require(backups.size() + 1 >= quorum(), () -> "prepared by the backups " + backups + " alone: " + header);
+        require(backups.size() + 1 >= quorumSize(), () -> "prepared by the backups " + backups + " alone: " + header);
     }
 
     private void checkCommitted(CommitCertificate certificate) {
         Set<Integer> voters =
                 checkVotes(certificate.commits(), certificate.view(), certificate.seq(), certificate.digest());
-        require(voters.size() >= quorum(), () -> "committed by " + voters + " alone at " + certificate.seq());
+        require(voters.size() >= quorumSize(), () -> "committed by " + voters + " alone at " + certificate.seq());
     }
 
     private Set<Integer> checkVotes(List<? extends Signed<? extends Vote>> votes, long view, long seq, Digest digest) {
@@ -204,7 +204,7 @@ final class CertificateCheck {
     }
 
     private void checkStable(CheckpointCertificate certificate) {
-        checkCheckpoint(certificate, quorum(), "stable");
+        checkCheckpoint(certificate, quorumSize(), "stable");
     }
 
     /**
@@ -214,15 +214,17 @@ final class CertificateCheck {
         checkCheckpoint(certificate, (members.size() - 1) / 3 + 1, "a state to fetch");
     }
 
-    private void checkCheckpoint(CheckpointCertificate certificate, int needed, String what) {
-        if (certificate.seq() == base) {
+    private void checkCheckpoint(CheckpointCertificate certificate, int needed, String description) {
+        if (certificate.seq() == baseSeq) {
             require(certificate.state().equals(baseState), () -> "a beginning with the state " + certificate.state());
             return;
         }
-        if (certificate.proof().size() >= quorum() && !checkedCertificates.add(certificate)) {
+        if (certificate.proof().size() >= quorumSize() && !checkedCertificates.add(certificate)) {
             return;
         }
-        require((certificate.seq() - base) % interval == 0, () -> what + " at " + certificate.seq());
+        require(
+                (certificate.seq() - baseSeq) % checkpointInterval == 0,
+                () -> description + " at " + certificate.seq());
         Set<Integer> voters = new TreeSet<>();
         certificate.proof().forEach(vote -> {
             checkSignature(vote);
@@ -231,7 +233,7 @@ final class CertificateCheck {
             require(equal, () -> "the stable checkpoint " + certificate.seq() + " with " + vote.statement());
             voters.add(vote.statement().replica());
         });
-        require(voters.size() >= needed, () -> what + " at " + certificate.seq() + " by " + voters + " alone");
+        require(voters.size() >= needed, () -> description + " at " + certificate.seq() + " by " + voters + " alone");
     }
 
     private void checkViewChange(ViewChange change) {
@@ -262,7 +264,7 @@ final class CertificateCheck {
             checkSignature(proposal);
             proposals.add(proposal.statement());
         }
-        checkProposals(newView.view(), newView.viewChanges(), proposals);
+        checkNewViewProposals(newView.view(), newView.viewChanges(), proposals);
     }
 
     private void checkViewChanges(long view, List<Signed<ViewChange>> changes) {
@@ -276,7 +278,7 @@ final class CertificateCheck {
             senders.add(change.statement().replica());
         }
         require(
-                senders.size() >= quorum(),
+                senders.size() >= quorumSize(),
                 () -> "view " + view + " begins with VIEW-CHANGEs of " + senders + " alone");
     }
 
@@ -284,11 +286,11 @@ final class CertificateCheck {
      * Checks O, which spans from the highest stable checkpoint in V to the highest prepared sequence number (OSDI'99,
      * section 4.4).
      */
-    private void checkProposals(long view, List<Signed<ViewChange>> changes, List<PrePrepare> proposals) {
+    private void checkNewViewProposals(long view, List<Signed<ViewChange>> changes, List<PrePrepare> proposals) {
         long low = changes.stream()
                 .mapToLong(c -> c.statement().stable().seq())
                 .max()
-                .orElse(base);
+                .orElse(baseSeq);
         TreeMap<Long, PreparedCertificate> latest = new TreeMap<>();
         for (Signed<ViewChange> change : changes) {
             for (PreparedCertificate certificate : change.statement().prepared()) {
@@ -317,7 +319,7 @@ final class CertificateCheck {
     }
 
     /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */
-    private int quorum() {
+    private int quorumSize() {
         int replicas = members.size();
         return (replicas + (replicas - 1) / 3 + 2) / 2;
     }
@@ -329,7 +331,7 @@ final class CertificateCheck {
 
     private void require(boolean holds, Supplier<String> otherwise) {
         if (!holds) {
-            findings.report(Check.CERTIFICATES, context.get() + ": " + otherwise.get());
+            findings.report(Check.CERTIFICATES, violationContext.get() + ": " + otherwise.get());
         }
     }
 }

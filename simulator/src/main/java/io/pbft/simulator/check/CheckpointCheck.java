@@ -10,17 +10,17 @@ import java.util.Optional;
 final class CheckpointCheck {
     private record FirstReport(int replica, Digest state) {}
 
-    private final Findings findings;
+    private final ViolationCollector findings;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, FirstReport> firstReports = new HashMap<>();
 
-    CheckpointCheck(Findings findings) {
+    CheckpointCheck(ViolationCollector findings) {
         this.findings = findings;
     }
 
     /** Returns the first state that a correct replica reported for {@code seq}. */
-    Optional<Digest> state(long seq) {
+    Optional<Digest> firstReportedDigest(long seq) {
         return Optional.ofNullable(firstReports.get(seq)).map(FirstReport::state);
     }
 

@@ -15,9 +15,9 @@ import java.util.function.IntFunction;
  * the primary do not form a quorum (rule: turnaround). Not thread-safe.
  */
 final class ComplaintCheck {
-    private final Findings findings;
-    private final Set<Integer> faulty;
-    private final IntFunction<Members> membersAt;
+    private final ViolationCollector findings;
+    private final Set<Integer> faultyReplicas;
+    private final IntFunction<Members> membersSeenBy;
 
     /** The replicas that have complained, by view. */
     private final Map<Long, Set<Integer>> complainersByView = new TreeMap<>();
@@ -25,16 +25,16 @@ final class ComplaintCheck {
     /** The highest view that each replica has reached. */
     private final Map<Integer, Long> highestViews = new TreeMap<>();
 
-    ComplaintCheck(Findings findings, Set<Integer> faulty, IntFunction<Members> membersAt) {
+    ComplaintCheck(ViolationCollector findings, Set<Integer> faultyReplicas, IntFunction<Members> membersSeenBy) {
         this.findings = findings;
-        this.faulty = faulty;
-        this.membersAt = membersAt;
+        this.faultyReplicas = faultyReplicas;
+        this.membersSeenBy = membersSeenBy;
     }
 
     void onEffect(int replica, Effect effect) {
         if (effect instanceof Effect.Broadcast sent
                 && sent.message() instanceof Status status
-                && status.isComplaint()) {
+                && status.isSlowPrimaryReport()) {
             complainersByView
                     .computeIfAbsent(status.view(), view -> new TreeSet<>())
                     .add(replica);
@@ -47,10 +47,10 @@ final class ComplaintCheck {
     }
 
     private void checkViewChange(int replica, long view) {
-        Members members = membersAt.apply(replica);
+        Members members = membersSeenBy.apply(replica);
         Set<Integer> content = new TreeSet<>(members.ids());
         content.removeAll(complainersByView.getOrDefault(view, Set.of()));
-        content.removeIf(other -> faulty.contains(other) || highestViews.getOrDefault(other, view) > view);
+        content.removeIf(other -> faultyReplicas.contains(other) || highestViews.getOrDefault(other, view) > view);
         content.add(members.primary(view));
         if (content.contains(replica) || content.size() >= members.quorum().quorum()) {
             findings.report(

@@ -27,38 +27,39 @@ import java.util.function.Consumer;
  * coverage. Not thread-safe.
  */
 public final class CoverageProbes {
-    static final String NULL_SLOT = "a view begins with a null request";
+    static final String NEW_VIEW_WITH_NULL_REQUEST = "a view begins with a null request";
     static final String COMPETING_PREPARED = "a view begins with one of two batches that prepared at the same number";
-    static final String TWO_CHECKPOINTS = "a view begins with VIEW-CHANGEs that show different checkpoints";
-    static final String TWO_VIEW_CHANGES = "a replica sends a second VIEW-CHANGE before it enters a view";
+    static final String NEW_VIEW_MIXED_CHECKPOINTS = "a view begins with VIEW-CHANGEs that show different checkpoints";
+    static final String CONSECUTIVE_VIEW_CHANGES = "a replica sends a second VIEW-CHANGE before it enters a view";
     static final String VIEWS_SKIPPED = "a replica goes more than one view further at once";
     static final String VIEW_ENTERED_DIRECTLY = "a replica enters a view without having left the one before";
     static final String TRANSFER_IN_VIEW_CHANGE = "a state transfer begins during a view change";
     static final String TRANSFER_RETARGETED = "a state transfer gets a newer target";
-    static final String NULL_CHECKPOINT = "a checkpoint is taken at a null request";
-    static final String SECOND_AGREEMENT = "a replica agrees to a second batch at the same number, in a later view";
+    static final String CHECKPOINT_AT_NULL_REQUEST = "a checkpoint is taken at a null request";
+    static final String SECOND_BATCH_IN_LATER_VIEW =
+            "a replica agrees to a second batch at the same number, in a later view";
 
     static final String CONFLICTING_PREPARES = "correct replicas agree to different batches at one number of one view";
-    static final String PROPOSAL_SHARED = "a replica shows another what the primary told it";
+    static final String PRE_PREPARE_FORWARDED = "a replica shows another what the primary told it";
 
     static final String EVIDENCE_STORED = "a correct replica keeps evidence against a faulty one";
 
     static final String CLIENT_EQUIVOCATED =
             "a correct replica catches a client that signed two requests for one number";
 
-    private static final List<String> PATHS = List.of(
-            NULL_SLOT,
+    private static final List<String> RARE_PATH_PROBES = List.of(
+            NEW_VIEW_WITH_NULL_REQUEST,
             COMPETING_PREPARED,
-            TWO_CHECKPOINTS,
-            TWO_VIEW_CHANGES,
+            NEW_VIEW_MIXED_CHECKPOINTS,
+            CONSECUTIVE_VIEW_CHANGES,
             VIEWS_SKIPPED,
             VIEW_ENTERED_DIRECTLY,
             TRANSFER_IN_VIEW_CHANGE,
             TRANSFER_RETARGETED,
-            NULL_CHECKPOINT,
-            SECOND_AGREEMENT,
+            CHECKPOINT_AT_NULL_REQUEST,
+            SECOND_BATCH_IN_LATER_VIEW,
             CONFLICTING_PREPARES,
-            PROPOSAL_SHARED,
+            PRE_PREPARE_FORWARDED,
             EVIDENCE_STORED,
             CLIENT_EQUIVOCATED);
 
@@ -66,7 +67,7 @@ public final class CoverageProbes {
     private static final class ObservedState {
         long view;
         boolean inViewChange;
-        boolean installing;
+        boolean inStateTransfer;
         final Map<Long, Digest> acceptedDigests = new TreeMap<>();
     }
 
@@ -76,93 +77,93 @@ public final class CoverageProbes {
     private final Map<Integer, ObservedState> replicaStates = new TreeMap<>();
 
     /** The first digest accepted for each view and sequence number. Used only for lookups. */
-    private final Map<SlotId, Digest> firstAccepted = new HashMap<>();
+    private final Map<SlotId, Digest> firstAcceptedDigests = new HashMap<>();
 
     CoverageProbes(Consumer<String> onHit) {
         this.onHit = onHit;
     }
 
     /** Returns the names of all probes: the paths above, core events, kinds of fault and rejection reasons. */
-    static SortedSet<String> all() {
-        SortedSet<String> all = new TreeSet<>(PATHS);
+    static SortedSet<String> allProbeNames() {
+        SortedSet<String> all = new TreeSet<>(RARE_PATH_PROBES);
         for (CoreEvent event : CoreEvent.values()) {
             // Divergence is a violation, not a rare path. The other excluded events require administrators.
             if (event != CoreEvent.CHECKPOINT_DIVERGED
                     && event != CoreEvent.ERA_ENDED
                     && event != CoreEvent.ADMINISTRATORS_BEGAN
                     && event != CoreEvent.REMOVED) {
-                all.add(note(event));
+                all.add(coreEventProbe(event));
             }
         }
         for (NodeFault.Kind fault : NodeFault.Kind.values()) {
             // Administrative changes occur only in campaigns that enable administrators.
             if (!fault.needsAdministrators()) {
-                all.add(fault(fault));
+                all.add(faultProbe(fault));
             }
         }
         for (Rejection reason : Rejection.values()) {
             if (reason != Rejection.OTHER_ERA) {
-                all.add(rejected(reason));
+                all.add(rejectionProbe(reason));
             }
         }
         return all;
     }
 
-    public static String note(CoreEvent event) {
+    public static String coreEventProbe(CoreEvent event) {
         return "note " + event;
     }
 
-    public static String fault(NodeFault.Kind fault) {
+    public static String faultProbe(NodeFault.Kind fault) {
         return "fault " + fault;
     }
 
-    public static String rejected(Rejection reason) {
+    public static String rejectionProbe(Rejection reason) {
         return "rejected " + reason;
     }
 
     /** Inspects an effect that a correct replica's core emitted. */
     public void onEffect(int replica, Effect effect) {
-        ObservedState stand = replicaStates.computeIfAbsent(replica, r -> new ObservedState());
-        if (effect instanceof Effect.JournalAndSend bind) {
-            onPromise(stand, bind.promise());
+        ObservedState observed = replicaStates.computeIfAbsent(replica, r -> new ObservedState());
+        if (effect instanceof Effect.JournalAndSend journalAndSend) {
+            onPromise(observed, journalAndSend.promise());
         } else if (effect instanceof Effect.InstallState) {
-            hitIf(stand.inViewChange, TRANSFER_IN_VIEW_CHANGE);
-            hitIf(stand.installing, TRANSFER_RETARGETED);
-            stand.installing = true;
+            hitIf(observed.inViewChange, TRANSFER_IN_VIEW_CHANGE);
+            hitIf(observed.inStateTransfer, TRANSFER_RETARGETED);
+            observed.inStateTransfer = true;
         } else if (effect instanceof Effect.TakeSnapshot) {
-            stand.installing = false;
+            observed.inStateTransfer = false;
         } else if (effect instanceof Effect.Send send) {
-            hitIf(send.message().type() == MessageType.PRE_PREPARE, PROPOSAL_SHARED);
+            hitIf(send.message().type() == MessageType.PRE_PREPARE, PRE_PREPARE_FORWARDED);
         } else if (effect instanceof Effect.ReportEvent note && note.event() == CoreEvent.STATE_TRANSFER_FINISHED) {
-            stand.installing = false;
+            observed.inStateTransfer = false;
         }
     }
 
     /** Records that a correct replica takes a checkpoint after this batch. */
     void onCheckpoint(Effect.Execute batch) {
-        hitIf(batch.calls().isEmpty() && batch.seed().equals(Batch.NULL.digest()), NULL_CHECKPOINT);
+        hitIf(batch.calls().isEmpty() && batch.seed().equals(Batch.NULL.digest()), CHECKPOINT_AT_NULL_REQUEST);
     }
 
-    private void onPromise(ObservedState stand, Promise promise) {
+    private void onPromise(ObservedState observed, Promise promise) {
         if (promise instanceof Promise.SendViewChange p) {
-            hitIf(stand.inViewChange, TWO_VIEW_CHANGES);
-            hitIf(p.viewChange().view() > stand.view + 1, VIEWS_SKIPPED);
-            stand.view = p.viewChange().view();
-            stand.inViewChange = true;
+            hitIf(observed.inViewChange, CONSECUTIVE_VIEW_CHANGES);
+            hitIf(p.viewChange().view() > observed.view + 1, VIEWS_SKIPPED);
+            observed.view = p.viewChange().view();
+            observed.inViewChange = true;
         } else if (promise instanceof Promise.EnterView p) {
             NewView newView = p.newView().statement();
-            hitIf(newView.view() > stand.view, VIEW_ENTERED_DIRECTLY);
+            hitIf(newView.view() > observed.view, VIEW_ENTERED_DIRECTLY);
             onNewView(newView);
-            stand.view = newView.view();
-            stand.inViewChange = false;
+            observed.view = newView.view();
+            observed.inViewChange = false;
         } else if (promise instanceof Promise.SendNewView p) {
-            stand.view = p.view();
-            stand.inViewChange = false;
+            observed.view = p.view();
+            observed.inViewChange = false;
         } else if (promise instanceof Promise.SendPrepare p) {
             Digest before =
-                    stand.acceptedDigests.put(p.prepare().seq(), p.prepare().digest());
-            hitIf(before != null && !before.equals(p.prepare().digest()), SECOND_AGREEMENT);
-            Digest first = firstAccepted.putIfAbsent(
+                    observed.acceptedDigests.put(p.prepare().seq(), p.prepare().digest());
+            hitIf(before != null && !before.equals(p.prepare().digest()), SECOND_BATCH_IN_LATER_VIEW);
+            Digest first = firstAcceptedDigests.putIfAbsent(
                     new SlotId(p.prepare().view(), p.prepare().seq()),
                     p.prepare().digest());
             hitIf(first != null && !first.equals(p.prepare().digest()), CONFLICTING_PREPARES);
@@ -173,7 +174,7 @@ public final class CoverageProbes {
         hitIf(
                 newView.proposals().stream()
                         .anyMatch(proposal -> proposal.statement().digest().equals(Batch.NULL.digest())),
-                NULL_SLOT);
+                NEW_VIEW_WITH_NULL_REQUEST);
         Map<Long, Digest> prepared = new TreeMap<>();
         boolean choice = false;
         SortedSet<Long> checkpoints = new TreeSet<>();
@@ -185,7 +186,7 @@ public final class CoverageProbes {
             }
         }
         hitIf(choice, COMPETING_PREPARED);
-        hitIf(checkpoints.size() > 1, TWO_CHECKPOINTS);
+        hitIf(checkpoints.size() > 1, NEW_VIEW_MIXED_CHECKPOINTS);
     }
 
     private void hitIf(boolean taken, String path) {
@@ -194,9 +195,9 @@ public final class CoverageProbes {
         }
     }
 
-    /** Returns the probes in {@link #all} that are not in {@code seen}. */
-    public static List<String> missing(Set<String> seen) {
-        List<String> missing = new ArrayList<>(all());
+    /** Returns the probes in {@link #allProbeNames} that are not in {@code seen}. */
+    public static List<String> probesNotHit(Set<String> seen) {
+        List<String> missing = new ArrayList<>(allProbeNames());
         missing.removeAll(seen);
         return missing;
     }

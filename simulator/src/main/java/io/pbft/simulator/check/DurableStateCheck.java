@@ -55,7 +55,7 @@ final class DurableStateCheck {
         long enteredView = -1;
 
         long viewStartSeq;
-        final TreeMap<Long, Digest> carriedOver = new TreeMap<>();
+        final TreeMap<Long, Digest> reproposedDigests = new TreeMap<>();
 
         /** By sequence number, the highest view of a durable prepared certificate. */
         final TreeMap<Long, Long> preparedViews = new TreeMap<>();
@@ -75,18 +75,18 @@ final class DurableStateCheck {
         long highestCommitSeq;
 
         /** The value of {@link #highestCommitSeq} when each read arrived. Used only for lookups. */
-        final Map<ReadId, Long> reads = new HashMap<>();
+        final Map<ReadId, Long> commitSeqByRead = new HashMap<>();
     }
 
-    private final Findings findings;
-    private final TreeMap<Integer, DurableState> replicas = new TreeMap<>();
+    private final ViolationCollector findings;
+    private final TreeMap<Integer, DurableState> stateByReplica = new TreeMap<>();
 
-    DurableStateCheck(Findings findings) {
+    DurableStateCheck(ViolationCollector findings) {
         this.findings = findings;
     }
 
     private DurableState stateOf(int replica) {
-        return replicas.computeIfAbsent(replica, r -> new DurableState());
+        return stateByReplica.computeIfAbsent(replica, r -> new DurableState());
     }
 
     /** Records that a correct replica's process started in {@code era}. */
@@ -116,7 +116,8 @@ final class DurableStateCheck {
             case PREPARED -> bound.preparedViews.merge(entry.seq(), entry.view(), Math::max);
             case PREPARE -> {
                 checkVote(replica, bound, entry);
-                Digest carriedOver = entry.view() == bound.enteredView ? bound.carriedOver.get(entry.seq()) : null;
+                Digest carriedOver =
+                        entry.view() == bound.enteredView ? bound.reproposedDigests.get(entry.seq()) : null;
                 if (carriedOver != null) {
                     require(
                             decodeStatement(entry, Prepare.class).digest().equals(carriedOver),
@@ -154,9 +155,9 @@ final class DurableStateCheck {
                 .mapToLong(change -> change.statement().stable().seq())
                 .max()
                 .orElse(0);
-        bound.carriedOver.clear();
+        bound.reproposedDigests.clear();
         for (Signed<PrePrepare> proposal : newView.proposals()) {
-            bound.carriedOver.put(
+            bound.reproposedDigests.put(
                     proposal.statement().seq(), proposal.statement().digest());
         }
     }
@@ -173,7 +174,7 @@ final class DurableStateCheck {
     public void onRead(int replica, int client, ReadRequest request) {
         if (request.upToDate()) {
             DurableState bound = stateOf(replica);
-            bound.reads.putIfAbsent(new ReadId(client, request.nonce()), bound.highestCommitSeq);
+            bound.commitSeqByRead.putIfAbsent(new ReadId(client, request.nonce()), bound.highestCommitSeq);
         }
     }
 
@@ -194,16 +195,16 @@ final class DurableStateCheck {
     /** Checks an effect that a correct replica's core emitted. */
     public void onEffect(int replica, Effect effect) {
         if (effect instanceof Effect.RunQuery query) {
-            Long committed = stateOf(replica).reads.remove(new ReadId(query.client(), query.nonce()));
+            Long committed = stateOf(replica).commitSeqByRead.remove(new ReadId(query.client(), query.nonce()));
             require(
                     committed == null || query.seq() >= committed,
                     () -> "replica " + replica + " answers a read of client " + query.client()
                             + " from its state after " + query.seq() + ", though it had promised COMMIT for "
                             + committed + " when the read came");
-        } else if (effect instanceof Effect.JournalAndSend bind) {
-            if (bind.promise() instanceof Promise.SendViewChange leave) {
+        } else if (effect instanceof Effect.JournalAndSend journalAndSend) {
+            if (journalAndSend.promise() instanceof Promise.SendViewChange leave) {
                 checkViewChange(replica, leave.viewChange());
-            } else if (bind.promise() instanceof Promise.SendCommit commit) {
+            } else if (journalAndSend.promise() instanceof Promise.SendCommit commit) {
                 PreparedCertificate c = commit.certificate();
                 stateOf(replica).submittedCertificates.put(c.seq(), new PreparedBatch(c.view(), c.digest()));
             }
@@ -211,12 +212,12 @@ final class DurableStateCheck {
     }
 
     private void checkViewChange(int replica, ViewChange change) {
-        Map<Long, Long> shown = new HashMap<>();
+        Map<Long, Long> certifiedViews = new HashMap<>();
         for (PreparedCertificate certificate : change.prepared()) {
-            shown.put(certificate.seq(), certificate.view());
+            certifiedViews.put(certificate.seq(), certificate.view());
         }
         stateOf(replica).preparedViews.tailMap(change.stable().seq(), false).forEach((seq, view) -> {
-            Long best = shown.get(seq);
+            Long best = certifiedViews.get(seq);
             require(
                     best != null && best >= view,
                     () -> "replica " + replica + " shows "

@@ -37,13 +37,13 @@ import java.util.function.Supplier;
 final class EraBoundaryCheck {
     /** The model of one era. {@code nextPlan} and {@code border} are set when a plan is adopted. */
     private static final class EraModel {
-        final long base;
+        final long baseSeq;
         final ProtocolParameters parameters;
         final List<ReplicaInfo> members;
-        final Set<Integer> ids;
+        final Set<Integer> memberIds;
         Optional<Plan> nextPlan = Optional.empty();
-        long boundary = Long.MAX_VALUE;
-        long adoptedAt = Long.MAX_VALUE;
+        long boundarySeq = Long.MAX_VALUE;
+        long planAdoptedAtSeq = Long.MAX_VALUE;
 
         /** A plan that is waiting for its learners, and the learners that have reported ready. */
         Optional<Plan> pendingPlan = Optional.empty();
@@ -51,30 +51,30 @@ final class EraBoundaryCheck {
         final Set<ReplicaInfo> readyLearners = new HashSet<>();
 
         /** The sequence number of the last change to the learners. Readiness reports in the same batch do not count. */
-        long pendingSince;
+        long learnersChangedAtSeq;
 
         /** The learners after each sequence number at which they change. */
-        final TreeMap<Long, List<ReplicaInfo>> learners = new TreeMap<>();
+        final TreeMap<Long, List<ReplicaInfo>> learnersBySeq = new TreeMap<>();
 
-        EraModel(long base, ProtocolParameters parameters, List<ReplicaInfo> members, Set<Integer> ids) {
-            this.base = base;
+        EraModel(long baseSeq, ProtocolParameters parameters, List<ReplicaInfo> members, Set<Integer> memberIds) {
+            this.baseSeq = baseSeq;
             this.parameters = parameters;
             this.members = members;
-            this.ids = ids;
+            this.memberIds = memberIds;
         }
 
         List<ReplicaInfo> newMembersIn(Plan plan) {
             return plan.replicas().stream()
-                    .filter(one -> !ids.contains(one.id()))
+                    .filter(member -> !memberIds.contains(member.id()))
                     .toList();
         }
 
         boolean isCheckpoint(long seq) {
-            return (seq - base) % parameters.checkpointInterval() == 0;
+            return (seq - baseSeq) % parameters.checkpointInterval() == 0;
         }
     }
 
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final Predicate<Signed<?>> isSigned;
 
     /** Indexed by era number. */
@@ -83,10 +83,11 @@ final class EraBoundaryCheck {
     private record ReadId(int replica, long era, int client, long nonce) {}
 
     /** Whether each read arrived after its replica had executed the whole era. Used only for lookups. */
-    private final Map<ReadId, Boolean> lateReads = new HashMap<>();
+    private final Map<ReadId, Boolean> readsAfterBoundary = new HashMap<>();
 
     /** @param isSigned verifies a statement's signature with the keys of the statement's era */
-    EraBoundaryCheck(Findings findings, int replicas, ProtocolParameters parameters, Predicate<Signed<?>> isSigned) {
+    EraBoundaryCheck(
+            ViolationCollector findings, int replicas, ProtocolParameters parameters, Predicate<Signed<?>> isSigned) {
         this.findings = findings;
         this.isSigned = isSigned;
         eras.add(new EraModel(
@@ -96,7 +97,7 @@ final class EraBoundaryCheck {
     /** Returns whether a checkpoint follows {@code seq}. An era boundary belongs to the era that it ends. */
     public boolean isCheckpoint(long seq) {
         int era = eras.size() - 1;
-        while (eras.get(era).base >= seq && era > 0) {
+        while (eras.get(era).baseSeq >= seq && era > 0) {
             era--;
         }
         return eras.get(era).isCheckpoint(seq);
@@ -108,23 +109,23 @@ final class EraBoundaryCheck {
         List<ReplicaInfo> learners = era.newMembersIn(plan);
         era.pendingPlan = learners.isEmpty() ? Optional.empty() : Optional.of(plan);
         era.readyLearners.retainAll(learners);
-        era.pendingSince = seq;
-        era.learners.put(seq, learners);
+        era.learnersChangedAtSeq = seq;
+        era.learnersBySeq.put(seq, learners);
         adoptWhenAllAreReady(seq, era);
     }
 
     /** Records that {@code replica} reported ready at {@code seq}, and returns whether it is a learner. */
     boolean onLearnerReady(long seq, int replica) {
         EraModel era = eras.get(eras.size() - 1);
-        if (eras.stream().anyMatch(each -> each.pendingSince == seq)) {
+        if (eras.stream().anyMatch(each -> each.learnersChangedAtSeq == seq)) {
             return false;
         }
         if (era.pendingPlan.isEmpty()) {
-            return learners(eras.size() - (seq > era.base ? 1 : 2), seq).stream()
-                    .anyMatch(one -> one.id() == replica);
+            return learners(eras.size() - (seq > era.baseSeq ? 1 : 2), seq).stream()
+                    .anyMatch(member -> member.id() == replica);
         }
         era.newMembersIn(era.pendingPlan.get()).stream()
-                .filter(one -> one.id() == replica)
+                .filter(member -> member.id() == replica)
                 .forEach(era.readyLearners::add);
         adoptWhenAllAreReady(seq, era);
         return true;
@@ -138,13 +139,14 @@ final class EraBoundaryCheck {
 
     /** Returns the learners as seen by a replica in {@code era} that has executed up to {@code seq}. */
     List<ReplicaInfo> learners(long era, long seq) {
-        Map.Entry<Long, List<ReplicaInfo>> last = eras.get((int) era).learners.floorEntry(seq);
+        Map.Entry<Long, List<ReplicaInfo>> last =
+                eras.get((int) era).learnersBySeq.floorEntry(seq);
         return last == null ? List.of() : last.getValue();
     }
 
     /** Returns the plan that created {@code era}, if the state after {@code seq} contains it. */
-    Optional<Plan> plan(long era, long seq) {
-        return era < 1 || era >= eras.size() || eras.get((int) era - 1).adoptedAt > seq
+    Optional<Plan> planThatCreated(long era, long seq) {
+        return era < 1 || era >= eras.size() || eras.get((int) era - 1).planAdoptedAtSeq > seq
                 ? Optional.empty()
                 : eras.get((int) era - 1).nextPlan;
     }
@@ -159,20 +161,20 @@ final class EraBoundaryCheck {
         long staying = era.members.isEmpty()
                 ? Long.MAX_VALUE
                 : plan.replicas().stream()
-                        .filter(one -> hasKey(era.members, one))
+                        .filter(member -> hasMemberWithSameKey(era.members, member))
                         .count();
         require(
-                staying >= quorum(plan.replicas().size()),
+                staying >= quorumSize(plan.replicas().size()),
                 () -> "of " + plan.replicas().size() + " members of era " + plan.era() + " only " + staying + " stay");
         long boundary = seq + era.parameters.window();
         while (!era.isCheckpoint(boundary)) {
             boundary++;
         }
         era.nextPlan = Optional.of(plan);
-        era.boundary = boundary;
-        era.adoptedAt = seq;
+        era.boundarySeq = boundary;
+        era.planAdoptedAtSeq = seq;
         era.pendingPlan = Optional.empty();
-        era.learners.put(seq, era.newMembersIn(plan));
+        era.learnersBySeq.put(seq, era.newMembersIn(plan));
         eras.add(new EraModel(
                 boundary,
                 plan.parameters(),
@@ -180,41 +182,42 @@ final class EraBoundaryCheck {
                 Set.copyOf(plan.members().ids())));
     }
 
-    private static boolean hasKey(List<ReplicaInfo> members, ReplicaInfo one) {
+    private static boolean hasMemberWithSameKey(List<ReplicaInfo> members, ReplicaInfo member) {
         return members.stream()
-                .anyMatch(known -> known.id() == one.id() && known.publicKey().equals(one.publicKey()));
+                .anyMatch(
+                        known -> known.id() == member.id() && known.publicKey().equals(member.publicKey()));
     }
 
     /** Checks a correct replica's transition from the era of {@code config} to the next era. */
-    void onEraTransition(int replica, Config config, Link link, Optional<Digest> state) {
+    void onEraTransition(int replica, Config config, Link proof, Optional<Digest> state) {
         long number = config.era().number();
         EraModel era = eras.get((int) number);
-        CheckpointCertificate boundary = link.border();
+        CheckpointCertificate boundary = proof.border();
         require(
-                boundary.seq() == era.boundary
-                        && era.nextPlan.equals(Optional.of(link.plan().plan())),
+                boundary.seq() == era.boundarySeq
+                        && era.nextPlan.equals(Optional.of(proof.plan().plan())),
                 () -> "replica " + replica + " leaves era " + number + " at " + boundary.seq() + " by "
-                        + link.plan().plan() + ", and the order gives " + era.boundary + " and " + era.nextPlan);
+                        + proof.plan().plan() + ", and the order gives " + era.boundarySeq + " and " + era.nextPlan);
         require(
                 state.filter(known -> !known.equals(boundary.state())).isEmpty(),
                 () -> "replica " + replica + " leaves era " + number + " with the state " + boundary.state()
                         + ", correct replicas have " + state);
         Set<Integer> voters = new TreeSet<>();
         for (Signed<Checkpoint> vote : boundary.proof()) {
-            Checkpoint said = vote.statement();
-            boolean equal = said.seq() == boundary.seq()
-                    && said.state().equals(boundary.state())
-                    && said.era() == number
-                    && said.boundary()
+            Checkpoint claimed = vote.statement();
+            boolean equal = claimed.seq() == boundary.seq()
+                    && claimed.state().equals(boundary.state())
+                    && claimed.era() == number
+                    && claimed.boundary()
                             .filter(named -> named.seq() == boundary.seq()
                                     && named.planDigest()
-                                            .equals(link.plan().plan().digest()))
+                                            .equals(proof.plan().plan().digest()))
                             .isPresent();
-            if (equal && config.era().members().has(said.replica()) && isSigned.test(vote)) {
-                voters.add(said.replica());
+            if (equal && config.era().members().has(claimed.replica()) && isSigned.test(vote)) {
+                voters.add(claimed.replica());
             }
         }
-        int needed = quorum(config.era().members().ids().size());
+        int needed = quorumSize(config.era().members().ids().size());
         require(
                 voters.size() >= needed,
                 () -> "replica " + replica + " leaves era " + number + " with " + voters + " alone");
@@ -223,7 +226,7 @@ final class EraBoundaryCheck {
     /** Records that a read arrived at a correct replica that has executed up to {@code executed}. */
     void onRead(int replica, Config config, long executed, int client, ReadRequest request) {
         long era = config.era().number();
-        lateReads.putIfAbsent(new ReadId(replica, era, client, request.nonce()), executed >= boundary(era));
+        readsAfterBoundary.putIfAbsent(new ReadId(replica, era, client, request.nonce()), executed >= boundary(era));
     }
 
     /**
@@ -232,7 +235,7 @@ final class EraBoundaryCheck {
      * data.
      */
     void checkReadReply(int replica, Config config, Effect.RunQuery query) {
-        boolean late = lateReads.getOrDefault(
+        boolean late = readsAfterBoundary.getOrDefault(
                 new ReadId(replica, config.era().number(), query.client(), query.nonce()), false);
         require(
                 !late,
@@ -242,7 +245,7 @@ final class EraBoundaryCheck {
     }
 
     private long boundary(long era) {
-        return eras.get((int) Math.min(era, eras.size() - 1)).boundary;
+        return eras.get((int) Math.min(era, eras.size() - 1)).boundarySeq;
     }
 
     /**
@@ -257,16 +260,16 @@ final class EraBoundaryCheck {
     }
 
     private void checkStatement(int replica, Config config, long executed, Statement statement) {
-        long said = statement instanceof Vote vote
+        long claimed = statement instanceof Vote vote
                 ? Era.of(vote.view())
                 : statement instanceof Checkpoint checkpoint ? checkpoint.era() : Era.ANY;
-        if (said == Era.ANY || statement.signer().index() != replica) {
+        if (claimed == Era.ANY || statement.signer().index() != replica) {
             return;
         }
         long number = config.era().number();
         require(
-                said == number,
-                () -> "replica " + replica + " is in era " + number + " and signs " + statement + " of era " + said);
+                claimed == number,
+                () -> "replica " + replica + " is in era " + number + " and signs " + statement + " of era " + claimed);
         require(
                 executed >= config.era().base().seq(),
                 () -> "replica " + replica + " has executed up to " + executed + " and signs " + statement
@@ -278,7 +281,7 @@ final class EraBoundaryCheck {
     }
 
     /** ceil((n + f + 1) / 2) with f = floor((n - 1) / 3). */
-    private static int quorum(int replicas) {
+    private static int quorumSize(int replicas) {
         return (replicas + (replicas - 1) / 3 + 2) / 2;
     }
 

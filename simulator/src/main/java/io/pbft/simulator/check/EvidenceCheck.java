@@ -15,53 +15,53 @@ import java.util.function.Predicate;
  * operation number.
  */
 final class EvidenceCheck {
-    private final Findings findings;
-    private final Set<Integer> faulty;
+    private final ViolationCollector findings;
+    private final Set<Integer> faultyReplicas;
     private final IntPredicate isFaultyClient;
     private final Predicate<Signed<?>> isSigned;
-    private final Consumer<String> probe;
+    private final Consumer<String> onProbeHit;
 
     /**
      * Creates the checker.
      *
      * @param isFaultyClient whether a client is Byzantine
      * @param isSigned verifies a signature independently of the replica
-     * @param probe notified whenever a correct replica accuses a faulty node
+     * @param onProbeHit notified whenever a correct replica accuses a faulty node
      */
     EvidenceCheck(
-            Findings findings,
-            Set<Integer> faulty,
+            ViolationCollector findings,
+            Set<Integer> faultyReplicas,
             IntPredicate isFaultyClient,
             Predicate<Signed<?>> isSigned,
-            Consumer<String> probe) {
+            Consumer<String> onProbeHit) {
         this.findings = findings;
-        this.faulty = Set.copyOf(faulty);
+        this.faultyReplicas = Set.copyOf(faultyReplicas);
         this.isFaultyClient = isFaultyClient;
         this.isSigned = isSigned;
-        this.probe = probe;
+        this.onProbeHit = onProbeHit;
     }
 
     void checkClientAccusation(int replica, int client) {
         if (!isFaultyClient.test(client)) {
             findings.report(
                     Check.EVIDENCE, "replica " + replica + " hears less of client " + client + ", which is correct");
-        } else if (!faulty.contains(replica)) {
-            probe.accept(CoverageProbes.CLIENT_EQUIVOCATED);
+        } else if (!faultyReplicas.contains(replica)) {
+            onProbeHit.accept(CoverageProbes.CLIENT_EQUIVOCATED);
         }
     }
 
     void onAccusation(int replica, Signed<?> first, Signed<?> second) {
         Statement a = first.statement();
         Statement b = second.statement();
-        String what = "replica " + replica + " holds " + a + " and " + b;
+        String description = "replica " + replica + " holds " + a + " and " + b;
         if (!Equivocation.conflicts(a, b)) {
-            findings.report(Check.EVIDENCE, what + ", which do not conflict");
+            findings.report(Check.EVIDENCE, description + ", which do not conflict");
         } else if (!isSigned.test(first) || !isSigned.test(second)) {
-            findings.report(Check.EVIDENCE, what + ", not signed by " + a.signer());
-        } else if (!faulty.contains(a.signer().index())) {
-            findings.report(Check.EVIDENCE, what + " against " + a.signer() + ", which is correct");
-        } else if (!faulty.contains(replica)) {
-            probe.accept(CoverageProbes.EVIDENCE_STORED);
+            findings.report(Check.EVIDENCE, description + ", not signed by " + a.signer());
+        } else if (!faultyReplicas.contains(a.signer().index())) {
+            findings.report(Check.EVIDENCE, description + " against " + a.signer() + ", which is correct");
+        } else if (!faultyReplicas.contains(replica)) {
+            onProbeHit.accept(CoverageProbes.EVIDENCE_STORED);
         }
     }
 }

@@ -12,16 +12,17 @@ final class FairnessCheck {
      * The maximum number of requests from one client in a shared batch. A correct client has at most half as many in
      * flight.
      */
-    static final int REQUESTS_MAX = 8;
+    static final int REQUESTS_PER_CLIENT_MAX = 8;
 
-    private final Findings findings;
+    private final ViolationCollector findings;
 
-    FairnessCheck(Findings findings) {
+    FairnessCheck(ViolationCollector findings) {
         this.findings = findings;
     }
 
     void onEffect(int replica, Effect effect) {
-        if (effect instanceof Effect.JournalAndSend bind && bind.promise() instanceof Promise.SendPrePrepare propose) {
+        if (effect instanceof Effect.JournalAndSend journalAndSend
+                && journalAndSend.promise() instanceof Promise.SendPrePrepare propose) {
             checkBatch(replica, propose.batch());
         }
     }
@@ -30,11 +31,11 @@ final class FairnessCheck {
         Map<Integer, Integer> requests = new TreeMap<>();
         batch.requests().forEach(request -> requests.merge(request.statement().client(), 1, Integer::sum));
         requests.forEach((client, count) -> {
-            if (count > REQUESTS_MAX && requests.size() > 1) {
+            if (count > REQUESTS_PER_CLIENT_MAX && requests.size() > 1) {
                 findings.report(
                         Check.MEMORY,
                         "replica " + replica + " proposes " + count + " requests of client " + client
-                                + " beside those of others; at most " + REQUESTS_MAX + " are its turn");
+                                + " beside those of others; at most " + REQUESTS_PER_CLIENT_MAX + " are its turn");
             }
         });
     }

@@ -24,12 +24,12 @@ import java.util.function.LongPredicate;
  * time) is copied from the first correct replica that took the checkpoint. Not thread-safe.
  */
 final class LogReplayCheck {
-    private final Findings findings;
+    private final ViolationCollector findings;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Map<Bytes, Optional<Bytes>>> systemChanges = new HashMap<>();
 
-    LogReplayCheck(Findings findings) {
+    LogReplayCheck(ViolationCollector findings) {
         this.findings = findings;
     }
 
@@ -39,24 +39,24 @@ final class LogReplayCheck {
     }
 
     /** Compares the checkpoints of correct replicas with a replay of {@code agreed}, as far as both are available. */
-    void finish(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
+    void replayAndCompare(List<Effect.Execute> agreed, CheckpointCheck checkpoints, LongPredicate isCheckpoint) {
         MemoryStateStore store = new MemoryStateStore(new MemoryStateStore.Disk());
         for (Effect.Execute batch : agreed) {
-            ResultBudget.Meter room = batch.budget().meter();
-            batch.calls().forEach(call -> apply(call, store.state(), room));
+            ResultBudget.Meter meter = batch.budget().newMeter();
+            batch.calls().forEach(call -> apply(call, store.state(), meter));
             if (isCheckpoint.test(batch.seq())) {
                 Map<Bytes, Optional<Bytes>> system = systemChanges.get(batch.seq());
                 if (system == null) {
                     return;
                 }
-                store.checkpoint(batch.seq(), system, root -> compare(batch.seq(), root, checkpoints));
+                store.takeCheckpoint(batch.seq(), system, root -> compareRoot(batch.seq(), root, checkpoints));
             }
         }
     }
 
-    private void compare(long seq, Digest root, CheckpointCheck checkpoints) {
+    private void compareRoot(long seq, Digest root, CheckpointCheck checkpoints) {
         checkpoints
-                .state(seq)
+                .firstReportedDigest(seq)
                 .filter(claimed -> !claimed.equals(root))
                 .ifPresent(claimed -> findings.report(
                         Check.CHECKPOINTS,
@@ -64,7 +64,7 @@ final class LogReplayCheck {
                                 + root));
     }
 
-    private static void apply(Effect.OperationCall executed, State state, ResultBudget.Meter room) {
+    private static void apply(Effect.OperationCall executed, State state, ResultBudget.Meter meter) {
         if (executed.client() >= Administrators.FIRST_ID) {
             if (AdminOperation.decode(executed.operation()) instanceof AdminOperation.ActivateService serve) {
                 WorkloadVersions.activate(serve.change().change(), state);
@@ -78,7 +78,7 @@ final class LogReplayCheck {
         Bytes key = Bytes.utf8(call.get().key());
         Optional<String> before = state.get(key).map(Bytes::toUtf8);
         KeyModel.Outcome outcome = KeyModel.run(call.get(), before);
-        if (!room.tryCharge(
+        if (!meter.tryCharge(
                 executed.client(), Bytes.utf8(outcome.response().text()).size())) {
             return;
         }

@@ -15,20 +15,20 @@ import java.util.Map;
  * messages. Not thread-safe.
  */
 final class LostDiskCheck {
-    private final Findings findings;
+    private final ViolationCollector findings;
 
     /** The highest sequence number that each replica has voted on. */
     private final Map<Integer, Long> highestVoteSeq = new HashMap<>();
 
     /** The value in {@link #highestVoteSeq} at the time the replica lost its disk. */
-    private final Map<Integer, Long> lostVoteSeq = new HashMap<>();
+    private final Map<Integer, Long> highestVoteSeqAtLoss = new HashMap<>();
 
-    LostDiskCheck(Findings findings) {
+    LostDiskCheck(ViolationCollector findings) {
         this.findings = findings;
     }
 
     void onDiskLost(int replica) {
-        lostVoteSeq.put(replica, highestVoteSeq.getOrDefault(replica, 0L));
+        highestVoteSeqAtLoss.put(replica, highestVoteSeq.getOrDefault(replica, 0L));
     }
 
     /** Checks a message from a replica whose only fault is disk loss. {@code stable} is its stable checkpoint. */
@@ -44,7 +44,7 @@ final class LostDiskCheck {
         if (!(statement instanceof Vote vote) || !vote.signer().equals(NodeId.replica(replica))) {
             return;
         }
-        long before = lostVoteSeq.getOrDefault(replica, 0L);
+        long before = highestVoteSeqAtLoss.getOrDefault(replica, 0L);
         if (stable < before) {
             findings.report(
                     Check.PROMISES,

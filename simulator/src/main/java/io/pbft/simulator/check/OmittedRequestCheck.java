@@ -14,29 +14,30 @@ import java.util.Set;
 final class OmittedRequestCheck {
     private record Acknowledgement(int backup, Digest request) {}
 
-    private final Findings findings;
-    private final Set<Integer> faulty;
+    private final ViolationCollector findings;
+    private final Set<Integer> faultyReplicas;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Set<Acknowledgement> acknowledgements = new HashSet<>();
 
-    OmittedRequestCheck(Findings findings, Set<Integer> faulty) {
+    OmittedRequestCheck(ViolationCollector findings, Set<Integer> faultyReplicas) {
         this.findings = findings;
-        this.faulty = faulty;
+        this.faultyReplicas = faultyReplicas;
     }
 
     void onEffect(int replica, Effect effect) {
         if (effect instanceof Effect.Send send && send.message() instanceof BroadcastAck held) {
             acknowledgements.add(new Acknowledgement(replica, held.request()));
-        } else if (effect instanceof Effect.JournalAndSend bind
-                && bind.promise() instanceof Promise.SendPrePrepare propose) {
+        } else if (effect instanceof Effect.JournalAndSend journalAndSend
+                && journalAndSend.promise() instanceof Promise.SendPrePrepare propose) {
             propose.heldByBackup()
-                    .forEach((backup, requests) -> requests.forEach(one -> checkOmission(replica, backup, one)));
+                    .forEach((backup, requests) ->
+                            requests.forEach(heldRequest -> checkOmission(replica, backup, heldRequest)));
         }
     }
 
     private void checkOmission(int primary, int backup, Digest request) {
-        if (!faulty.contains(backup) && !acknowledgements.contains(new Acknowledgement(backup, request))) {
+        if (!faultyReplicas.contains(backup) && !acknowledgements.contains(new Acknowledgement(backup, request))) {
             findings.report(
                     Check.ROBUSTNESS,
                     "replica " + primary + " leaves out a request that replica " + backup + " never said it holds");

@@ -3,8 +3,8 @@ package io.pbft.simulator.check;
 import io.pbft.crypto.Bytes;
 import io.pbft.protocol.Administrators;
 import io.pbft.replica.core.Effect;
-import io.pbft.simulator.world.MessageKey;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.MessageHash;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -19,10 +19,10 @@ import java.util.function.IntPredicate;
  * correct replica to execute a sequence number defines the expected batch for its peers. Not thread-safe.
  */
 public final class OrderCheck {
-    private final Findings findings;
-    private final IntPredicate correctClient;
+    private final ViolationCollector findings;
+    private final IntPredicate isCorrectClient;
     private final List<Effect.Execute> agreedLog = new ArrayList<>();
-    private final List<Integer> firstReplica = new ArrayList<>();
+    private final List<Integer> firstExecutorBySeq = new ArrayList<>();
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<Long, Long> seqByOperation = new HashMap<>();
@@ -30,23 +30,23 @@ public final class OrderCheck {
     private final Set<Long> issuedOperations = new HashSet<>();
     private long operationCount;
 
-    /** @param correctClient whether a client is correct; the operations that other clients signed are unknown */
-    OrderCheck(Findings findings, IntPredicate correctClient) {
+    /** @param isCorrectClient whether a client is correct; the operations that other clients signed are unknown */
+    OrderCheck(ViolationCollector findings, IntPredicate isCorrectClient) {
         this.findings = findings;
-        this.correctClient = correctClient;
+        this.isCorrectClient = isCorrectClient;
     }
 
     /** Records that a correct client signed an operation. */
     void onIssued(int client, Bytes operation) {
-        issuedOperations.add(key(client, operation));
+        issuedOperations.add(operationHash(client, operation));
     }
 
     /** Checks a batch that a correct replica executes. */
     public void onExecuted(int replica, Effect.Execute batch) {
         if (batch.seq() <= agreedLog.size()) {
-            compare(replica, batch, agreedLog.get((int) batch.seq() - 1));
+            checkSameBatch(replica, batch, agreedLog.get((int) batch.seq() - 1));
         } else if (batch.seq() == agreedLog.size() + 1) {
-            append(replica, batch);
+            appendToAgreedLog(replica, batch);
         } else {
             findings.report(
                     Check.AGREEMENT,
@@ -55,31 +55,31 @@ public final class OrderCheck {
         }
     }
 
-    private void compare(int replica, Effect.Execute batch, Effect.Execute expected) {
+    private void checkSameBatch(int replica, Effect.Execute batch, Effect.Execute expected) {
         if (!batch.equals(expected)) {
             findings.report(
                     Check.AGREEMENT,
-                    "at " + batch.seq() + " replica " + firstReplica.get((int) batch.seq() - 1) + " executed "
+                    "at " + batch.seq() + " replica " + firstExecutorBySeq.get((int) batch.seq() - 1) + " executed "
                             + describe(expected) + ", replica " + replica + " executes " + describe(batch));
         }
     }
 
-    private void append(int replica, Effect.Execute batch) {
+    private void appendToAgreedLog(int replica, Effect.Execute batch) {
         if (!agreedLog.isEmpty()
                 && batch.timeMillis() < agreedLog.get(agreedLog.size() - 1).timeMillis()) {
             findings.report(
                     Check.VALIDITY, "replica " + replica + " executes " + batch.seq() + " at a time that went back");
         }
         agreedLog.add(batch);
-        firstReplica.add(replica);
+        firstExecutorBySeq.add(replica);
         List<Effect.OperationCall> calls = batch.calls();
         operationCount += calls.size();
         for (int i = 0; i < calls.size(); i++) {
             Effect.OperationCall call = calls.get(i);
-            if (call.client() >= Administrators.FIRST_ID || !correctClient.test(call.client())) {
+            if (call.client() >= Administrators.FIRST_ID || !isCorrectClient.test(call.client())) {
                 continue;
             }
-            long key = key(call.client(), call.operation());
+            long key = operationHash(call.client(), call.operation());
             if (!issuedOperations.contains(key)) {
                 findings.report(
                         Check.VALIDITY,
@@ -98,11 +98,11 @@ public final class OrderCheck {
 
     /** Returns the sequence number of a correct client's operation, or empty if it was not executed. */
     public Optional<Long> seqOf(int client, Bytes operation) {
-        return Optional.ofNullable(seqByOperation.get(key(client, operation)));
+        return Optional.ofNullable(seqByOperation.get(operationHash(client, operation)));
     }
 
     /** Returns the last sequence number that any correct replica executed. */
-    public long lastSeq() {
+    public long lastExecutedSeq() {
         return agreedLog.size();
     }
 
@@ -116,8 +116,8 @@ public final class OrderCheck {
         return List.copyOf(agreedLog);
     }
 
-    private static long key(int client, Bytes operation) {
-        return Mix.mix(client, MessageKey.of(operation));
+    private static long operationHash(int client, Bytes operation) {
+        return SplitMix64.mix(client, MessageHash.of(operation));
     }
 
     private static String describe(Effect.Execute batch) {

@@ -12,7 +12,7 @@ import io.pbft.protocol.message.Proposal;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.ViewChange;
 import io.pbft.protocol.message.Vote;
-import io.pbft.simulator.world.MessageKey;
+import io.pbft.simulator.world.MessageHash;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -34,15 +34,15 @@ final class PromiseCheck {
 
     private record VoteKey(int replica, MessageType type, long view, long seq) {}
 
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final JournalLookup journals;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
-    private final Map<VoteKey, Long> sentVotes = new HashMap<>();
+    private final Map<VoteKey, Long> sentVoteHashes = new HashMap<>();
 
-    private final Map<Integer, Long> viewChangeViews = new HashMap<>();
+    private final Map<Integer, Long> highestViewChangeByReplica = new HashMap<>();
 
-    PromiseCheck(Findings findings, JournalLookup journals) {
+    PromiseCheck(ViolationCollector findings, JournalLookup journals) {
         this.findings = findings;
         this.journals = journals;
     }
@@ -56,21 +56,23 @@ final class PromiseCheck {
         } else if (message instanceof Signed<?> signed) {
             Statement statement = signed.statement();
             if (statement instanceof Vote vote && vote.replica() == replica) {
-                checkVote(replica, vote, MessageKey.of(signed));
+                checkVote(replica, vote, MessageHash.of(signed));
             } else if (statement instanceof Checkpoint s && s.replica() == replica) {
                 checkUniqueAndDurable(
                         new VoteKey(replica, s.type(), 0, s.seq()),
-                        MessageKey.of(signed),
+                        MessageHash.of(signed),
                         JournalEntry.Kind.CHECKPOINT);
             } else if (statement instanceof ViewChange s && s.replica() == replica) {
                 checkUniqueAndDurable(
                         new VoteKey(replica, s.type(), s.view(), 0),
-                        MessageKey.of(signed),
+                        MessageHash.of(signed),
                         JournalEntry.Kind.VIEW_CHANGE);
             } else if (statement instanceof NewView s && s.replica() == replica) {
                 checkUniqueAndDurable(
-                        new VoteKey(replica, s.type(), s.view(), 0), MessageKey.of(signed), JournalEntry.Kind.NEW_VIEW);
-                s.proposals().forEach(proposal -> checkVote(replica, proposal.statement(), MessageKey.of(proposal)));
+                        new VoteKey(replica, s.type(), s.view(), 0),
+                        MessageHash.of(signed),
+                        JournalEntry.Kind.NEW_VIEW);
+                s.proposals().forEach(proposal -> checkVote(replica, proposal.statement(), MessageHash.of(proposal)));
             }
         }
     }
@@ -90,11 +92,11 @@ final class PromiseCheck {
         switch (entry.kind()) {
             case VIEW_CHANGE -> {
                 Signed<?> signed = (Signed<?>) Codec.decode(entry.content());
-                viewChangeViews.merge(
+                highestViewChangeByReplica.merge(
                         replica, signed.as(ViewChange.class).statement().view(), Math::max);
             }
             case PREPARE, COMMIT -> {
-                long view = viewChangeViews.getOrDefault(replica, -1L);
+                long view = highestViewChangeByReplica.getOrDefault(replica, -1L);
                 if (entry.view() < view) {
                     findings.report(
                             Check.PROMISES,
@@ -107,7 +109,7 @@ final class PromiseCheck {
     }
 
     private void checkUniqueAndDurable(VoteKey place, long content, JournalEntry.Kind kind) {
-        Long before = sentVotes.putIfAbsent(place, content);
+        Long before = sentVoteHashes.putIfAbsent(place, content);
         if (before != null) {
             if (before != content) {
                 findings.report(Check.PROMISES, "two different statements of a correct replica at " + place);

@@ -9,7 +9,7 @@ import java.util.TreeMap;
  * this, because a lagging peer falls back to a later state that f + 1 replicas have signed. Not thread-safe.
  */
 final class StateRetentionCheck {
-    private final Findings findings;
+    private final ViolationCollector findings;
 
     /** The stable checkpoint whose state each replica was last seen to have. */
     private final Map<Integer, Long> retainedSeqs = new TreeMap<>();
@@ -17,7 +17,7 @@ final class StateRetentionCheck {
     /** The highest target of each replica's state transfers. Installing it discards all earlier states. */
     private final Map<Integer, Long> transferTargets = new TreeMap<>();
 
-    StateRetentionCheck(Findings findings) {
+    StateRetentionCheck(ViolationCollector findings) {
         this.findings = findings;
     }
 

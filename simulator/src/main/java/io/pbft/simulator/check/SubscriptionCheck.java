@@ -18,14 +18,14 @@ import java.util.TreeMap;
 public final class SubscriptionCheck {
     private record Event(Place position, Bytes key, Bytes body) {}
 
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final int eventBytesMax;
-    private final TreeMap<Place, Event> events = new TreeMap<>();
+    private final TreeMap<Place, Event> emittedEvents = new TreeMap<>();
 
     /** The highest sequence number that a correct replica has executed. */
     private long executedSeq;
 
-    private long bytes;
+    private long emittedBytes;
 
     /** Whether clients may legitimately receive events that no correct replica has executed yet. */
     private final boolean clientsMayBeAhead;
@@ -39,7 +39,7 @@ public final class SubscriptionCheck {
      * @param clientsMayBeAhead whether more than f replicas count as faulty, one of them only because it lost its disk. In that
      *     case f + 1 matching responses may all come from faulty replicas and still be true.
      */
-    SubscriptionCheck(Findings findings, int eventBytesMax, boolean clientsMayBeAhead) {
+    SubscriptionCheck(ViolationCollector findings, int eventBytesMax, boolean clientsMayBeAhead) {
         this.findings = findings;
         this.eventBytesMax = eventBytesMax;
         this.clientsMayBeAhead = clientsMayBeAhead;
@@ -58,17 +58,17 @@ public final class SubscriptionCheck {
             }
             for (Input.Event event : result.events()) {
                 Place place = new Place(batch.seq(), index++);
-                events.put(place, new Event(place, event.key(), event.body()));
-                bytes += EventChain.LINK_HEADER_BYTES
+                emittedEvents.put(place, new Event(place, event.key(), event.body()));
+                emittedBytes += EventChain.LINK_HEADER_BYTES
                         + 512
                         + event.key().size()
                         + event.body().size();
             }
         }
-        deferredChecks.removeIf(told -> {
-            boolean known = told.seq() <= executedSeq;
+        deferredChecks.removeIf(delivered -> {
+            boolean known = delivered.seq() <= executedSeq;
             if (known) {
-                told.check().run();
+                delivered.check().run();
             }
             return known;
         });
@@ -85,7 +85,7 @@ public final class SubscriptionCheck {
     private List<Event> expectedEvents(Bytes prefix, Place after, Place upTo) {
         List<Event> wanted = new ArrayList<>();
         if (after.compareTo(upTo) < 0) {
-            for (Event event : events.subMap(after, false, upTo, true).values()) {
+            for (Event event : emittedEvents.subMap(after, false, upTo, true).values()) {
                 if (event.key().startsWith(prefix)) {
                     wanted.add(event);
                 }
@@ -97,9 +97,9 @@ public final class SubscriptionCheck {
     /**
      * Checks the events delivered to a correct client that subscribes to {@code prefix} from position {@code after}.
      */
-    public void onDelivered(int client, Bytes prefix, Place after, List<Emitted> told) {
-        Place upTo = told.get(told.size() - 1).place();
-        List<Event> found = told.stream()
+    public void onDelivered(int client, Bytes prefix, Place after, List<Emitted> delivered) {
+        Place upTo = delivered.get(delivered.size() - 1).place();
+        List<Event> found = delivered.stream()
                 .map(event -> new Event(event.place(), event.key(), event.body()))
                 .toList();
         runOnceExecuted(upTo, () -> {
@@ -112,9 +112,9 @@ public final class SubscriptionCheck {
 
     /**
      * Checks a report that there are no more events up to {@code upTo}. Clients have received replies up to sequence
-     * number {@code answered}.
+     * number {@code repliedSeq}.
      */
-    public void onNoMoreEvents(int client, Bytes prefix, Place after, Place upTo, long answered) {
+    public void onNoMoreEvents(int client, Bytes prefix, Place after, Place upTo, long repliedSeq) {
         runOnceExecuted(upTo, () -> {
             List<Event> missed = expectedEvents(prefix, after, upTo);
             if (!missed.isEmpty()) {
@@ -124,17 +124,17 @@ public final class SubscriptionCheck {
                         "is told that nothing happened up to " + upTo + ", and misses " + positions(missed));
             }
         });
-        if (upTo.compareTo(Place.endOf(answered)) < 0) {
+        if (upTo.compareTo(Place.endOf(repliedSeq)) < 0) {
             report(
                     client,
                     after,
-                    "is told that it knows everything, at " + upTo + ", and " + answered + " was answered");
+                    "is told that it knows everything, at " + upTo + ", and " + repliedSeq + " was answered");
         }
     }
 
     /** Checks a report that the requested events were evicted from the event log. */
     public void onEvicted(int client, Place after) {
-        if (bytes <= eventBytesMax) {
+        if (emittedBytes <= eventBytesMax) {
             report(client, after, "is told that events are gone, and there never were too many");
         }
     }
@@ -144,16 +144,16 @@ public final class SubscriptionCheck {
         report(client, after, "is told that the cluster has not reached this position");
     }
 
-    private void report(int client, Place after, String what) {
-        findings.report(Check.FOLLOWERS, "client " + client + ", which stands at " + after + ", " + what);
+    private void report(int client, Place after, String problem) {
+        findings.report(Check.FOLLOWERS, "client " + client + ", which stands at " + after + ", " + problem);
     }
 
-    private static List<Place> positions(List<Event> some) {
-        return some.stream().map(Event::position).toList();
+    private static List<Place> positions(List<Event> eventList) {
+        return eventList.stream().map(Event::position).toList();
     }
 
     /** Returns whether a subscriber at position {@code after} has undelivered events. */
-    public boolean hasMore(Bytes prefix, Place after) {
+    public boolean hasUndeliveredEvents(Bytes prefix, Place after) {
         return !expectedEvents(prefix, after, Place.NOW).isEmpty();
     }
 }

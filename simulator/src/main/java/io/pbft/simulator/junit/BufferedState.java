@@ -61,11 +61,11 @@ final class BufferedState implements State {
     @Override
     public boolean delete(Bytes key) {
         WriteLimits.requireKey(key);
-        boolean there = get(key).isPresent();
-        if (there) {
+        boolean exists = get(key).isPresent();
+        if (exists) {
             changes.put(key, Optional.empty());
         }
-        return there;
+        return exists;
     }
 
     @Override

@@ -19,14 +19,14 @@ import java.util.function.Function;
  * @param failure the failure text that the client receives, or empty on success
  * @param writes the new value of each changed key; empty for a failure
  * @param events the key and body of each emitted event, in order; none for a failure
- * @param tooLong whether the operation failed because its result exceeds the size limit
+ * @param resultTooLarge whether the operation failed because its result exceeds the size limit
  */
 record Outcome(
         Bytes result,
         Optional<String> failure,
         SortedMap<Bytes, Optional<Bytes>> writes,
         List<StateView.Entry> events,
-        boolean tooLong) {
+        boolean resultTooLarge) {
     /** Keeps the failure text short enough that a replica does not truncate it. */
     private static final int FAILURE_CHARS_MAX = 200;
 
@@ -74,7 +74,7 @@ record Outcome(
     private static Outcome of(Operation operation, State state, Function<State, Bytes> call) {
         BufferedState overlay = new BufferedState(state);
         try {
-            Bytes result = withinLimit(call.apply(overlay));
+            Bytes result = requireWithinSizeLimit(call.apply(overlay));
             return new Outcome(result, Optional.empty(), overlay.changes(), overlay.events(), false);
         } catch (Exception e) {
             return failed(e);
@@ -86,7 +86,11 @@ record Outcome(
     static Outcome ofQuery(StateMachine machine, Operation operation, StateView state) {
         try {
             return new Outcome(
-                    withinLimit(machine.query(operation, state)), Optional.empty(), new TreeMap<>(), List.of(), false);
+                    requireWithinSizeLimit(machine.query(operation, state)),
+                    Optional.empty(),
+                    new TreeMap<>(),
+                    List.of(),
+                    false);
         } catch (Exception e) {
             return failed(e);
         } catch (Error e) {
@@ -99,7 +103,7 @@ record Outcome(
     }
 
     /** Fails an operation whose result is too large, and so discards its writes as a replica would. */
-    private static Bytes withinLimit(Bytes result) {
+    private static Bytes requireWithinSizeLimit(Bytes result) {
         if (result.size() > Limits.RESULT_BYTES_MAX) {
             throw new TooLong(result.size());
         }
@@ -107,17 +111,17 @@ record Outcome(
     }
 
     /** Returns the size in bytes of the result or the failure text. */
-    int size() {
+    int replyBytes() {
         return failure.map(text -> Bytes.utf8(text).size()).orElse(result.size());
     }
 
     /** Formats an exception as a replica does. Most JDK exceptions contribute only their class name. */
     private static String failureText(Exception e) {
         Class<?> kind = e.getClass();
-        boolean ownWords = !kind.getName().startsWith("java")
+        boolean hasOwnMessage = !kind.getName().startsWith("java")
                 || kind == IllegalArgumentException.class
                 || kind == IllegalStateException.class;
-        String message = ownWords && e.getMessage() != null ? e.getMessage() : "";
+        String message = hasOwnMessage && e.getMessage() != null ? e.getMessage() : "";
         String text = message.isEmpty() ? kind.getName() : message;
         return text.codePoints()
                 .limit(FAILURE_CHARS_MAX)
@@ -125,7 +129,7 @@ record Outcome(
                 .toString();
     }
 
-    void writeTo(State state) {
+    void applyWritesTo(State state) {
         writes.forEach((key, value) -> value.ifPresentOrElse(bytes -> state.put(key, bytes), () -> state.delete(key)));
     }
 

@@ -27,13 +27,13 @@ import org.slf4j.LoggerFactory;
  */
 final class ReloadedMachines {
     /** All copies iterate over two keys in the same order with a probability below 1%. */
-    static final int COPIES = 12;
+    static final int COPY_COUNT = 12;
 
     /** Logs under the name of the public class, which is the name that users configure. */
     private static final Logger LOG = LoggerFactory.getLogger("io.pbft.simulator.junit.SimulatedCluster");
 
     /** The simulator calls the copies through types from these jars, so they must not be loaded again. */
-    private static final List<CodeSource> LIBRARY = Stream.of(
+    private static final List<CodeSource> SHARED_CODE_SOURCES = Stream.of(
                     Bytes.class, Limits.class, State.class, StateMachine.class, ReloadedMachines.class)
             .map(type -> type.getProtectionDomain().getCodeSource())
             .toList();
@@ -51,8 +51,9 @@ final class ReloadedMachines {
             describe.setAccessible(true);
             SerializedLambda lambda = (SerializedLambda) describe.invoke(factory);
             List<StateMachine> copies = new ArrayList<>();
-            for (int i = 0; i < COPIES; i++) {
-                copies.add(create(lambda, new Reloader(factory.getClass().getClassLoader())));
+            for (int i = 0; i < COPY_COUNT; i++) {
+                copies.add(create(
+                        lambda, new ReloadingClassLoader(factory.getClass().getClassLoader())));
             }
             return copies;
         } catch (ReflectiveOperationException | RuntimeException | LinkageError e) {
@@ -82,8 +83,8 @@ final class ReloadedMachines {
     }
 
     /** Defines its own copy of every application class. */
-    private static final class Reloader extends ClassLoader {
-        Reloader(ClassLoader original) {
+    private static final class ReloadingClassLoader extends ClassLoader {
+        ReloadingClassLoader(ClassLoader original) {
             super(original);
         }
 
@@ -112,7 +113,7 @@ final class ReloadedMachines {
             ClassLoader loader = type.getClassLoader();
             return loader == null
                     || loader.equals(getPlatformClassLoader())
-                    || LIBRARY.contains(type.getProtectionDomain().getCodeSource())
+                    || SHARED_CODE_SOURCES.contains(type.getProtectionDomain().getCodeSource())
                     || SHARED_PACKAGES.stream().anyMatch(type.getName()::startsWith);
         }
     }

@@ -23,10 +23,10 @@ final class SeedsExtension implements TestTemplateInvocationContextProvider {
         if (seeds == null || seeds.first() < 0 || seeds.last() < seeds.first()) {
             throw new IllegalArgumentException("@Seeds requires 0 <= first <= last");
         }
-        return LongStream.rangeClosed(seeds.first(), seeds.last()).mapToObj(OneSeed::new);
+        return LongStream.rangeClosed(seeds.first(), seeds.last()).mapToObj(SeedInvocation::new);
     }
 
-    private record OneSeed(long seed) implements TestTemplateInvocationContext, ParameterResolver {
+    private record SeedInvocation(long seed) implements TestTemplateInvocationContext, ParameterResolver {
         @Override
         public String getDisplayName(int invocationIndex) {
             return "seed " + seed;

@@ -9,10 +9,10 @@ import io.pbft.simulator.Runner;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
-import io.pbft.simulator.check.Findings;
-import io.pbft.simulator.minimize.Minimized;
+import io.pbft.simulator.check.ViolationCollector;
+import io.pbft.simulator.minimize.MinimizedRun;
 import io.pbft.simulator.minimize.Minimizer;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.SplitMix64;
 import java.io.Serializable;
 import java.util.List;
 import java.util.function.Supplier;
@@ -82,19 +82,19 @@ public final class SimulatedCluster {
      */
     public record Summary(long seeds, long operations, long viewChanges, long fingerprint) {}
 
-    private final Supplier<? extends StateMachine> machines;
-    private @Nullable Operations writes;
-    private @Nullable Operations reads;
+    private final Supplier<? extends StateMachine> machineFactory;
+    private @Nullable Operations writeGenerator;
+    private @Nullable Operations readGenerator;
     private double readShare;
     private int replicas = 4;
     private int operationsPerSeed = 48;
     private boolean variesLocale = true;
     private @Nullable List<StateMachine> reloadedMachines;
-    private String service = "";
-    private int version;
+    private String activatedService = "";
+    private int activatedVersion;
 
-    private SimulatedCluster(Supplier<? extends StateMachine> machines) {
-        this.machines = machines;
+    private SimulatedCluster(Supplier<? extends StateMachine> machineFactory) {
+        this.machineFactory = machineFactory;
     }
 
     /** Simulates the state machine that {@code machines} creates. */
@@ -109,7 +109,7 @@ public final class SimulatedCluster {
 
     /** Sets the generator of the operations that clients submit. */
     public SimulatedCluster operations(Operations operations) {
-        writes = operations;
+        writeGenerator = operations;
         return this;
     }
 
@@ -119,7 +119,7 @@ public final class SimulatedCluster {
             throw new IllegalArgumentException("the share of reads must be between 0 and 1, but is " + share);
         }
         readShare = share;
-        reads = operations;
+        readGenerator = operations;
         return this;
     }
 
@@ -161,13 +161,14 @@ public final class SimulatedCluster {
      * @throws IllegalArgumentException unless the service contains both this version and an earlier one
      */
     public SimulatedCluster activates(String name, int target) {
-        List<Integer> versions = VersionedService.find(machines.get(), name).versions();
+        List<Integer> versions =
+                VersionedService.find(machineFactory.get(), name).versions();
         if (versions.indexOf(target) < 1) {
             throw new IllegalArgumentException("Cannot simulate the activation of version " + target + " of \"" + name
                     + "\". The state machine needs this version and an earlier one, but has " + versions);
         }
-        service = name;
-        version = target;
+        activatedService = name;
+        activatedVersion = target;
         return this;
     }
 
@@ -185,26 +186,26 @@ public final class SimulatedCluster {
         long viewChanges = 0;
         long fingerprint = 0;
         for (long i = 0; i < campaign.seedCount(); i++) {
-            SimResult result = runSeed(withActivation(campaign.optionsForSeed(campaign.seed(i))));
+            SimResult result = runSeed(withActivation(campaign.optionsForSeed(campaign.seedAt(i))));
             if (result.verdict() != SimResult.Verdict.OK) {
-                throw failure(result);
+                throw minimizedFailure(result);
             }
-            operations += result.committed();
+            operations += result.executedOperations();
             viewChanges += result.highestView() > 0 ? 1 : 0;
-            fingerprint = Mix.mix(fingerprint, result.traceHash());
+            fingerprint = SplitMix64.mix(fingerprint, result.traceHash());
         }
         return new Summary(campaign.seedCount(), operations, viewChanges, fingerprint);
     }
 
     private SimOptions withActivation(SimOptions drawn) {
-        if (version == 0) {
+        if (activatedVersion == 0) {
             return drawn;
         }
         // Clients think between operations, so most are still active at this time.
-        long span = drawn.thinkMicros() * drawn.ops() / drawn.clients() + drawn.latencyMaxMicros();
-        long at = Long.remainderUnsigned(Mix.mix(drawn.seed(), version), span + 1);
+        long span = drawn.thinkTimeMicros() * drawn.operationCount() / drawn.clients() + drawn.latencyMaxMicros();
+        long at = Long.remainderUnsigned(SplitMix64.mix(drawn.seed(), activatedVersion), span + 1);
         return drawn.toBuilder()
-                .fault(NodeFault.Kind.ACTIVATE_VERSION, version, at)
+                .addFault(NodeFault.Kind.ACTIVATE_VERSION, activatedVersion, at)
                 .build();
     }
 
@@ -243,12 +244,12 @@ public final class SimulatedCluster {
     @SuppressWarnings("exports")
     public Runner runner(Supplier<StateMachine> reloaded, String arguments) {
         reloadedMachines =
-                Stream.generate(reloaded).limit(ReloadedMachines.COPIES).toList();
+                Stream.generate(reloaded).limit(ReloadedMachines.COPY_COUNT).toList();
         return Runner.of(keyed -> new UserApplication(new Settings(), keyed), arguments);
     }
 
     private void requireOperations() {
-        if (writes == null) {
+        if (writeGenerator == null) {
             throw new IllegalStateException("no operations are configured; call operations(...) first");
         }
     }
@@ -258,15 +259,15 @@ public final class SimulatedCluster {
         return Simulation.run(options, false, keyed -> new UserApplication(new Settings(), keyed));
     }
 
-    private AssertionError failure(SimResult result) {
-        Minimized small = Minimizer.minimize(result, MINIMIZER_RUNS_MAX, this::run, step -> {});
+    private AssertionError minimizedFailure(SimResult result) {
+        MinimizedRun small = Minimizer.minimize(result, MINIMIZER_RUNS_MAX, this::run, step -> {});
         return new AssertionError("seed " + result.options().seed() + ": " + describe(result)
                 + "\nThe smallest run found that fails in the same way: " + describe(small.result()));
     }
 
     private static String describe(SimResult result) {
         StringBuilder text = new StringBuilder(result.verdict().label());
-        for (Findings.Violation violation : result.violations()) {
+        for (ViolationCollector.Violation violation : result.violations()) {
             text.append("\n  ").append(violation.check().label()).append(": ").append(violation.text());
         }
         return text.append("\n  again with .replay(\"")
@@ -277,15 +278,15 @@ public final class SimulatedCluster {
 
     List<StateMachine> reloadedMachines() {
         if (reloadedMachines == null) {
-            reloadedMachines = ReloadedMachines.of(machines);
+            reloadedMachines = ReloadedMachines.of(machineFactory);
         }
         return reloadedMachines;
     }
 
     private final class Settings implements UserApplication.Settings {
         @Override
-        public StateMachine machine() {
-            return machines.get();
+        public StateMachine newMachine() {
+            return machineFactory.get();
         }
 
         @Override
@@ -294,12 +295,12 @@ public final class SimulatedCluster {
         }
 
         @Override
-        public String service() {
-            if (service.isEmpty()) {
+        public String serviceName() {
+            if (activatedService.isEmpty()) {
                 throw new IllegalStateException(
                         "This run activates a version. Call activates(...) to name the service");
             }
-            return service;
+            return activatedService;
         }
 
         @Override
@@ -314,7 +315,7 @@ public final class SimulatedCluster {
 
         @Override
         public Bytes operation(boolean read, long number, RandomGenerator random) {
-            Operations source = read ? reads : writes;
+            Operations source = read ? readGenerator : writeGenerator;
             if (source == null) {
                 throw new IllegalStateException("no operations were given");
             }

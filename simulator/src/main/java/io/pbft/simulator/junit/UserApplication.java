@@ -15,8 +15,8 @@ import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import io.pbft.simulator.workload.Specification;
-import io.pbft.simulator.world.DecisionKind;
-import io.pbft.simulator.world.Keyed;
+import io.pbft.simulator.world.KeyedRandom;
+import io.pbft.simulator.world.RandomDecisionKind;
 import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
@@ -33,13 +33,13 @@ final class UserApplication implements Application {
     /** The state machine and the operations that the user has configured. */
     interface Settings {
         /** Creates a state machine. */
-        StateMachine machine();
+        StateMachine newMachine();
 
         /** Returns copies of the state machine, each from its own class loader. */
         List<StateMachine> reloadedMachines();
 
         /** Returns the name of the service whose versions are activated. */
-        String service();
+        String serviceName();
 
         /** Returns whether trial executions use a different locale and time zone. */
         boolean variesLocale();
@@ -54,23 +54,23 @@ final class UserApplication implements Application {
     private static final long REPLAY_DELAY_MILLIS = 2;
 
     private final Settings settings;
-    private final Keyed keyedRandom;
-    private final Divergences divergences = new Divergences();
+    private final KeyedRandom keyedRandom;
+    private final DivergenceDetector divergences = new DivergenceDetector();
 
-    UserApplication(Settings settings, Keyed keyedRandom) {
+    UserApplication(Settings settings, KeyedRandom keyedRandom) {
         this.settings = settings;
         this.keyedRandom = keyedRandom;
     }
 
     @Override
-    public StateMachine machine(String node, boolean correct) {
-        return new CheckedMachine(node, correct);
+    public StateMachine newMachine(String node, boolean correct) {
+        return new DeterminismCheckingMachine(node, correct);
     }
 
     @Override
-    public Call call(long number) {
-        boolean read = settings.isRead(keyedRandom.randomFraction(DecisionKind.WORKLOAD, number, 2));
-        SplittableRandom random = new SplittableRandom(keyedRandom.randomBits(DecisionKind.WORKLOAD, number, 7));
+    public Call generateCall(long number) {
+        boolean read = settings.isRead(keyedRandom.randomFraction(RandomDecisionKind.WORKLOAD, number, 2));
+        SplittableRandom random = new SplittableRandom(keyedRandom.randomBits(RandomDecisionKind.WORKLOAD, number, 7));
         Bytes payload = settings.operation(read, number, random);
         return new Call(number, read ? "get" : "run", "-", payload.toHex(), "");
     }
@@ -82,16 +82,16 @@ final class UserApplication implements Application {
 
     @Override
     public Optional<Specification> specification() {
-        return Optional.of(new Replay());
+        return Optional.of(new AgreedLogReplay());
     }
 
     @Override
     public String versionedService() {
-        return settings.service();
+        return settings.serviceName();
     }
 
     /** Describes an activation as an operation, for messages. */
-    private static Operation activation(String service, int from, int to) {
+    private static Operation activationOperation(String service, int from, int to) {
         return Operation.of(Bytes.utf8("activate " + service + " " + from + " to " + to))
                 .withClient(Administrators.FIRST_ID);
     }
@@ -126,27 +126,27 @@ final class UserApplication implements Application {
      * The state machine of one replica. It executes every operation twice on the same state: on a new instance with a
      * different locale and time zone, and on the replica's own instance.
      */
-    private final class CheckedMachine implements StateMachine {
-        private final String node;
+    private final class DeterminismCheckingMachine implements StateMachine {
+        private final String replicaName;
         private final boolean correct;
-        private final StateMachine machine = settings.machine();
+        private final StateMachine machine = settings.newMachine();
 
-        CheckedMachine(String node, boolean correct) {
-            this.node = node;
+        DeterminismCheckingMachine(String replicaName, boolean correct) {
+            this.replicaName = replicaName;
             this.correct = correct;
         }
 
         @Override
         public Bytes apply(Operation wrapped, State state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = inUnusualLocale(() -> Outcome.ofApply(settings.machine(), operation, state));
+            Outcome trial = inUnusualLocale(() -> Outcome.ofApply(settings.newMachine(), operation, state));
             Outcome outcome = Outcome.ofApply(machine, operation, state);
-            divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
+            divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
             if (correct) {
-                divergences.compareWithFirst(wrapped.payload(), operation, outcome, node);
+                divergences.compareWithFirstOutcome(wrapped.payload(), operation, outcome, replicaName);
             }
-            requireFits(wrapped, operation, outcome);
-            outcome.writeTo(state);
+            reportIfOversized(wrapped, operation, outcome);
+            outcome.applyWritesTo(state);
             return outcome.resultOrThrow();
         }
 
@@ -161,46 +161,46 @@ final class UserApplication implements Application {
         }
 
         private int activate(String service, int from, int to, State state) {
-            Operation operation = activation(service, from, to);
+            Operation operation = activationOperation(service, from, to);
             Outcome trial = inUnusualLocale(
-                    () -> Outcome.ofActivation(settings.machine(), service, from, to, operation, state));
+                    () -> Outcome.ofActivation(settings.newMachine(), service, from, to, operation, state));
             Outcome outcome = Outcome.ofActivation(machine, service, from, to, operation, state);
-            divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
-            outcome.writeTo(state);
+            divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
+            outcome.applyWritesTo(state);
             return Integer.parseInt(outcome.resultOrThrow().toUtf8());
         }
 
         @Override
         public Bytes query(Operation wrapped, StateView state) {
             Operation operation = unwrap(wrapped);
-            Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(settings.machine(), operation, state));
+            Outcome trial = inUnusualLocale(() -> Outcome.ofQuery(settings.newMachine(), operation, state));
             Outcome outcome = Outcome.ofQuery(machine, operation, state);
-            divergences.compare(operation, outcome, node, trial, "a new instance elsewhere");
-            requireFits(wrapped, operation, outcome);
+            divergences.compare(operation, outcome, replicaName, trial, "a new instance elsewhere");
+            reportIfOversized(wrapped, operation, outcome);
             if (correct && outcome.failure().isEmpty() && isRead(wrapped.payload())) {
                 divergences.reportRejectedRead(
-                        operation, Outcome.ofApply(settings.machine(), operation, new BufferedState(state)));
+                        operation, Outcome.ofApply(settings.newMachine(), operation, new BufferedState(state)));
             }
             return outcome.resultOrThrow();
         }
 
-        private void requireFits(Operation wrapped, Operation operation, Outcome outcome) {
-            if (outcome.tooLong() && userPayload(wrapped.payload()).isPresent()) {
+        private void reportIfOversized(Operation wrapped, Operation operation, Outcome outcome) {
+            if (outcome.resultTooLarge() && userPayload(wrapped.payload()).isPresent()) {
                 divergences.reportOversizedResult(operation, outcome);
             }
         }
     }
 
     /** Replays the agreed log at the end of the run. */
-    private final class Replay implements Specification {
-        private final StateMachine machine = settings.machine();
+    private final class AgreedLogReplay implements Specification {
+        private final StateMachine machine = settings.newMachine();
         private final BufferedState state = new BufferedState(new EmptyState());
         private long seq;
         private long timeMillis;
         private boolean anySucceeded;
         private Optional<String> firstFailure = Optional.empty();
 
-        Replay() {
+        AgreedLogReplay() {
             long began = System.currentTimeMillis();
             while (System.currentTimeMillis() - began < REPLAY_DELAY_MILLIS) {
                 Thread.onSpinWait();
@@ -209,13 +209,13 @@ final class UserApplication implements Application {
 
         @Override
         public Optional<KeyModel.Response> apply(
-                Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter room) {
+                Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter) {
             seq = batch.seq();
             timeMillis = batch.timeMillis();
             if (call.client() >= Administrators.FIRST_ID) {
                 AdminOperation.ActivateService serve =
                         (AdminOperation.ActivateService) AdminOperation.decode(call.operation());
-                activate(serve.change().change(), call.client(), room);
+                activate(serve.change().change(), call.client(), meter);
                 return Optional.empty();
             }
             Operation operation = new Operation(
@@ -225,52 +225,52 @@ final class UserApplication implements Application {
                     batch.timeMillis(),
                     batch.seed(),
                     call.permissions(),
-                    room.availableBytes(call.client()));
+                    meter.availableBytes(call.client()));
             Outcome outcome;
             try {
-                outcome = run(operation, one -> Outcome.ofApply(one, operation, state));
+                outcome = runAndCompareCopies(operation, instance -> Outcome.ofApply(instance, operation, state));
             } catch (Outcome.Halting e) {
                 divergences.reportHalt(e);
                 return Optional.empty();
             }
-            divergences.compareWithFirst(call.operation(), operation, outcome, "the replay at the end");
+            divergences.compareWithFirstOutcome(call.operation(), operation, outcome, "the replay at the end");
             if (userPayload(call.operation()).isPresent()) {
                 anySucceeded |= outcome.failure().isEmpty();
                 firstFailure = firstFailure.or(() -> outcome.failure()
-                        .map(why -> "all operations failed, " + Outcome.abbreviate(operation.payload()) + " of client "
-                                + operation.client() + " first: " + why));
+                        .map(failure -> "all operations failed, " + Outcome.abbreviate(operation.payload())
+                                + " of client " + operation.client() + " first: " + failure));
             }
-            if (!room.tryCharge(call.client(), outcome.size())) {
+            if (!meter.tryCharge(call.client(), outcome.replyBytes())) {
                 return Optional.empty();
             }
-            outcome.writeTo(state);
+            outcome.applyWritesTo(state);
             return Optional.of(toResponse(outcome));
         }
 
-        private void activate(ServiceChange change, int client, ResultBudget.Meter room) {
+        private void activate(ServiceChange change, int client, ResultBudget.Meter meter) {
             String service = change.service();
-            Operation operation = activation(service, change.fromVersion(), change.toVersion())
+            Operation operation = activationOperation(service, change.fromVersion(), change.toVersion())
                     .withSeq(seq);
             try {
                 int active = VersionedService.find(machine, service).activeVersion(state);
-                Outcome outcome = run(
+                Outcome outcome = runAndCompareCopies(
                         operation,
-                        one -> Outcome.ofActivation(
-                                one, service, change.fromVersion(), change.toVersion(), operation, state));
+                        instance -> Outcome.ofActivation(
+                                instance, service, change.fromVersion(), change.toVersion(), operation, state));
                 // An administrator that lost a reply repeats its request, which then fails harmlessly.
                 if (active == change.fromVersion()) {
-                    outcome.failure().ifPresent(why -> divergences.reportFailedActivation(operation, why));
+                    outcome.failure().ifPresent(failure -> divergences.reportFailedActivation(operation, failure));
                 }
-                room.tryCharge(client, outcome.size());
-                outcome.writeTo(state);
+                meter.tryCharge(client, outcome.replyBytes());
+                outcome.applyWritesTo(state);
             } catch (Outcome.Halting e) {
                 divergences.reportHalt(e);
             }
         }
 
-        private Outcome run(Operation operation, Function<StateMachine, Outcome> call) {
+        private Outcome runAndCompareCopies(Operation operation, Function<StateMachine, Outcome> call) {
             Outcome outcome = call.apply(machine);
-            divergences.compareCopies(operation, settings.reloadedMachines(), call);
+            divergences.compareReloadedCopies(operation, settings.reloadedMachines(), call);
             return outcome;
         }
 
@@ -281,7 +281,8 @@ final class UserApplication implements Application {
                     .withSeq(seq)
                     .withTimeMillis(timeMillis);
             try {
-                return toResponse(run(operation, one -> Outcome.ofQuery(one, operation, state)));
+                return toResponse(
+                        runAndCompareCopies(operation, instance -> Outcome.ofQuery(instance, operation, state)));
             } catch (Outcome.Halting e) {
                 divergences.reportHalt(e);
                 return new KeyModel.Response(true, String.valueOf(e.getMessage()));
@@ -295,7 +296,7 @@ final class UserApplication implements Application {
         }
 
         @Override
-        public Optional<String> allFailed() {
+        public Optional<String> describeIfAllFailed() {
             return anySucceeded ? Optional.empty() : firstFailure;
         }
 

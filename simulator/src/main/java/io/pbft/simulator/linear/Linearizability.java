@@ -38,65 +38,67 @@ public final class Linearizability {
     private Linearizability() {}
 
     /** Checks {@code history}, trying at most {@code stepsMax} operations. */
-    public static <S, I, O> Verdict check(Model<S, I, O> model, List<HistoryEntry<I, O>> history, long stepsMax) {
+    public static <S, I, O> Verdict check(
+            SequentialModel<S, I, O> model, List<HistoryEntry<I, O>> history, long stepsMax) {
         return new Search<>(model, history).run(stepsMax);
     }
 
-    /** A call or a return in the list of events; a return has no {@code match}. */
-    private static final class Node {
-        final int operation;
-        final @Nullable Node match;
+    /** A call or a return in the list of events; a return has no {@code matchingReturn}. */
+    private static final class CallOrReturnNode {
+        final int operationIndex;
+        final @Nullable CallOrReturnNode matchingReturn;
 
         @Nullable
-        Node previous;
+        CallOrReturnNode previous;
 
         @Nullable
-        Node next;
+        CallOrReturnNode next;
 
-        Node(int operation, @Nullable Node match) {
-            this.operation = operation;
-            this.match = match;
+        CallOrReturnNode(int operationIndex, @Nullable CallOrReturnNode matchingReturn) {
+            this.operationIndex = operationIndex;
+            this.matchingReturn = matchingReturn;
         }
     }
 
-    private record Configuration<S>(BitSet done, S state) {}
+    private record SearchState<S>(BitSet linearizedOperations, S state) {}
 
-    private record Frame<S>(Node call, S before) {}
+    private record BacktrackFrame<S>(CallOrReturnNode call, S stateBefore) {}
 
     private static final class Search<S, I, O> {
-        private final Model<S, I, O> model;
+        private final SequentialModel<S, I, O> model;
         private final List<HistoryEntry<I, O>> history;
-        private final Node head = new Node(-1, null);
+        private final CallOrReturnNode head = new CallOrReturnNode(-1, null);
         private int returnsLeft;
 
-        Search(Model<S, I, O> model, List<HistoryEntry<I, O>> history) {
+        Search(SequentialModel<S, I, O> model, List<HistoryEntry<I, O>> history) {
             this.model = model;
             this.history = history;
-            link();
+            buildEventList();
         }
 
-        private record Point(long time, boolean isReturn, int operation) {}
+        private record TimedEvent(long time, boolean isReturn, int operation) {}
 
-        private void link() {
-            List<Point> points = new ArrayList<>();
+        private void buildEventList() {
+            List<TimedEvent> points = new ArrayList<>();
             for (int i = 0; i < history.size(); i++) {
                 HistoryEntry<I, O> entry = history.get(i);
-                points.add(new Point(entry.invokedAt(), false, i));
-                points.add(new Point(entry.returnedAt(), true, i));
+                points.add(new TimedEvent(entry.invokedAt(), false, i));
+                points.add(new TimedEvent(entry.returnedAt(), true, i));
                 returnsLeft += entry.returnedAt() == HistoryEntry.NEVER ? 0 : 1;
             }
             // At equal times, sort calls first. The operations then count as concurrent, which avoids false alarms.
-            points.sort(Comparator.comparingLong(Point::time)
-                    .thenComparing(Point::isReturn)
-                    .thenComparingInt(Point::operation));
-            Node[] returns = new Node[history.size()];
+            points.sort(Comparator.comparingLong(TimedEvent::time)
+                    .thenComparing(TimedEvent::isReturn)
+                    .thenComparingInt(TimedEvent::operation));
+            CallOrReturnNode[] returns = new CallOrReturnNode[history.size()];
             for (int i = 0; i < returns.length; i++) {
-                returns[i] = new Node(i, null);
+                returns[i] = new CallOrReturnNode(i, null);
             }
-            Node last = head;
-            for (Point point : points) {
-                Node node =
-                        point.isReturn ? returns[point.operation] : new Node(point.operation, returns[point.operation]);
+            CallOrReturnNode last = head;
+            for (TimedEvent point : points) {
+                CallOrReturnNode node = point.isReturn
+                        ? returns[point.operation]
+                        : new CallOrReturnNode(point.operation, returns[point.operation]);
                 last.next = node;
                 node.previous = last;
                 last = node;
@@ -104,24 +106,24 @@ public final class Linearizability {
         }
 
         Verdict run(long stepsMax) {
-            Set<Configuration<S>> tried = new HashSet<>();
-            List<Frame<S>> stack = new ArrayList<>();
+            Set<SearchState<S>> tried = new HashSet<>();
+            List<BacktrackFrame<S>> stack = new ArrayList<>();
             BitSet done = new BitSet(history.size());
-            S state = model.initial();
-            Node at = head.next;
+            S state = model.initialState();
+            CallOrReturnNode at = head.next;
             long steps = 0;
             while (returnsLeft > 0) {
-                if (at != null && at.match != null) {
+                if (at != null && at.matchingReturn != null) {
                     if (++steps > stepsMax) {
                         return Verdict.UNKNOWN;
                     }
-                    HistoryEntry<I, O> entry = history.get(at.operation);
+                    HistoryEntry<I, O> entry = history.get(at.operationIndex);
                     Optional<S> after = model.apply(state, entry.input(), entry.output());
-                    if (after.isPresent() && isNew(tried, done, at.operation, after.get())) {
-                        stack.add(new Frame<>(at, state));
+                    if (after.isPresent() && markVisited(tried, done, at.operationIndex, after.get())) {
+                        stack.add(new BacktrackFrame<>(at, state));
                         state = after.get();
-                        done.set(at.operation);
-                        lift(at);
+                        done.set(at.operationIndex);
+                        removeOperation(at);
                         at = head.next;
                     } else {
                         at = at.next;
@@ -131,41 +133,41 @@ public final class Linearizability {
                 if (stack.isEmpty()) {
                     return Verdict.NOT_LINEARIZABLE;
                 }
-                Frame<S> frame = stack.remove(stack.size() - 1);
-                state = frame.before;
-                done.clear(frame.call.operation);
-                unlift(frame.call);
+                BacktrackFrame<S> frame = stack.remove(stack.size() - 1);
+                state = frame.stateBefore;
+                done.clear(frame.call.operationIndex);
+                restoreOperation(frame.call);
                 at = frame.call.next;
             }
             return Verdict.LINEARIZABLE;
         }
 
-        private boolean isNew(Set<Configuration<S>> tried, BitSet done, int operation, S state) {
+        private boolean markVisited(Set<SearchState<S>> tried, BitSet done, int operation, S state) {
             BitSet next = (BitSet) done.clone();
             next.set(operation);
-            return tried.add(new Configuration<>(next, state));
+            return tried.add(new SearchState<>(next, state));
         }
 
-        private void lift(Node call) {
+        private void removeOperation(CallOrReturnNode call) {
             unlink(call);
-            unlink(Objects.requireNonNull(call.match));
-            returnsLeft -= history.get(call.operation).returnedAt() == HistoryEntry.NEVER ? 0 : 1;
+            unlink(Objects.requireNonNull(call.matchingReturn));
+            returnsLeft -= history.get(call.operationIndex).returnedAt() == HistoryEntry.NEVER ? 0 : 1;
         }
 
-        private void unlift(Node call) {
-            relink(Objects.requireNonNull(call.match));
+        private void restoreOperation(CallOrReturnNode call) {
+            relink(Objects.requireNonNull(call.matchingReturn));
             relink(call);
-            returnsLeft += history.get(call.operation).returnedAt() == HistoryEntry.NEVER ? 0 : 1;
+            returnsLeft += history.get(call.operationIndex).returnedAt() == HistoryEntry.NEVER ? 0 : 1;
         }
 
-        private static void unlink(Node node) {
+        private static void unlink(CallOrReturnNode node) {
             Objects.requireNonNull(node.previous).next = node.next;
             if (node.next != null) {
                 node.next.previous = node.previous;
             }
         }
 
-        private static void relink(Node node) {
+        private static void relink(CallOrReturnNode node) {
             Objects.requireNonNull(node.previous).next = node;
             if (node.next != null) {
                 node.next.previous = node;

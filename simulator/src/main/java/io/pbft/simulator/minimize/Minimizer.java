@@ -7,7 +7,7 @@ import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
 import io.pbft.simulator.check.Check;
-import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.check.ViolationCollector;
 import io.pbft.simulator.world.FaultPlan;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -48,33 +48,36 @@ public final class Minimizer {
     private static final List<String> SIZE_OPTIONS =
             List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only");
     private static final List<String> INTERVAL_OPTIONS = List.of("--partition", "--cut", "--byzantine");
-    private static final Pattern INTERVAL =
+    private static final Pattern INTERVAL_PATTERN =
             Pattern.compile("(?<from>[0-9]+)(?<fromUnit>us|ms)\\.\\.(?<to>[0-9]+)(?<toUnit>us|ms)");
 
     private final Function<SimOptions, SimResult> runner;
-    private final Consumer<Minimized> progress;
+    private final Consumer<MinimizedRun> progressListener;
     private final int runsMax;
-    private final Check check;
+    private final Check targetCheck;
     private final boolean tooManyFaulty;
 
     /** The command lines already tried, so that no run is repeated. */
     private final Set<String> triedCommands = new HashSet<>();
 
-    private int runs;
-    private boolean exhausted;
-    private Scenario best;
+    private int runCount;
+    private boolean runLimitReached;
+    private Scenario bestScenario;
     private SimResult bestResult;
 
     private Minimizer(
-            SimResult failing, int runsMax, Function<SimOptions, SimResult> runner, Consumer<Minimized> progress) {
+            SimResult failing,
+            int runsMax,
+            Function<SimOptions, SimResult> runner,
+            Consumer<MinimizedRun> progressListener) {
         this.runner = runner;
-        this.progress = progress;
+        this.progressListener = progressListener;
         this.runsMax = runsMax;
-        this.check = failedCheck(failing)
+        this.targetCheck = failedCheck(failing)
                 .orElseThrow(() -> new IllegalArgumentException(
-                        "cannot minimize a run that passed all checks: " + failing.command()));
+                        "cannot minimize a run that passed all checks: " + failing.reproduceCommand()));
         this.tooManyFaulty = failing.tooManyFaulty();
-        this.best = Scenario.of(failing.options());
+        this.bestScenario = Scenario.of(failing.options());
         this.bestResult = failing;
     }
 
@@ -84,7 +87,7 @@ public final class Minimizer {
      * @param progress notified of each smaller run that still fails
      * @throws IllegalArgumentException if {@code failing} has no violation
      */
-    static Minimized minimize(SimResult failing, Consumer<Minimized> progress) {
+    static MinimizedRun minimize(SimResult failing, Consumer<MinimizedRun> progress) {
         return minimize(failing, RUNS_MAX, options -> Simulation.run(options, false), progress);
     }
 
@@ -94,61 +97,63 @@ public final class Minimizer {
      * @param runsMax the maximum number of runs, at least 1
      * @param runner runs a simulation of the same code that produced {@code failing}
      */
-    public static Minimized minimize(
-            SimResult failing, int runsMax, Function<SimOptions, SimResult> runner, Consumer<Minimized> progress) {
+    public static MinimizedRun minimize(
+            SimResult failing, int runsMax, Function<SimOptions, SimResult> runner, Consumer<MinimizedRun> progress) {
         return new Minimizer(failing, runsMax, runner, progress).minimize();
     }
 
     /** Returns the check of the first safety violation or, if there is none, of the first violation. */
     static Optional<Check> failedCheck(SimResult result) {
-        List<Check> checks =
-                result.violations().stream().map(Findings.Violation::check).toList();
+        List<Check> checks = result.violations().stream()
+                .map(ViolationCollector.Violation::check)
+                .toList();
         return checks.stream()
                 .filter(Check::isSafety)
                 .findFirst()
                 .or(() -> checks.stream().findFirst());
     }
 
-    private Minimized minimize() {
+    private MinimizedRun minimize() {
         int before = -1;
-        for (int round = 0; round < ROUNDS_MAX && !exhausted && before != size(); round++) {
-            before = size();
-            shrinkSettings();
-            shrinkNumber("--ops", 1, bestResult.options().ops());
-            shrinkSize("--clients", 1, bestResult.options().clients());
-            shrinkSize("--replicas", Limits.REPLICAS_MIN, bestResult.options().replicas());
+        for (int round = 0; round < ROUNDS_MAX && !runLimitReached && before != scenarioSize(); round++) {
+            before = scenarioSize();
+            removeOptions();
+            shrinkNumber("--ops", 1, bestResult.options().operationCount());
+            shrinkNodeCount("--clients", 1, bestResult.options().clients());
+            shrinkNodeCount(
+                    "--replicas", Limits.REPLICAS_MIN, bestResult.options().replicas());
             shrinkRandomFaults();
             shrinkTimes();
         }
-        dropRedundantOnly();
+        dropRedundantFaultFilter();
         return currentResult();
     }
 
     /** Returns a measure that decreases with every successful step, except steps that only shorten intervals. */
-    private int size() {
+    private int scenarioSize() {
         SimOptions options = bestResult.options();
-        return best.parts().size()
-                + options.ops()
+        return bestScenario.parts().size()
+                + options.operationCount()
                 + options.clients()
                 + options.replicas()
-                + options.onlyFaults()
+                + options.allowedFaultIds()
                         .map(Set::size)
                         .orElse(bestResult.firedFaults().size());
     }
 
-    private Minimized currentResult() {
-        return new Minimized(check, best.options(), bestResult, runs, exhausted);
+    private MinimizedRun currentResult() {
+        return new MinimizedRun(targetCheck, bestScenario.toSimOptions(), bestResult, runCount, runLimitReached);
     }
 
     /** Tries to remove each non-default option and each element of a list option. */
-    private void shrinkSettings() {
-        List<Scenario.Part> fixed = new ArrayList<>();
-        List<Scenario.Part> settings = new ArrayList<>();
-        for (Scenario.Part part : best.parts()) {
+    private void removeOptions() {
+        List<Scenario.OptionPart> fixed = new ArrayList<>();
+        List<Scenario.OptionPart> settings = new ArrayList<>();
+        for (Scenario.OptionPart part : bestScenario.parts()) {
             (SIZE_OPTIONS.contains(part.option()) ? fixed : settings).add(part);
         }
-        shrink(settings, rest -> {
-            List<Scenario.Part> parts = new ArrayList<>(fixed);
+        deltaDebug(settings, rest -> {
+            List<Scenario.OptionPart> parts = new ArrayList<>(fixed);
             parts.addAll(rest);
             return new Scenario(parts);
         });
@@ -157,15 +162,15 @@ public final class Minimizer {
     /** Searches upward for a small value that still fails, with increasing step size. */
     private void shrinkNumber(String option, int min, int now) {
         for (int value = min; value < now; value += 1 + value / 8) {
-            if (fails(best.with(option, Optional.of(Integer.toString(value))))) {
+            if (acceptIfStillFails(bestScenario.with(option, Optional.of(Integer.toString(value))))) {
                 return;
             }
         }
     }
 
-    private void shrinkSize(String option, int min, int now) {
+    private void shrinkNodeCount(String option, int min, int now) {
         for (int value = min; value < now; value++) {
-            if (fails(best.resized(option, value))) {
+            if (acceptIfStillFails(bestScenario.withNodeCount(option, value))) {
                 return;
             }
         }
@@ -174,35 +179,37 @@ public final class Minimizer {
     /** Tries to remove the random faults that occurred, first all of them and then smaller subsets. */
     private void shrinkRandomFaults() {
         List<String> fired = bestResult.firedFaults().stream()
-                .map(FaultPlan.Decision::id)
+                .map(FaultPlan.FiredFault::id)
                 .distinct()
                 .map(Long::toHexString)
                 .toList();
-        shrink(fired, rest -> best.with("--only", Optional.of(rest.isEmpty() ? "none" : String.join(",", rest))));
+        deltaDebug(
+                fired,
+                rest -> bestScenario.with("--only", Optional.of(rest.isEmpty() ? "none" : String.join(",", rest))));
     }
 
     /** Drops {@code --only none} if the run has no random faults anyway. */
-    private void dropRedundantOnly() {
-        if (best.value("--only").filter("none"::equals).isPresent()) {
-            Scenario without = best.with("--only", Optional.empty());
+    private void dropRedundantFaultFilter() {
+        if (bestScenario.value("--only").filter("none"::equals).isPresent()) {
+            Scenario without = bestScenario.with("--only", Optional.empty());
             Optional<SimResult> result = run(without);
             if (result.isPresent()
                     && isSameFailure(result.get())
                     && result.get().firedFaults().isEmpty()) {
-                accept(without, result.get());
+                setBest(without, result.get());
             }
         }
     }
 
     private void shrinkTimes() {
-        for (int i = 0; i < best.parts().size(); i++) {
-            if (hasInterval(best.parts().get(i).option())) {
+        for (int i = 0; i < bestScenario.parts().size(); i++) {
+            if (hasInterval(bestScenario.parts().get(i).option())) {
                 shrinkInterval(i);
             }
         }
         long gst = bestResult.options().net().gstMicros();
         for (int eighths = 0; eighths < 8; eighths++) {
-            if (fails(best.with("--gst", Optional.of(gst * eighths / 8 + "us")))) {
+            if (acceptIfStillFails(bestScenario.with("--gst", Optional.of(gst * eighths / 8 + "us")))) {
                 return;
             }
         }
@@ -218,8 +225,8 @@ public final class Minimizer {
         boolean smaller = true;
         while (smaller) {
             smaller = false;
-            Scenario.Part part = best.parts().get(index);
-            Matcher interval = INTERVAL.matcher(part.value());
+            Scenario.OptionPart part = bestScenario.parts().get(index);
+            Matcher interval = INTERVAL_PATTERN.matcher(part.value());
             if (!interval.find()) {
                 return;
             }
@@ -227,17 +234,17 @@ public final class Minimizer {
             long to = micros(interval.group("to"), interval.group("toUnit"));
             long half = (to - from) / 2;
             if (half >= INTERVAL_MICROS_MIN) {
-                smaller = fails(best.with(index, withInterval(part, interval, from, from + half)))
-                        || fails(best.with(index, withInterval(part, interval, to - half, to)));
+                smaller = acceptIfStillFails(bestScenario.with(index, withInterval(part, interval, from, from + half)))
+                        || acceptIfStillFails(bestScenario.with(index, withInterval(part, interval, to - half, to)));
             }
         }
     }
 
-    private static Scenario.Part withInterval(Scenario.Part part, Matcher interval, long from, long to) {
+    private static Scenario.OptionPart withInterval(Scenario.OptionPart part, Matcher interval, long from, long to) {
         String value = part.value().substring(0, interval.start())
-                + OptionText.time(from) + ".." + OptionText.time(to)
+                + OptionText.formatTime(from) + ".." + OptionText.formatTime(to)
                 + part.value().substring(interval.end());
-        return new Scenario.Part(part.option(), value);
+        return new Scenario.OptionPart(part.option(), value);
     }
 
     private static long micros(String number, String unit) {
@@ -247,60 +254,60 @@ public final class Minimizer {
     /**
      * Applies delta debugging. Removes chunks of {@code items}, halving the chunk size until no item can be removed.
      */
-    private <T> void shrink(List<T> items, Function<List<T>, Scenario> scenario) {
-        List<T> kept = items;
-        int piece = kept.size();
-        boolean done = kept.isEmpty();
-        while (!done && !exhausted) {
+    private <T> void deltaDebug(List<T> items, Function<List<T>, Scenario> scenario) {
+        List<T> remaining = items;
+        int piece = remaining.size();
+        boolean done = remaining.isEmpty();
+        while (!done && !runLimitReached) {
             boolean any = false;
             int from = 0;
-            while (from < kept.size()) {
-                List<T> rest = new ArrayList<>(kept.subList(0, from));
-                rest.addAll(kept.subList(Math.min(kept.size(), from + piece), kept.size()));
-                if (fails(scenario.apply(rest))) {
-                    kept = rest;
+            while (from < remaining.size()) {
+                List<T> rest = new ArrayList<>(remaining.subList(0, from));
+                rest.addAll(remaining.subList(Math.min(remaining.size(), from + piece), remaining.size()));
+                if (acceptIfStillFails(scenario.apply(rest))) {
+                    remaining = rest;
                     any = true;
                 } else {
                     from += piece;
                 }
             }
-            done = kept.isEmpty() || (piece == 1 && !any);
-            piece = Math.max(1, Math.min(piece, kept.size()) / 2);
+            done = remaining.isEmpty() || (piece == 1 && !any);
+            piece = Math.max(1, Math.min(piece, remaining.size()) / 2);
         }
     }
 
     /** Returns whether {@code candidate} fails like the original run, and if so makes it the best candidate. */
-    private boolean fails(Scenario candidate) {
+    private boolean acceptIfStillFails(Scenario candidate) {
         Optional<SimResult> result = run(candidate);
         if (result.isEmpty() || !isSameFailure(result.get())) {
             return false;
         }
-        accept(candidate, result.get());
+        setBest(candidate, result.get());
         return true;
     }
 
     /** Runs a candidate. Returns empty if it was already tried or the run limit is reached. */
     private Optional<SimResult> run(Scenario candidate) {
-        SimOptions options = candidate.options();
+        SimOptions options = candidate.toSimOptions();
         if (!triedCommands.add(options.toCommandLine())) {
             return Optional.empty();
         }
-        if (runs >= runsMax) {
-            exhausted = true;
+        if (runCount >= runsMax) {
+            runLimitReached = true;
             return Optional.empty();
         }
-        runs++;
+        runCount++;
         return Optional.of(runner.apply(options));
     }
 
     private boolean isSameFailure(SimResult result) {
         return (tooManyFaulty || !result.tooManyFaulty())
-                && result.violations().stream().anyMatch(violation -> violation.check() == check);
+                && result.violations().stream().anyMatch(violation -> violation.check() == targetCheck);
     }
 
-    private void accept(Scenario scenario, SimResult result) {
-        best = scenario;
+    private void setBest(Scenario scenario, SimResult result) {
+        bestScenario = scenario;
         bestResult = result;
-        progress.accept(currentResult());
+        progressListener.accept(currentResult());
     }
 }

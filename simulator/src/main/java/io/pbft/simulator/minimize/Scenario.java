@@ -14,19 +14,19 @@ final class Scenario {
     /**
      * An option and its value. For {@code --byzantine} and {@code --parameters}, each list element is a separate part.
      */
-    record Part(String option, String value) {}
+    record OptionPart(String option, String value) {}
 
     private static final List<String> OUTPUT_OPTIONS = List.of("--json", "--report", "--trace", "--minimize");
     private static final List<String> SWITCHES = List.of("--json", "--minimize", "--codec");
 
-    private final List<Part> parts;
+    private final List<OptionPart> parts;
 
-    Scenario(List<Part> parts) {
+    Scenario(List<OptionPart> parts) {
         this.parts = List.copyOf(parts);
     }
 
     static Scenario of(SimOptions options) {
-        List<Part> parts = new ArrayList<>();
+        List<OptionPart> parts = new ArrayList<>();
         List<String> words = options.toArguments();
         for (int i = 0; i < words.size(); i++) {
             String option = words.get(i);
@@ -38,69 +38,70 @@ final class Scenario {
         return new Scenario(parts);
     }
 
-    private static void addParts(String option, String value, List<Part> parts) {
+    private static void addParts(String option, String value, List<OptionPart> parts) {
         if (option.startsWith("--byzantine")) {
             int equals = value.indexOf('=');
             // A comma before a letter starts a behaviour, whereas a comma before a digit continues a replica list.
             for (String behaviour : value.substring(equals + 1).split(",(?=[a-z])", -1)) {
-                parts.add(new Part(option, value.substring(0, equals + 1) + behaviour));
+                parts.add(new OptionPart(option, value.substring(0, equals + 1) + behaviour));
             }
         } else if (option.equals("--parameters")) {
             for (String field : value.split(",", -1)) {
-                parts.add(new Part(option, field));
+                parts.add(new OptionPart(option, field));
             }
         } else {
-            parts.add(new Part(option, value));
+            parts.add(new OptionPart(option, value));
         }
     }
 
-    List<Part> parts() {
+    List<OptionPart> parts() {
         return parts;
     }
 
     Optional<String> value(String option) {
         return parts.stream()
                 .filter(part -> part.option.equals(option))
-                .map(Part::value)
+                .map(OptionPart::value)
                 .findFirst();
     }
 
     /** Returns a copy with {@code option} set to {@code value}, or removed if {@code value} is empty. */
     Scenario with(String option, Optional<String> value) {
-        List<Part> changed = new ArrayList<>(parts);
+        List<OptionPart> changed = new ArrayList<>(parts);
         changed.removeIf(part -> part.option.equals(option));
-        value.ifPresent(text -> changed.add(new Part(option, text)));
+        value.ifPresent(text -> changed.add(new OptionPart(option, text)));
         return new Scenario(changed);
     }
 
-    Scenario with(int index, Part part) {
-        List<Part> changed = new ArrayList<>(parts);
+    Scenario with(int index, OptionPart part) {
+        List<OptionPart> changed = new ArrayList<>(parts);
         changed.set(index, part);
         return new Scenario(changed);
     }
 
     /** Returns a copy with a different cluster size, without the parts that refer to removed nodes. */
-    Scenario resized(String option, int size) {
+    Scenario withNodeCount(String option, int size) {
         Scenario sized = with(option, Optional.of(Integer.toString(size)));
-        List<Part> sizes = sized.parts.stream().filter(Scenario::isSize).toList();
-        List<Part> possible = new ArrayList<>(sizes);
-        for (Part part : sized.parts) {
-            if (!isSize(part) && isValidFor(sizes, part)) {
+        List<OptionPart> sizes =
+                sized.parts.stream().filter(Scenario::isNodeCountOption).toList();
+        List<OptionPart> possible = new ArrayList<>(sizes);
+        for (OptionPart part : sized.parts) {
+            if (!isNodeCountOption(part) && isValidFor(sizes, part)) {
                 possible.add(part);
             }
         }
         return new Scenario(possible);
     }
 
-    private static boolean isSize(Part part) {
+    private static boolean isNodeCountOption(OptionPart part) {
         return part.option.equals("--replicas") || part.option.equals("--clients");
     }
 
-    private static boolean isValidFor(List<Part> sizes, Part part) {
-        List<Part> alone = new ArrayList<>(sizes);
+    private static boolean isValidFor(List<OptionPart> sizes, OptionPart part) {
+        List<OptionPart> alone = new ArrayList<>(sizes);
         alone.add(part);
         try {
-            new Scenario(alone).options();
+            new Scenario(alone).toSimOptions();
             return true;
         } catch (OptionError e) {
             return false;
@@ -108,10 +109,10 @@ final class Scenario {
     }
 
     /** Reassembles the parts into options. */
-    SimOptions options() {
+    SimOptions toSimOptions() {
         List<String> words = new ArrayList<>();
         List<String> fields = new ArrayList<>();
-        for (Part part : parts) {
+        for (OptionPart part : parts) {
             if (part.option.equals("--parameters")) {
                 fields.add(part.value);
             } else {

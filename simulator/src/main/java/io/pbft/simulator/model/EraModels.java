@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
  * thread-safe.
  */
 final class EraModels {
-    private record StartedEra(Step.Cross transition, ProtocolModel model) {}
+    private record StartedEra(ModelStep.EnterEra transition, ProtocolModel model) {}
 
-    private final String nullBatch;
-    private final Set<Integer> byzantine;
+    private final String nullBatchId;
+    private final Set<Integer> byzantineReplicas;
     private final ProtocolModel firstEra;
 
     /** The eras after the first. */
@@ -26,37 +26,40 @@ final class EraModels {
     /** The current era of each replica that has left the first era. */
     private final Map<Integer, Long> eraByReplica = new HashMap<>();
 
-    /** @param byzantine the Byzantine replicas of all eras, which may send anything that they can sign */
-    EraModels(int replicas, int interval, int window, String nullBatch, Set<Integer> byzantine) {
-        this.nullBatch = nullBatch;
-        this.byzantine = Set.copyOf(byzantine);
-        this.firstEra = new ProtocolModel(Members.initial(replicas), 0, 0, interval, window, nullBatch, byzantine);
+    /** @param byzantineReplicas the Byzantine replicas of all eras, which may send anything that they can sign */
+    EraModels(int replicas, int interval, int window, String nullBatchId, Set<Integer> byzantineReplicas) {
+        this.nullBatchId = nullBatchId;
+        this.byzantineReplicas = Set.copyOf(byzantineReplicas);
+        this.firstEra =
+                new ProtocolModel(Members.initial(replicas), 0, 0, interval, window, nullBatchId, byzantineReplicas);
     }
 
     /** See {@link ProtocolModel#apply}. */
     @Nullable
-    String apply(Step step) {
-        return step instanceof Step.Cross cross
-                ? cross(cross)
-                : modelOf(step.by()).apply(step);
+    String apply(ModelStep step) {
+        return step instanceof ModelStep.EnterEra cross
+                ? enterEra(cross)
+                : modelOfReplica(step.by()).apply(step);
     }
 
     /** See {@link ProtocolModel#violatedInvariant}. */
     @Nullable
-    String violatedInvariant(Step last) {
-        return last instanceof Step.Cross ? null : modelOf(last.by()).violatedInvariant(last);
+    String violatedInvariant(ModelStep last) {
+        return last instanceof ModelStep.EnterEra
+                ? null
+                : modelOfReplica(last.by()).violatedInvariant(last);
     }
 
-    private ProtocolModel modelOf(int replica) {
-        return model(eraByReplica.getOrDefault(replica, 0L));
+    private ProtocolModel modelOfReplica(int replica) {
+        return modelOfEra(eraByReplica.getOrDefault(replica, 0L));
     }
 
-    private ProtocolModel model(long era) {
-        StartedEra begun = laterEras.get(era);
-        return begun == null ? firstEra : begun.model;
+    private ProtocolModel modelOfEra(long era) {
+        StartedEra started = laterEras.get(era);
+        return started == null ? firstEra : started.model;
     }
 
-    private @Nullable String cross(Step.Cross s) {
+    private @Nullable String enterEra(ModelStep.EnterEra s) {
         StartedEra known = laterEras.get(s.era());
         long now = eraByReplica.getOrDefault(s.by(), 0L);
         if (s.era() < now) {
@@ -75,15 +78,15 @@ final class EraModels {
         return null;
     }
 
-    private @Nullable String startEra(Step.Cross s) {
+    private @Nullable String startEra(ModelStep.EnterEra s) {
         if (s.era() > 1 && !laterEras.containsKey(s.era() - 1)) {
             return "nobody has been in era " + (s.era() - 1);
         }
-        String refused = model(s.era() - 1).endEraAt(s.base());
+        String refused = modelOfEra(s.era() - 1).endEraAt(s.base());
         if (refused == null) {
             Members members = new Members(s.members());
-            ProtocolModel model =
-                    new ProtocolModel(members, s.view(), s.base(), s.interval(), s.window(), nullBatch, byzantine);
+            ProtocolModel model = new ProtocolModel(
+                    members, s.view(), s.base(), s.interval(), s.window(), nullBatchId, byzantineReplicas);
             laterEras.put(s.era(), new StartedEra(s, model));
         }
         return refused;

@@ -12,7 +12,7 @@ import java.util.Set;
  */
 public final class ModelCheck {
     private final EraModels model;
-    private long steps;
+    private long stepCount;
     private boolean failed;
 
     /** @param faulty the replicas that are faulty at any time in the run, and so may send anything */
@@ -26,15 +26,15 @@ public final class ModelCheck {
     }
 
     /** Applies a step, and returns an error description if it is the first invalid step. */
-    public Optional<String> apply(Step step) {
+    public Optional<String> apply(ModelStep step) {
         if (failed) {
             return Optional.empty();
         }
-        steps++;
+        stepCount++;
         String refused = model.apply(step);
-        String wrong = refused == null ? model.violatedInvariant(step) : refused;
-        failed = wrong != null;
-        return Optional.ofNullable(wrong)
-                .map(why -> "step " + steps + ", replica " + step.by() + ": " + step + ": " + why);
+        String violation = refused == null ? model.violatedInvariant(step) : refused;
+        failed = violation != null;
+        return Optional.ofNullable(violation)
+                .map(reason -> "step " + stepCount + ", replica " + step.by() + ": " + step + ": " + reason);
     }
 }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * by exploring the same scopes with both.
  *
  * <p>No precondition requires that a peer has <em>not</em> sent a message. A step can therefore be applied as soon as
- * the messages that it depends on were sent, so {@link TraceMerge} needs no common clock. Not thread-safe.
+ * the messages that it depends on were sent, so {@link MergedTraceCheck} needs no common clock. Not thread-safe.
  */
 final class ProtocolModel {
     enum Status {
@@ -31,33 +31,51 @@ final class ProtocolModel {
             long view,
             Status status,
             long enteredView,
-            Step.ViewPlan viewPlan,
-            long stable,
-            long executed,
+            ModelStep.ViewPlan viewPlan,
+            long stableSeq,
+            long executedSeq,
             long reservedView,
             long reservedUpTo,
-            int interval,
+            int checkpointInterval,
             int window) {
         static ReplicaState initial(long view, long base, int interval, int window) {
-            Step.ViewPlan nothing = new Step.ViewPlan(base, List.of());
+            ModelStep.ViewPlan nothing = new ModelStep.ViewPlan(base, List.of());
             return new ReplicaState(view, Status.NORMAL, view, nothing, base, base, 0, 0, interval, window);
         }
 
         ReplicaState withExecuted(long other) {
             return new ReplicaState(
-                    view, status, enteredView, viewPlan, stable, other, reservedView, reservedUpTo, interval, window);
+                    view,
+                    status,
+                    enteredView,
+                    viewPlan,
+                    stableSeq,
+                    other,
+                    reservedView,
+                    reservedUpTo,
+                    checkpointInterval,
+                    window);
         }
 
         ReplicaState withStable(long other) {
             return new ReplicaState(
-                    view, status, enteredView, viewPlan, other, executed, reservedView, reservedUpTo, interval, window);
+                    view,
+                    status,
+                    enteredView,
+                    viewPlan,
+                    other,
+                    executedSeq,
+                    reservedView,
+                    reservedUpTo,
+                    checkpointInterval,
+                    window);
         }
 
         /** Returns the batch that the current view's NEW-VIEW proposes for {@code seq}, or null if there is none. */
         @Nullable
-        String carried(long seq) {
-            boolean binds = enteredView == view && seq > viewPlan.stable() && seq <= viewPlan.last();
-            return binds ? viewPlan.batches().get((int) (seq - viewPlan.stable() - 1)) : null;
+        String reproposedBatch(long seq) {
+            boolean isPlanned = enteredView == view && seq > viewPlan.stable() && seq <= viewPlan.lastSeq();
+            return isPlanned ? viewPlan.batches().get((int) (seq - viewPlan.stable() - 1)) : null;
         }
 
         boolean mayHaveVoted(long seq) {
@@ -69,44 +87,60 @@ final class ProtocolModel {
     private final Quorum quorum;
 
     /** The initial checkpoint. It needs no proof, and a replica must have its state before voting. */
-    private final long base;
+    private final long baseSeq;
 
-    private final String nullBatch;
+    private final String nullBatchId;
     private final ReplicaState[] replicaStates;
     final SentMessages sentMessages;
 
     /** The decided batches, each with the lowest view that decided it. Used by {@link #violatedInvariant}. */
-    private final TreeMap<Long, Map<String, Long>> decided = new TreeMap<>();
+    private final TreeMap<Long, Map<String, Long>> decidedBatches = new TreeMap<>();
 
     /** The last sequence number that replicas may vote on, once the era boundary is known. */
-    private long boundary = Long.MAX_VALUE;
+    private long boundarySeq = Long.MAX_VALUE;
 
-    /** @param liars the Byzantine replicas, which may send anything that they can sign */
-    ProtocolModel(Quorum quorum, int interval, int window, String nullBatch, Set<Integer> liars) {
-        this(Members.initial(quorum.replicas()), 0, 0, interval, window, nullBatch, liars);
+    /** @param byzantine the Byzantine replicas, which may send anything that they can sign */
+    ProtocolModel(Quorum quorum, int interval, int window, String nullBatchId, Set<Integer> byzantine) {
+        this(Members.initial(quorum.replicas()), 0, 0, interval, window, nullBatchId, byzantine);
     }
 
     /** @param view the initial view */
     ProtocolModel(
-            Members members, long view, long base, int interval, int window, String nullBatch, Set<Integer> liars) {
-        this(members, base, nullBatch, new ReplicaState[members.idLimit()], new SentMessages(members, base, liars));
-        java.util.Arrays.fill(replicaStates, ReplicaState.initial(view, base, interval, window));
+            Members members,
+            long view,
+            long baseSeq,
+            int interval,
+            int window,
+            String nullBatchId,
+            Set<Integer> byzantine) {
+        this(
+                members,
+                baseSeq,
+                nullBatchId,
+                new ReplicaState[members.idLimit()],
+                new SentMessages(members, baseSeq, byzantine));
+        java.util.Arrays.fill(replicaStates, ReplicaState.initial(view, baseSeq, interval, window));
     }
 
     private ProtocolModel(
-            Members members, long base, String nullBatch, ReplicaState[] replicaStates, SentMessages sentMessages) {
+            Members members,
+            long baseSeq,
+            String nullBatchId,
+            ReplicaState[] replicaStates,
+            SentMessages sentMessages) {
         this.members = members;
         this.quorum = members.quorum();
-        this.base = base;
-        this.nullBatch = nullBatch;
+        this.baseSeq = baseSeq;
+        this.nullBatchId = nullBatchId;
         this.replicaStates = replicaStates;
         this.sentMessages = sentMessages;
     }
 
     ProtocolModel copy() {
-        ProtocolModel copy = new ProtocolModel(members, base, nullBatch, replicaStates.clone(), sentMessages.copy());
-        copy.boundary = boundary;
-        decided.forEach((seq, batches) -> copy.decided.put(seq, new HashMap<>(batches)));
+        ProtocolModel copy =
+                new ProtocolModel(members, baseSeq, nullBatchId, replicaStates.clone(), sentMessages.copy());
+        copy.boundarySeq = boundarySeq;
+        decidedBatches.forEach((seq, batches) -> copy.decidedBatches.put(seq, new HashMap<>(batches)));
         return copy;
     }
 
@@ -126,41 +160,41 @@ final class ProtocolModel {
      *     after a step of a different replica.
      */
     @Nullable
-    String apply(Step step) {
-        if (sentMessages.byzantine.contains(step.by())) {
+    String apply(ModelStep step) {
+        if (sentMessages.byzantineReplicas.contains(step.by())) {
             return null;
         }
-        if (step instanceof Step.Propose s) {
+        if (step instanceof ModelStep.Propose s) {
             return propose(s, new SlotId(s.view(), s.seq()));
-        } else if (step instanceof Step.Prepare s) {
+        } else if (step instanceof ModelStep.Prepare s) {
             return prepare(s, new SlotId(s.view(), s.seq()));
-        } else if (step instanceof Step.Commit s) {
+        } else if (step instanceof ModelStep.Commit s) {
             return commit(s, new SlotId(s.view(), s.seq()));
-        } else if (step instanceof Step.Execute s) {
+        } else if (step instanceof ModelStep.Execute s) {
             return execute(s);
-        } else if (step instanceof Step.Vouch s) {
-            return vouch(s);
-        } else if (step instanceof Step.Stabilize s) {
+        } else if (step instanceof ModelStep.SendCheckpoint s) {
+            return sendCheckpoint(s);
+        } else if (step instanceof ModelStep.Stabilize s) {
             return stabilize(s);
-        } else if (step instanceof Step.Install s) {
+        } else if (step instanceof ModelStep.Install s) {
             return install(s);
-        } else if (step instanceof Step.LeaveView s) {
+        } else if (step instanceof ModelStep.LeaveView s) {
             return leaveView(s.change());
-        } else if (step instanceof Step.LeadView s) {
-            return leadView(s);
-        } else if (step instanceof Step.EnterView s) {
+        } else if (step instanceof ModelStep.SendNewView s) {
+            return sendNewView(s);
+        } else if (step instanceof ModelStep.EnterView s) {
             return enterView(s);
-        } else if (step instanceof Step.Restart s) {
+        } else if (step instanceof ModelStep.Restart s) {
             return restart(s);
-        } else if (step instanceof Step.LoseDisk s) {
-            sentMessages.byzantine.add(s.by());
-            sentMessages.allCommits().forEach(this::decide);
+        } else if (step instanceof ModelStep.LoseDisk s) {
+            sentMessages.byzantineReplicas.add(s.by());
+            sentMessages.allCommits().forEach(this::recordIfCommitted);
             return null;
         }
         throw new IllegalStateException("a step that the model does not know: " + step);
     }
 
-    private @Nullable String propose(Step.Propose s, SlotId place) {
+    private @Nullable String propose(ModelStep.Propose s, SlotId place) {
         ReplicaState r = replicaStates[s.by()];
         if (s.batch().equals(sentMessages.proposals.get(place))) {
             return null;
@@ -174,9 +208,9 @@ final class ProtocolModel {
             return checkInEra(r, s.seq());
         } else if (sentMessages.proposals.containsKey(place)) {
             return "it has proposed " + sentMessages.proposals.get(place) + " there";
-        } else if (s.seq() <= r.viewPlan.last()) {
+        } else if (s.seq() <= r.viewPlan.lastSeq()) {
             return "its NEW-VIEW has settled that number";
-        } else if (s.seq() > r.stable + r.window - (s.batch().equals(nullBatch) ? 0 : r.interval)) {
+        } else if (s.seq() > r.stableSeq + r.window - (s.batch().equals(nullBatchId) ? 0 : r.checkpointInterval)) {
             return "beyond what all have room for";
         }
         sentMessages.proposals.put(place, s.batch());
@@ -185,15 +219,15 @@ final class ProtocolModel {
 
     /** Returns the reason why the replica may not vote on {@code seq} in this era, or null if it may. */
     private @Nullable String checkInEra(ReplicaState r, long seq) {
-        if (r.executed < base) {
-            return "it lacks the state that the era begins with, at " + base;
+        if (r.executedSeq < baseSeq) {
+            return "it lacks the state that the era begins with, at " + baseSeq;
         }
-        return seq > boundary ? "the era ends at " + boundary : null;
+        return seq > boundarySeq ? "the era ends at " + boundarySeq : null;
     }
 
     /** Returns whether {@code seq} is above the view's initial checkpoint and within the log window. */
     private boolean inWindow(ReplicaState r, long seq) {
-        return seq > r.viewPlan.stable() && seq <= r.stable + r.window;
+        return seq > r.viewPlan.stable() && seq <= r.stableSeq + r.window;
     }
 
     /**
@@ -203,20 +237,20 @@ final class ProtocolModel {
      */
     @Nullable
     String endEraAt(long seq) {
-        SlotId beyond = sentMessages.voteAbove(seq);
-        if (boundary != Long.MAX_VALUE) {
-            return boundary == seq ? null : "this era ends at " + boundary;
-        } else if (!sentMessages.isCertified(seq, quorum.quorum())) {
+        SlotId beyond = sentMessages.anyVotedSlotAbove(seq);
+        if (boundarySeq != Long.MAX_VALUE) {
+            return boundarySeq == seq ? null : "this era ends at " + boundarySeq;
+        } else if (!sentMessages.isCheckpointCertified(seq, quorum.quorum())) {
             return "no quorum vouches for the state at " + seq + ", where its era is to end";
         } else if (beyond != null) {
             return "somebody has voted for " + beyond.seq() + ", beyond the end of its era";
         }
-        boundary = seq;
+        boundarySeq = seq;
         return null;
     }
 
     private @Nullable String checkMayVote(ReplicaState r, SlotId place, String batch) {
-        String carried = r.carried(place.seq());
+        String carried = r.reproposedBatch(place.seq());
         if (r.status != Status.NORMAL || r.view != place.view()) {
             return "it is not in that view";
         } else if (checkInEra(r, place.seq()) != null) {
@@ -229,9 +263,9 @@ final class ProtocolModel {
         return null;
     }
 
-    private @Nullable String prepare(Step.Prepare s, SlotId place) {
+    private @Nullable String prepare(ModelStep.Prepare s, SlotId place) {
         ReplicaState r = replicaStates[s.by()];
-        String before = sentMessages.prepares.of(s.by(), place);
+        String before = sentMessages.prepares.votedBatch(s.by(), place);
         if (s.batch().equals(before)) {
             return null;
         }
@@ -251,16 +285,16 @@ final class ProtocolModel {
         return null;
     }
 
-    private @Nullable String commit(Step.Commit s, SlotId place) {
+    private @Nullable String commit(ModelStep.Commit s, SlotId place) {
         ReplicaState r = replicaStates[s.by()];
-        String before = sentMessages.commits.of(s.by(), place);
+        String before = sentMessages.commits.votedBatch(s.by(), place);
         if (s.batch().equals(before)) {
             return null;
         }
         String refused = checkMayVote(r, place, s.batch());
         boolean agreed = members.primary(s.view()) == s.by()
                 || r.mayHaveVoted(s.seq())
-                || s.batch().equals(sentMessages.prepares.of(s.by(), place));
+                || s.batch().equals(sentMessages.prepares.votedBatch(s.by(), place));
         if (refused != null) {
             return refused;
         } else if (before != null) {
@@ -271,23 +305,24 @@ final class ProtocolModel {
             return "that has not prepared";
         }
         sentMessages.addCommit(s.by(), place, s.batch());
-        decide(new Step.Certificate(s.seq(), s.view(), s.batch()));
+        recordIfCommitted(new ModelStep.Certificate(s.seq(), s.view(), s.batch()));
         return null;
     }
 
     /** Records a decision if there is a quorum of matching COMMITs. */
-    private void decide(Step.Certificate committed) {
+    private void recordIfCommitted(ModelStep.Certificate committed) {
         if (sentMessages.isCommitted(new SlotId(committed.view(), committed.seq()), committed.batch())) {
-            decided.computeIfAbsent(committed.seq(), none -> new TreeMap<>())
+            decidedBatches
+                    .computeIfAbsent(committed.seq(), none -> new TreeMap<>())
                     .merge(committed.batch(), committed.view(), Math::min);
         }
     }
 
-    private @Nullable String execute(Step.Execute s) {
+    private @Nullable String execute(ModelStep.Execute s) {
         ReplicaState r = replicaStates[s.by()];
-        if (s.seq() != r.executed + 1) {
-            return "it has executed up to " + r.executed;
-        } else if (s.seq() <= r.stable || s.seq() > r.stable + r.window) {
+        if (s.seq() != r.executedSeq + 1) {
+            return "it has executed up to " + r.executedSeq;
+        } else if (s.seq() <= r.stableSeq || s.seq() > r.stableSeq + r.window) {
             return "outside of its window";
         } else if (!isDecided(s.seq(), s.batch())) {
             return "no quorum has committed to that";
@@ -298,7 +333,7 @@ final class ProtocolModel {
 
     /** Returns whether a quorum has committed the batch in any view. */
     private boolean isDecided(long seq, String batch) {
-        return decided.getOrDefault(seq, Map.of()).containsKey(batch);
+        return decidedBatches.getOrDefault(seq, Map.of()).containsKey(batch);
     }
 
     /**
@@ -306,74 +341,74 @@ final class ProtocolModel {
      * requests beyond the usual end of a window or era to try to agree on a state again.
      */
     private boolean mayHaveCheckpoint(ReplicaState r, long seq) {
-        return (seq - base) % r.interval == 0 || isDecided(seq, nullBatch);
+        return (seq - baseSeq) % r.checkpointInterval == 0 || isDecided(seq, nullBatchId);
     }
 
-    private @Nullable String vouch(Step.Vouch s) {
+    private @Nullable String sendCheckpoint(ModelStep.SendCheckpoint s) {
         ReplicaState r = replicaStates[s.by()];
-        if (sentMessages.checkpoints.getOrDefault(s.seq(), Set.of()).contains(s.by())) {
+        if (sentMessages.checkpointSenders.getOrDefault(s.seq(), Set.of()).contains(s.by())) {
             return null;
         } else if (!mayHaveCheckpoint(r, s.seq())) {
             return "no checkpoint stands there";
-        } else if (s.seq() > r.executed) {
-            return "it has executed up to " + r.executed + " only";
+        } else if (s.seq() > r.executedSeq) {
+            return "it has executed up to " + r.executedSeq + " only";
         }
         sentMessages
-                .checkpoints
+                .checkpointSenders
                 .computeIfAbsent(s.seq(), none -> new HashSet<>())
                 .add(s.by());
         return null;
     }
 
-    private @Nullable String stabilize(Step.Stabilize s) {
+    private @Nullable String stabilize(ModelStep.Stabilize s) {
         ReplicaState r = replicaStates[s.by()];
-        if (s.seq() <= r.stable) {
+        if (s.seq() <= r.stableSeq) {
             return null;
-        } else if (!sentMessages.isCertified(s.seq(), quorum.quorum())) {
+        } else if (!sentMessages.isCheckpointCertified(s.seq(), quorum.quorum())) {
             return "no quorum vouches for that checkpoint";
         }
         replicaStates[s.by()] = r.withStable(s.seq());
         return null;
     }
 
-    private @Nullable String install(Step.Install s) {
+    private @Nullable String install(ModelStep.Install s) {
         ReplicaState r = replicaStates[s.by()];
-        if (s.seq() == r.executed) {
+        if (s.seq() == r.executedSeq) {
             return null;
-        } else if (s.seq() < r.stable && s.seq() < r.executed) {
-            return "it goes back, and its window begins at " + r.stable;
-        } else if (!sentMessages.isCertified(s.seq(), quorum.weak())) {
+        } else if (s.seq() < r.stableSeq && s.seq() < r.executedSeq) {
+            return "it goes back, and its window begins at " + r.stableSeq;
+        } else if (!sentMessages.isCheckpointCertified(s.seq(), quorum.weak())) {
             return "no f + 1 replicas vouch for that state";
         }
         replicaStates[s.by()] = r.withExecuted(s.seq());
         return null;
     }
 
-    private @Nullable String leaveView(Step.ViewChangeSummary change) {
+    private @Nullable String leaveView(ModelStep.ViewChangeSummary change) {
         ReplicaState r = replicaStates[change.by()];
-        Step.ViewChangeSummary before = sentMessages.viewChange(change.by(), change.view());
+        ModelStep.ViewChangeSummary before = sentMessages.viewChange(change.by(), change.view());
         if (change.equals(before)) {
             return null;
         } else if (before != null) {
             return "it has sent another VIEW-CHANGE for that view: " + before;
-        } else if (!mayLeaveFor(change.by(), change.view())) {
+        } else if (!mayLeaveForView(change.by(), change.view())) {
             return "it is in view " + r.view + ", and too few others want that one";
-        } else if (change.stable() > r.stable || change.stable() < lowestStable(change.by())) {
-            return "its stable checkpoint is " + r.stable;
+        } else if (change.stable() > r.stableSeq || change.stable() < lowestClaimableStableSeq(change.by())) {
+            return "its stable checkpoint is " + r.stableSeq;
         }
-        if (!includesAllPrepared(change, r.stable)) {
-            return "prepared here is " + shown(change.by(), change.stable());
+        if (!includesAllPrepared(change, r.stableSeq)) {
+            return "prepared here is " + highestCertificates(change.by(), change.stable());
         }
         replicaStates[change.by()] = new ReplicaState(
                 change.view(),
                 Status.CHANGING,
                 r.enteredView,
                 r.viewPlan,
-                r.stable,
-                r.executed,
+                r.stableSeq,
+                r.executedSeq,
                 r.reservedView,
                 r.reservedUpTo,
-                r.interval,
+                r.checkpointInterval,
                 r.window);
         sentMessages
                 .viewChanges
@@ -387,15 +422,15 @@ final class ProtocolModel {
      * and earlier COMMITs, until a later checkpoint is stable. COMMITs up to that checkpoint are then never sent,
      * although their batches were prepared.
      */
-    private boolean includesAllPrepared(Step.ViewChangeSummary change, long stable) {
-        List<Step.Certificate> own = shown(change.by(), change.stable());
-        return own.equals(change.prepared())
-                || (change.prepared().containsAll(own)
+    private boolean includesAllPrepared(ModelStep.ViewChangeSummary change, long stable) {
+        List<ModelStep.Certificate> ownCertificates = highestCertificates(change.by(), change.stable());
+        return ownCertificates.equals(change.prepared())
+                || (change.prepared().containsAll(ownCertificates)
                         && change.prepared().stream()
-                                .allMatch(shown -> own.contains(shown)
-                                        || (shown.seq() <= stable
+                                .allMatch(claimed -> ownCertificates.contains(claimed)
+                                        || (claimed.seq() <= stable
                                                 && sentMessages.prepared(
-                                                        new SlotId(shown.view(), shown.seq()), shown.batch()))));
+                                                        new SlotId(claimed.view(), claimed.seq()), claimed.batch()))));
     }
 
     /**
@@ -403,65 +438,66 @@ final class ProtocolModel {
      * NEW-VIEW, and behind it the VIEW-CHANGE with which it abandoned that view before the view started. That
      * VIEW-CHANGE contains the checkpoint that was stable at the time.
      */
-    private long lowestStable(int replica) {
+    private long lowestClaimableStableSeq(int replica) {
         ReplicaState r = replicaStates[replica];
         boolean neverVotedThere = members.primary(r.enteredView) == replica
                 && sentMessages.prepared(replica).values().stream()
                         .noneMatch(certificate -> certificate.view() == r.enteredView);
-        return neverVotedThere ? base : r.viewPlan.stable();
+        return neverVotedThere ? baseSeq : r.viewPlan.stable();
     }
 
-    boolean mayLeaveFor(int replica, long view) {
+    boolean mayLeaveForView(int replica, long view) {
         long current = replicaStates[replica].view;
         return view == current + 1
                 || (view > current
-                        && (wanting(replica, view) >= quorum.weak()
-                                || wanting(replica, view - 1) >= quorum.quorum() - 1));
+                        && (viewChangeSenderCount(replica, view) >= quorum.weak()
+                                || viewChangeSenderCount(replica, view - 1) >= quorum.quorum() - 1));
     }
 
-    private int wanting(int without, long view) {
+    private int viewChangeSenderCount(int without, long view) {
         int count = 0;
         for (int other : members.ids()) {
-            TreeMap<Long, Step.ViewChangeSummary> sent = sentMessages.viewChanges.get(other);
-            boolean wants = sentMessages.byzantine.contains(other) || (sent != null && sent.lastKey() >= view);
+            TreeMap<Long, ModelStep.ViewChangeSummary> sent = sentMessages.viewChanges.get(other);
+            boolean wants = sentMessages.byzantineReplicas.contains(other) || (sent != null && sent.lastKey() >= view);
             count += other != without && wants ? 1 : 0;
         }
         return count;
     }
 
     /** Returns the highest-view certificate of {@code replica} for each sequence number above {@code low}. */
-    List<Step.Certificate> shown(int replica, long low) {
+    List<ModelStep.Certificate> highestCertificates(int replica, long low) {
         return List.copyOf(sentMessages.prepared(replica).tailMap(low, false).values());
     }
 
     /** Computes the set O from the set V. */
-    Step.ViewPlan plan(List<Step.ViewChangeSummary> viewChanges) {
+    ModelStep.ViewPlan computeViewPlan(List<ModelStep.ViewChangeSummary> viewChanges) {
         long low = 0;
-        for (Step.ViewChangeSummary change : viewChanges) {
+        for (ModelStep.ViewChangeSummary change : viewChanges) {
             low = Math.max(low, change.stable());
         }
-        TreeMap<Long, Step.Certificate> chosen = new TreeMap<>();
-        for (Step.ViewChangeSummary change : viewChanges) {
-            for (Step.Certificate shown : change.prepared()) {
-                Step.Certificate known = chosen.get(shown.seq());
-                if (shown.seq() > low && (known == null || known.view() < shown.view())) {
-                    chosen.put(shown.seq(), shown);
+        TreeMap<Long, ModelStep.Certificate> chosen = new TreeMap<>();
+        for (ModelStep.ViewChangeSummary change : viewChanges) {
+            for (ModelStep.Certificate claimed : change.prepared()) {
+                ModelStep.Certificate known = chosen.get(claimed.seq());
+                if (claimed.seq() > low && (known == null || known.view() < claimed.view())) {
+                    chosen.put(claimed.seq(), claimed);
                 }
             }
         }
         List<String> batches = new ArrayList<>();
         for (long seq = low + 1; !chosen.isEmpty() && seq <= chosen.lastKey(); seq++) {
-            Step.Certificate certificate = chosen.get(seq);
-            batches.add(certificate == null ? nullBatch : certificate.batch());
+            ModelStep.Certificate certificate = chosen.get(seq);
+            batches.add(certificate == null ? nullBatchId : certificate.batch());
         }
-        return new Step.ViewPlan(low, batches);
+        return new ModelStep.ViewPlan(low, batches);
     }
 
-    private @Nullable String checkNewView(long view, List<Step.ViewChangeSummary> viewChanges, Step.ViewPlan begins) {
+    private @Nullable String checkNewView(
+            long view, List<ModelStep.ViewChangeSummary> viewChanges, ModelStep.ViewPlan begins) {
         Set<Integer> senders = new HashSet<>();
-        for (Step.ViewChangeSummary change : viewChanges) {
+        for (ModelStep.ViewChangeSummary change : viewChanges) {
             senders.add(change.by());
-            boolean whole = sentMessages.byzantine.contains(change.by())
+            boolean whole = sentMessages.byzantineReplicas.contains(change.by())
                     ? isProvable(change)
                     : change.equals(sentMessages.viewChange(change.by(), change.view()));
             if (change.view() != view || !whole) {
@@ -471,22 +507,22 @@ final class ProtocolModel {
         if (senders.size() != quorum.quorum()) {
             return "the VIEW-CHANGEs are of " + senders;
         }
-        Step.ViewPlan plan = plan(viewChanges);
+        ModelStep.ViewPlan plan = computeViewPlan(viewChanges);
         return plan.equals(begins) ? null : "from its VIEW-CHANGEs follows " + plan;
     }
 
     /** Returns whether every part of a VIEW-CHANGE is provable, as even a Byzantine sender needs it to be. */
-    private boolean isProvable(Step.ViewChangeSummary change) {
-        for (Step.Certificate certificate : change.prepared()) {
+    private boolean isProvable(ModelStep.ViewChangeSummary change) {
+        for (ModelStep.Certificate certificate : change.prepared()) {
             if (certificate.view() >= change.view()
                     || !sentMessages.prepared(new SlotId(certificate.view(), certificate.seq()), certificate.batch())) {
                 return false;
             }
         }
-        return sentMessages.isCertified(change.stable(), quorum.quorum());
+        return sentMessages.isCheckpointCertified(change.stable(), quorum.quorum());
     }
 
-    private @Nullable String leadView(Step.LeadView s) {
+    private @Nullable String sendNewView(ModelStep.SendNewView s) {
         ReplicaState r = replicaStates[s.by()];
         if (s.begins().equals(sentMessages.newViews.get(s.view()))) {
             return null;
@@ -504,11 +540,11 @@ final class ProtocolModel {
             SlotId place = new SlotId(s.view(), s.begins().stable() + 1 + i);
             sentMessages.proposals.put(place, s.begins().batches().get(i));
         }
-        enter(s.by(), s.view(), s.begins());
+        setEnteredView(s.by(), s.view(), s.begins());
         return null;
     }
 
-    private @Nullable String enterView(Step.EnterView s) {
+    private @Nullable String enterView(ModelStep.EnterView s) {
         ReplicaState r = replicaStates[s.by()];
         int primary = members.primary(s.view());
         if (s.view() == r.enteredView && s.begins().equals(r.viewPlan)) {
@@ -517,41 +553,41 @@ final class ProtocolModel {
             return "it is the primary of that view";
         } else if (s.view() < r.view || (s.view() == r.view && r.status == Status.NORMAL)) {
             return "it has asked for view " + r.view;
-        } else if (!sentMessages.byzantine.contains(primary)
+        } else if (!sentMessages.byzantineReplicas.contains(primary)
                 && !s.begins().equals(sentMessages.newViews.get(s.view()))) {
             return "the primary began that view with " + sentMessages.newViews.get(s.view());
         }
         String refused = checkNewView(s.view(), s.viewChanges(), s.begins());
         if (refused == null) {
-            enter(s.by(), s.view(), s.begins());
+            setEnteredView(s.by(), s.view(), s.begins());
         }
         return refused;
     }
 
-    private void enter(int replica, long view, Step.ViewPlan begins) {
+    private void setEnteredView(int replica, long view, ModelStep.ViewPlan begins) {
         ReplicaState r = replicaStates[replica];
         replicaStates[replica] = new ReplicaState(
                 view,
                 Status.NORMAL,
                 view,
                 begins,
-                Math.max(r.stable, begins.stable()),
-                r.executed,
+                Math.max(r.stableSeq, begins.stable()),
+                r.executedSeq,
                 r.reservedView,
                 r.reservedUpTo,
-                r.interval,
+                r.checkpointInterval,
                 r.window);
     }
 
-    private @Nullable String restart(Step.Restart s) {
+    private @Nullable String restart(ModelStep.Restart s) {
         ReplicaState r = replicaStates[s.by()];
         String refused = checkRestart(s, r);
         if (refused != null) {
             return refused;
         }
-        for (long seq = s.stable() + 1; seq <= r.stable + r.window; seq++) {
+        for (long seq = s.stable() + 1; seq <= r.stableSeq + r.window; seq++) {
             SlotId place = new SlotId(r.view, seq);
-            boolean voted = sentMessages.prepares.of(s.by(), place) != null
+            boolean voted = sentMessages.prepares.votedBatch(s.by(), place) != null
                     || (members.primary(r.view) == s.by() && sentMessages.proposals.containsKey(place));
             boolean covered = s.reservedView() == r.view && seq <= s.reservedUpTo();
             if (voted && !covered && !s.kept().contains(seq)) {
@@ -572,21 +608,21 @@ final class ProtocolModel {
         return null;
     }
 
-    private @Nullable String checkRestart(Step.Restart s, ReplicaState r) {
-        TreeMap<Long, Step.Certificate> commits = sentMessages.prepared(s.by());
-        if (s.executed() > r.executed || (s.executed() > base && !mayHaveCheckpoint(r, s.executed()))) {
-            return "its state cannot be there: it had executed up to " + r.executed;
-        } else if (s.stable() > r.stable || s.stable() < r.viewPlan.stable()) {
-            return "its window began at " + r.stable + ", and its view at " + r.viewPlan.stable();
+    private @Nullable String checkRestart(ModelStep.Restart s, ReplicaState r) {
+        TreeMap<Long, ModelStep.Certificate> commits = sentMessages.prepared(s.by());
+        if (s.executed() > r.executedSeq || (s.executed() > baseSeq && !mayHaveCheckpoint(r, s.executed()))) {
+            return "its state cannot be there: it had executed up to " + r.executedSeq;
+        } else if (s.stable() > r.stableSeq || s.stable() < r.viewPlan.stable()) {
+            return "its window began at " + r.stableSeq + ", and its view at " + r.viewPlan.stable();
         } else if (!commits.isEmpty() && commits.lastKey() > s.stable() + r.window) {
             return "it has committed to " + commits.lastKey() + ", beyond the window that it remembers";
         }
-        for (Map.Entry<Long, Set<Integer>> vouched : sentMessages.checkpoints.entrySet()) {
-            if (vouched.getValue().contains(s.by()) && vouched.getKey() > s.executed()) {
-                return "it has vouched for the state at " + vouched.getKey();
+        for (Map.Entry<Long, Set<Integer>> attested : sentMessages.checkpointSenders.entrySet()) {
+            if (attested.getValue().contains(s.by()) && attested.getKey() > s.executed()) {
+                return "it has vouched for the state at " + attested.getKey();
             }
         }
-        for (Step.ViewChangeSummary change :
+        for (ModelStep.ViewChangeSummary change :
                 sentMessages.viewChanges.getOrDefault(s.by(), new TreeMap<>()).values()) {
             if (change.stable() > s.stable()) {
                 return "its VIEW-CHANGE has proven the stable checkpoint " + change.stable();
@@ -600,22 +636,23 @@ final class ProtocolModel {
      * later view must preserve each decision.
      */
     @Nullable
-    String violatedInvariant(Step last) {
-        if (last instanceof Step.Commit s
-                && decided.getOrDefault(s.seq(), Map.of()).size() > 1) {
-            return "two batches are decided at " + s.seq() + ": " + decided.get(s.seq());
+    String violatedInvariant(ModelStep last) {
+        if (last instanceof ModelStep.Commit s
+                && decidedBatches.getOrDefault(s.seq(), Map.of()).size() > 1) {
+            return "two batches are decided at " + s.seq() + ": " + decidedBatches.get(s.seq());
         }
         for (int replica : members.ids()) {
-            if (sentMessages.byzantine.contains(replica) || !(last instanceof Step.Commit || last.by() == replica)) {
+            if (sentMessages.byzantineReplicas.contains(replica)
+                    || !(last instanceof ModelStep.Commit || last.by() == replica)) {
                 continue;
             }
             ReplicaState r = replicaStates[replica];
-            for (Map.Entry<Long, Map<String, Long>> here :
-                    decided.tailMap(r.viewPlan.stable(), false).entrySet()) {
-                for (Map.Entry<String, Long> batch : here.getValue().entrySet()) {
-                    if (batch.getValue() < r.enteredView && !isProposedAgain(r, here.getKey(), batch.getKey())) {
+            for (Map.Entry<Long, Map<String, Long>> decidedSlot :
+                    decidedBatches.tailMap(r.viewPlan.stable(), false).entrySet()) {
+                for (Map.Entry<String, Long> batch : decidedSlot.getValue().entrySet()) {
+                    if (batch.getValue() < r.enteredView && !isProposedAgain(r, decidedSlot.getKey(), batch.getKey())) {
                         return "view " + r.enteredView + " begins at replica " + replica
-                                + " without what was decided at " + here.getKey();
+                                + " without what was decided at " + decidedSlot.getKey();
                     }
                 }
             }
@@ -624,7 +661,7 @@ final class ProtocolModel {
     }
 
     private static boolean isProposedAgain(ReplicaState r, long seq, String batch) {
-        return seq <= r.viewPlan.last()
+        return seq <= r.viewPlan.lastSeq()
                 && r.viewPlan
                         .batches()
                         .get((int) (seq - r.viewPlan.stable() - 1))

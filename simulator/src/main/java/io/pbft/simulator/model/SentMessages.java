@@ -32,7 +32,7 @@ final class SentMessages {
         }
 
         @Nullable
-        String of(int replica, SlotId place) {
+        String votedBatch(int replica, SlotId place) {
             return bySlot.getOrDefault(place, Map.of()).get(replica);
         }
 
@@ -51,35 +51,35 @@ final class SentMessages {
     private final Quorum quorum;
 
     /** The initial checkpoint. */
-    private final long base;
+    private final long baseSeq;
 
-    final Set<Integer> byzantine;
+    final Set<Integer> byzantineReplicas;
     final Map<SlotId, String> proposals = new HashMap<>();
     Votes prepares = new Votes();
     Votes commits = new Votes();
 
     /** Each replica's highest-view COMMIT per sequence number, which its VIEW-CHANGE must include. */
-    private final Map<Integer, TreeMap<Long, Step.Certificate>> prepared = new TreeMap<>();
+    private final Map<Integer, TreeMap<Long, ModelStep.Certificate>> preparedByReplica = new TreeMap<>();
 
-    final Map<Long, Set<Integer>> checkpoints = new HashMap<>();
-    final Map<Integer, TreeMap<Long, Step.ViewChangeSummary>> viewChanges = new TreeMap<>();
-    final TreeMap<Long, Step.ViewPlan> newViews = new TreeMap<>();
+    final Map<Long, Set<Integer>> checkpointSenders = new HashMap<>();
+    final Map<Integer, TreeMap<Long, ModelStep.ViewChangeSummary>> viewChanges = new TreeMap<>();
+    final TreeMap<Long, ModelStep.ViewPlan> newViews = new TreeMap<>();
 
-    SentMessages(Members members, long base, Set<Integer> byzantine) {
+    SentMessages(Members members, long baseSeq, Set<Integer> byzantineReplicas) {
         this.members = members;
         this.quorum = members.quorum();
-        this.base = base;
-        this.byzantine = new HashSet<>(byzantine);
-        this.byzantine.retainAll(members.ids());
+        this.baseSeq = baseSeq;
+        this.byzantineReplicas = new HashSet<>(byzantineReplicas);
+        this.byzantineReplicas.retainAll(members.ids());
     }
 
     SentMessages copy() {
-        SentMessages copy = new SentMessages(members, base, byzantine);
+        SentMessages copy = new SentMessages(members, baseSeq, byzantineReplicas);
         copy.proposals.putAll(proposals);
         copy.prepares = prepares.copy();
         copy.commits = commits.copy();
-        prepared.forEach((by, shown) -> copy.prepared.put(by, new TreeMap<>(shown)));
-        checkpoints.forEach((seq, by) -> copy.checkpoints.put(seq, new HashSet<>(by)));
+        preparedByReplica.forEach((by, certificates) -> copy.preparedByReplica.put(by, new TreeMap<>(certificates)));
+        checkpointSenders.forEach((seq, by) -> copy.checkpointSenders.put(seq, new HashSet<>(by)));
         viewChanges.forEach((by, sent) -> copy.viewChanges.put(by, new TreeMap<>(sent)));
         copy.newViews.putAll(newViews);
         return copy;
@@ -87,14 +87,21 @@ final class SentMessages {
 
     /** Returns a value that is equal for equal states. */
     List<Object> stateKey() {
-        return List.of(proposals, prepares.bySlot, commits.bySlot, checkpoints, viewChanges, newViews, byzantine);
+        return List.of(
+                proposals,
+                prepares.bySlot,
+                commits.bySlot,
+                checkpointSenders,
+                viewChanges,
+                newViews,
+                byzantineReplicas);
     }
 
     private int voterCount(Votes votes, SlotId place, String batch, int without) {
         int count = 0;
-        Map<Integer, String> here = votes.bySlot.getOrDefault(place, Map.of());
+        Map<Integer, String> slotVotes = votes.bySlot.getOrDefault(place, Map.of());
         for (int replica : members.ids()) {
-            if (replica != without && (byzantine.contains(replica) || batch.equals(here.get(replica)))) {
+            if (replica != without && (byzantineReplicas.contains(replica) || batch.equals(slotVotes.get(replica)))) {
                 count++;
             }
         }
@@ -102,7 +109,7 @@ final class SentMessages {
     }
 
     boolean isProposed(SlotId place, String batch) {
-        return byzantine.contains(members.primary(place.view())) || batch.equals(proposals.get(place));
+        return byzantineReplicas.contains(members.primary(place.view())) || batch.equals(proposals.get(place));
     }
 
     boolean prepared(SlotId place, String batch) {
@@ -116,26 +123,26 @@ final class SentMessages {
 
     void addCommit(int by, SlotId place, String batch) {
         commits.add(by, place, batch);
-        Step.Certificate certificate = new Step.Certificate(place.seq(), place.view(), batch);
+        ModelStep.Certificate certificate = new ModelStep.Certificate(place.seq(), place.view(), batch);
         prepared(by).merge(place.seq(), certificate, (known, other) -> known.view() > other.view() ? known : other);
     }
 
     /** Returns the highest-view COMMIT of {@code replica} for each sequence number. */
-    TreeMap<Long, Step.Certificate> prepared(int replica) {
-        return prepared.computeIfAbsent(replica, none -> new TreeMap<>());
+    TreeMap<Long, ModelStep.Certificate> prepared(int replica) {
+        return preparedByReplica.computeIfAbsent(replica, none -> new TreeMap<>());
     }
 
     /** Returns every combination of sequence number, view and batch that has a COMMIT. */
-    Set<Step.Certificate> allCommits() {
-        Set<Step.Certificate> all = new HashSet<>();
+    Set<ModelStep.Certificate> allCommits() {
+        Set<ModelStep.Certificate> all = new HashSet<>();
         commits.bySlot.forEach((place, votes) ->
-                votes.values().forEach(batch -> all.add(new Step.Certificate(place.seq(), place.view(), batch))));
+                votes.values().forEach(batch -> all.add(new ModelStep.Certificate(place.seq(), place.view(), batch))));
         return all;
     }
 
     /** Returns the position of any correct replica's vote above {@code seq}, or null. */
     @Nullable
-    SlotId voteAbove(long seq) {
+    SlotId anyVotedSlotAbove(long seq) {
         return Stream.of(proposals.keySet(), prepares.bySlot.keySet(), commits.bySlot.keySet())
                 .flatMap(Set::stream)
                 .filter(place -> place.seq() > seq)
@@ -143,15 +150,15 @@ final class SentMessages {
                 .orElse(null);
     }
 
-    boolean isCertified(long seq, int enough) {
-        Set<Integer> by = new HashSet<>(checkpoints.getOrDefault(seq, Set.of()));
-        by.addAll(byzantine);
-        return seq == base || by.size() >= enough;
+    boolean isCheckpointCertified(long seq, int enough) {
+        Set<Integer> by = new HashSet<>(checkpointSenders.getOrDefault(seq, Set.of()));
+        by.addAll(byzantineReplicas);
+        return seq == baseSeq || by.size() >= enough;
     }
 
     /** Returns the VIEW-CHANGE of a correct replica for {@code view}, or null. */
-    Step.@Nullable ViewChangeSummary viewChange(int by, long view) {
-        TreeMap<Long, Step.ViewChangeSummary> sent = viewChanges.get(by);
+    ModelStep.@Nullable ViewChangeSummary viewChange(int by, long view) {
+        TreeMap<Long, ModelStep.ViewChangeSummary> sent = viewChanges.get(by);
         return sent == null ? null : sent.get(view);
     }
 }

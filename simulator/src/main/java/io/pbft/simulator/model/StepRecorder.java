@@ -47,54 +47,57 @@ import java.util.function.Consumer;
  */
 public final class StepRecorder {
     /** The number of statements remembered to avoid recording retransmissions. */
-    private static final int REMEMBERED_MAX = 4_096;
+    private static final int RECORDED_STEPS_MAX = 4_096;
 
     /** The number of hexadecimal digits of a digest that identify a batch. */
     private static final int BATCH_ID_DIGITS = 16;
 
     private final int self;
-    private final Consumer<Step> steps;
-    private final Map<Step, Boolean> recordedSteps = new LinkedHashMap<>(16, 0.75f, false) {
+    private final Consumer<ModelStep> stepSink;
+    private final Map<ModelStep, Boolean> recordedSteps = new LinkedHashMap<>(16, 0.75f, false) {
         private static final long serialVersionUID = 1;
 
         @Override
-        protected boolean removeEldestEntry(Map.Entry<Step, Boolean> eldest) {
-            return size() > REMEMBERED_MAX;
+        protected boolean removeEldestEntry(Map.Entry<ModelStep, Boolean> eldest) {
+            return size() > RECORDED_STEPS_MAX;
         }
     };
 
-    private long stable;
+    private long stableSeq;
 
     /**
      * The views entered only in memory. Each becomes a step with the first vote that depends on it, because the
      * NEW-VIEW is durable by then.
      */
-    private final SortedMap<Long, NewView> enteredViews;
+    private final SortedMap<Long, NewView> unrecordedNewViews;
 
     /** @param recovered the state that the process recovered from its disk */
-    StepRecorder(Config config, Recovered recovered, Consumer<Step> steps) {
-        this(config, recovered, steps, new TreeMap<>());
+    StepRecorder(Config config, Recovered recovered, Consumer<ModelStep> stepSink) {
+        this(config, recovered, stepSink, new TreeMap<>());
     }
 
     /**
      * Creates a tap that also has information from the previous process's memory.
      *
-     * @param enteredViews the views that the previous process entered without sending a vote in them. A later NEW-VIEW may
+     * @param unrecordedNewViews the views that the previous process entered without sending a vote in them. A later NEW-VIEW may
      *     have replaced them on disk while their votes remain.
      */
     public StepRecorder(
-            Config config, Recovered recovered, Consumer<Step> steps, SortedMap<Long, NewView> enteredViews) {
+            Config config,
+            Recovered recovered,
+            Consumer<ModelStep> stepSink,
+            SortedMap<Long, NewView> unrecordedNewViews) {
         this.self = config.self();
-        this.enteredViews = enteredViews;
-        this.steps = steps;
+        this.unrecordedNewViews = unrecordedNewViews;
+        this.stepSink = stepSink;
         Era era = config.era();
         if (era.number() > 0) {
-            steps.accept(crossStep(era, config.parameters()));
+            stepSink.accept(enterEraStep(era, config.parameters()));
         }
-        enteredViews.headMap(era.firstView()).clear();
+        unrecordedNewViews.headMap(era.firstView()).clear();
         if (recovered.rejoining()) {
-            enteredViews.clear();
-            steps.accept(new Step.LoseDisk(self));
+            unrecordedNewViews.clear();
+            stepSink.accept(new ModelStep.LoseDisk(self));
         } else {
             recordStart(recovered, era.firstView(), config.parameters());
         }
@@ -115,7 +118,7 @@ public final class StepRecorder {
                 // The core may skip this state in favor of a later one, but it is still on disk after a crash.
                 if (input instanceof Input.StateInstalled installed
                         && core.report().lastExecuted() <= installed.seq()) {
-                    steps.accept(new Step.Install(self, installed.seq()));
+                    stepSink.accept(new ModelStep.Install(self, installed.seq()));
                 }
                 for (Effect effect : effects.drain()) {
                     onEffect(effect);
@@ -148,21 +151,22 @@ public final class StepRecorder {
 
     private void onEffect(Effect effect) {
         if (effect instanceof Effect.Execute execute) {
-            steps.accept(new Step.Execute(self, execute.seq(), batchId(execute.seed())));
+            stepSink.accept(new ModelStep.Execute(self, execute.seq(), batchId(execute.seed())));
         } else if (effect instanceof Effect.PersistStableProof proof) {
             recordStable(proof.stable());
         } else if (effect instanceof Effect.TruncateJournal truncate) {
             recordStable(truncate.stable());
-        } else if (effect instanceof Effect.JournalAndSend bind && bind.promise() instanceof Promise.EnterView enter) {
+        } else if (effect instanceof Effect.JournalAndSend journalAndSend
+                && journalAndSend.promise() instanceof Promise.EnterView enter) {
             NewView newView = enter.newView().statement();
-            enteredViews.put(newView.view(), newView);
+            unrecordedNewViews.put(newView.view(), newView);
         }
     }
 
     private void recordStable(CheckpointCertificate certificate) {
-        if (certificate.seq() > stable) {
-            stable = certificate.seq();
-            steps.accept(new Step.Stabilize(self, stable));
+        if (certificate.seq() > stableSeq) {
+            stableSeq = certificate.seq();
+            stepSink.accept(new ModelStep.Stabilize(self, stableSeq));
         }
     }
 
@@ -179,23 +183,23 @@ public final class StepRecorder {
             return;
         }
         if (statement instanceof PrePrepare s) {
-            recordVote(s.view(), new Step.Propose(self, s.view(), s.seq(), batchId(s.digest())));
+            recordVote(s.view(), new ModelStep.Propose(self, s.view(), s.seq(), batchId(s.digest())));
         } else if (statement instanceof Prepare s) {
-            recordVote(s.view(), new Step.Prepare(self, s.view(), s.seq(), batchId(s.digest())));
+            recordVote(s.view(), new ModelStep.Prepare(self, s.view(), s.seq(), batchId(s.digest())));
         } else if (statement instanceof Commit s) {
-            recordVote(s.view(), new Step.Commit(self, s.view(), s.seq(), batchId(s.digest())));
+            recordVote(s.view(), new ModelStep.Commit(self, s.view(), s.seq(), batchId(s.digest())));
         } else if (statement instanceof Checkpoint s) {
-            recordOnce(new Step.Vouch(self, s.seq()));
+            recordOnce(new ModelStep.SendCheckpoint(self, s.seq()));
         } else if (statement instanceof ViewChange s) {
             // Record any pending entry into an earlier view before the step that leaves it.
-            recordVote(s.view() - 1, new Step.LeaveView(summarize(s)));
+            recordVote(s.view() - 1, new ModelStep.LeaveView(summarize(s)));
         } else if (statement instanceof NewView s) {
-            recordOnce(new Step.LeadView(self, s.view(), viewChanges(s), plan(s)));
+            recordOnce(new ModelStep.SendNewView(self, s.view(), viewChanges(s), viewPlanOf(s)));
         }
     }
 
-    private void recordVote(long view, Step step) {
-        SortedMap<Long, NewView> upTo = enteredViews.headMap(view + 1);
+    private void recordVote(long view, ModelStep step) {
+        SortedMap<Long, NewView> upTo = unrecordedNewViews.headMap(view + 1);
         if (!upTo.isEmpty()) {
             recordOnce(enterViewStep(Objects.requireNonNull(upTo.get(upTo.lastKey()))));
             upTo.clear();
@@ -203,14 +207,14 @@ public final class StepRecorder {
         recordOnce(step);
     }
 
-    private void recordOnce(Step step) {
+    private void recordOnce(ModelStep step) {
         if (recordedSteps.put(step, true) == null) {
-            steps.accept(step);
+            stepSink.accept(step);
         }
     }
 
-    private Step crossStep(Era era, ProtocolParameters parameters) {
-        return new Step.Cross(
+    private ModelStep enterEraStep(Era era, ProtocolParameters parameters) {
+        return new ModelStep.EnterEra(
                 self,
                 era.number(),
                 era.firstView(),
@@ -224,32 +228,32 @@ public final class StepRecorder {
     private void recordStart(Recovered recovered, long firstView, ProtocolParameters parameters) {
         NewView newView = recovered.newView().map(Signed::statement).orElse(null);
         long view = newView == null ? firstView : newView.view();
-        List<Step> votes = journaledVotes(recovered);
+        List<ModelStep> votes = journaledVotes(recovered);
         votes.stream().filter(vote -> viewOf(vote) < view).forEach(vote -> recordVote(viewOf(vote), vote));
-        enteredViews.clear();
+        unrecordedNewViews.clear();
         long begins = recovered.stable().seq();
         if (newView != null) {
             recordOnce(
                     newView.replica() == self
-                            ? new Step.LeadView(self, view, viewChanges(newView), plan(newView))
+                            ? new ModelStep.SendNewView(self, view, viewChanges(newView), viewPlanOf(newView))
                             : enterViewStep(newView));
-            begins = Math.max(begins, plan(newView).stable());
+            begins = Math.max(begins, viewPlanOf(newView).stable());
         }
         votes.stream().filter(vote -> viewOf(vote) >= view).forEach(this::recordOnce);
         recovered
                 .checkpoints()
-                .forEach(
-                        vote -> recordOnce(new Step.Vouch(self, vote.statement().seq())));
+                .forEach(vote -> recordOnce(
+                        new ModelStep.SendCheckpoint(self, vote.statement().seq())));
         recovered
                 .viewChange()
                 .map(Signed::statement)
                 .filter(change -> change.view() > view)
-                .ifPresent(change -> recordOnce(new Step.LeaveView(summarize(change))));
-        stable = begins;
-        TreeSet<Long> kept = new TreeSet<>();
-        votes.stream().filter(vote -> viewOf(vote) == view).forEach(vote -> kept.add(seqOf(vote)));
+                .ifPresent(change -> recordOnce(new ModelStep.LeaveView(summarize(change))));
+        stableSeq = begins;
+        TreeSet<Long> retained = new TreeSet<>();
+        votes.stream().filter(vote -> viewOf(vote) == view).forEach(vote -> retained.add(seqOf(vote)));
         Reservation reserved = recovered.reserved();
-        steps.accept(new Step.Restart(
+        stepSink.accept(new ModelStep.Restart(
                 self,
                 recovered.stateSeq(),
                 begins,
@@ -257,69 +261,69 @@ public final class StepRecorder {
                 reserved.upTo(),
                 parameters.checkpointInterval(),
                 parameters.window(),
-                List.copyOf(kept)));
+                List.copyOf(retained)));
     }
 
     /** Returns the journaled votes by view. PRE-PREPAREs and PREPAREs come first because COMMITs depend on them. */
-    private List<Step> journaledVotes(Recovered recovered) {
-        List<Step> votes = new ArrayList<>();
+    private List<ModelStep> journaledVotes(Recovered recovered) {
+        List<ModelStep> votes = new ArrayList<>();
         for (Proposal proposal : recovered.proposals()) {
             PrePrepare s = proposal.prePrepare().statement();
             if (s.replica() == self) {
-                votes.add(new Step.Propose(self, s.view(), s.seq(), batchId(s.digest())));
+                votes.add(new ModelStep.Propose(self, s.view(), s.seq(), batchId(s.digest())));
             }
         }
         for (Signed<Prepare> vote : recovered.prepares()) {
             Prepare s = vote.statement();
-            votes.add(new Step.Prepare(self, s.view(), s.seq(), batchId(s.digest())));
+            votes.add(new ModelStep.Prepare(self, s.view(), s.seq(), batchId(s.digest())));
         }
         for (PreparedCertificate s : recovered.prepared()) {
-            votes.add(new Step.Commit(self, s.view(), s.seq(), batchId(s.digest())));
+            votes.add(new ModelStep.Commit(self, s.view(), s.seq(), batchId(s.digest())));
         }
         votes.sort(Comparator.comparingLong(StepRecorder::viewOf));
         return votes;
     }
 
-    private static long viewOf(Step vote) {
-        return vote instanceof Step.Propose s
+    private static long viewOf(ModelStep vote) {
+        return vote instanceof ModelStep.Propose s
                 ? s.view()
-                : vote instanceof Step.Prepare p ? p.view() : ((Step.Commit) vote).view();
+                : vote instanceof ModelStep.Prepare p ? p.view() : ((ModelStep.Commit) vote).view();
     }
 
-    private static long seqOf(Step vote) {
-        return vote instanceof Step.Propose s
+    private static long seqOf(ModelStep vote) {
+        return vote instanceof ModelStep.Propose s
                 ? s.seq()
-                : vote instanceof Step.Prepare p ? p.seq() : ((Step.Commit) vote).seq();
+                : vote instanceof ModelStep.Prepare p ? p.seq() : ((ModelStep.Commit) vote).seq();
     }
 
-    private Step enterViewStep(NewView newView) {
-        return new Step.EnterView(self, newView.view(), viewChanges(newView), plan(newView));
+    private ModelStep enterViewStep(NewView newView) {
+        return new ModelStep.EnterView(self, newView.view(), viewChanges(newView), viewPlanOf(newView));
     }
 
-    private static List<Step.ViewChangeSummary> viewChanges(NewView newView) {
+    private static List<ModelStep.ViewChangeSummary> viewChanges(NewView newView) {
         return newView.viewChanges().stream()
                 .map(vote -> summarize(vote.statement()))
                 .toList();
     }
 
     /** Copies the plan from the NEW-VIEW without validating it, which is the model's job. */
-    private static Step.ViewPlan plan(NewView newView) {
+    private static ModelStep.ViewPlan viewPlanOf(NewView newView) {
         long low = newView.viewChanges().stream()
                 .mapToLong(vote -> vote.statement().stable().seq())
                 .max()
                 .orElse(0);
-        return new Step.ViewPlan(
+        return new ModelStep.ViewPlan(
                 low,
                 newView.proposals().stream()
                         .map(proposal -> batchId(proposal.statement().digest()))
                         .toList());
     }
 
-    private static Step.ViewChangeSummary summarize(ViewChange change) {
-        List<Step.Certificate> prepared = change.prepared().stream()
-                .map(shown -> new Step.Certificate(shown.seq(), shown.view(), batchId(shown.digest())))
+    private static ModelStep.ViewChangeSummary summarize(ViewChange change) {
+        List<ModelStep.Certificate> prepared = change.prepared().stream()
+                .map(claimed -> new ModelStep.Certificate(claimed.seq(), claimed.view(), batchId(claimed.digest())))
                 .toList();
-        return new Step.ViewChangeSummary(
+        return new ModelStep.ViewChangeSummary(
                 change.replica(), change.view(), change.stable().seq(), prepared);
     }
 

@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * JSON line per step. Each line reaches the operating system before the corresponding message is sent, so killing the
  * process cannot lose a step that a peer has observed.
  */
-public final class TraceFile implements Consumer<Step>, AutoCloseable {
+public final class TraceFile implements Consumer<ModelStep>, AutoCloseable {
     /**
      * The cluster parameters that the checker needs.
      *
@@ -68,7 +68,7 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
     }
 
     @Override
-    public void accept(Step step) {
+    public void accept(ModelStep step) {
         write(step);
     }
 
@@ -95,8 +95,8 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
      *
      * @throws TraceException if a file is not a trace, or the files belong to different clusters
      */
-    public static TraceMerge.Result check(List<Path> files) throws IOException {
-        Map<Integer, List<Step>> traces = new TreeMap<>();
+    public static MergedTraceCheck.Result check(List<Path> files) throws IOException {
+        Map<Integer, List<ModelStep>> traces = new TreeMap<>();
         Header cluster = null;
         for (Path file : files) {
             List<String> lines = Files.readAllLines(file);
@@ -109,9 +109,9 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
                         file + " is of another cluster than " + files.get(0) + ": " + header + " and " + cluster);
             }
             cluster = cluster == null || header.era() < cluster.era() ? header : cluster;
-            List<Step> steps = new ArrayList<>();
+            List<ModelStep> steps = new ArrayList<>();
             for (int i = 1; i < lines.size(); i++) {
-                steps.add(parse(file, i + 1, lines.get(i), Step.class));
+                steps.add(parse(file, i + 1, lines.get(i), ModelStep.class));
             }
             if (!steps.isEmpty() && traces.putIfAbsent(steps.get(0).by(), steps) != null) {
                 throw new TraceException(
@@ -127,15 +127,15 @@ public final class TraceFile implements Consumer<Step>, AutoCloseable {
                 cluster.window(),
                 StepRecorder.batchId(Batch.NULL.digest()),
                 membersWithoutTrace(traces, cluster.replicas()));
-        return TraceMerge.check(model, traces);
+        return MergedTraceCheck.check(model, traces);
     }
 
     /** Returns the past and present members that have no trace. */
-    private static Set<Integer> membersWithoutTrace(Map<Integer, List<Step>> traces, int replicas) {
+    private static Set<Integer> membersWithoutTrace(Map<Integer, List<ModelStep>> traces, int replicas) {
         Set<Integer> members = new HashSet<>(Members.initial(replicas).ids());
-        for (List<Step> steps : traces.values()) {
-            for (Step step : steps) {
-                if (step instanceof Step.Cross cross) {
+        for (List<ModelStep> steps : traces.values()) {
+            for (ModelStep step : steps) {
+                if (step instanceof ModelStep.EnterEra cross) {
                     members.addAll(cross.members());
                 }
             }

@@ -1,8 +1,8 @@
 package io.pbft.simulator.node;
 
 import io.pbft.client.core.AgreedReply;
+import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Effect;
-import io.pbft.client.core.Failure;
 import io.pbft.client.core.Input;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -22,10 +22,10 @@ import io.pbft.protocol.message.Message;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.InFlightMessage;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SimNetwork;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -36,29 +36,30 @@ import java.util.function.UnaryOperator;
 /**
  * Simulates all administrators of a cluster as one node. The first administrator queries the registry, the required
  * number of administrators sign each change, and they retry until the change has taken effect. Replaced keys leak, and
- * {@link KeyThief} nodes try to use leaked client keys.
+ * {@link ClientKeyThief} nodes try to use leaked client keys.
  *
  * <p>If the first administrator gets no reply while its own key is being rotated, either the new key is already active
  * or the network is down. It therefore alternates between both keys, as the command-line tool does. Not thread-safe.
  */
 public final class AdministratorNode implements SimNetwork.Endpoint {
     /** A pending task. {@code change} is present only for parameter changes. */
-    private record Task(NodeFault.Kind kind, int node, Optional<UnaryOperator<ProtocolParameters>> change) {
-        Task(NodeFault.Kind kind, int node) {
-            this(kind, node, Optional.empty());
+    private record Task(
+            NodeFault.Kind kind, int targetId, Optional<UnaryOperator<ProtocolParameters>> parameterChange) {
+        Task(NodeFault.Kind kind, int targetId) {
+            this(kind, targetId, Optional.empty());
         }
     }
 
     /** The interval between polls for a new era. */
-    private static final long POLL_MICROS = 50_000;
+    private static final long POLL_INTERVAL_MICROS = 50_000;
 
     /**
-     * The first administrator tries its other key after this many request timeouts plus {@link #WAIT_LATENCIES}
+     * The first administrator tries its other key after this many request timeouts plus {@link #KEY_SWITCH_LATENCIES}
      * latencies without a reply. The wait doubles each time.
      */
-    private static final int WAIT_TIMEOUTS = 8;
+    private static final int KEY_SWITCH_TIMEOUTS = 8;
 
-    private static final int WAIT_LATENCIES = 40;
+    private static final int KEY_SWITCH_LATENCIES = 40;
 
     private final World world;
     private final NodeId node = NodeId.client(Administrators.FIRST_ID);
@@ -76,10 +77,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** The new key of a rotation, generated once per task. */
     private Optional<NodeKey> nextKey = Optional.empty();
 
-    private final PlanBuilder planner;
-    private final Optional<RecoveryAgentNodes> agents;
+    private final EraPlanBuilder planBuilder;
+    private final Optional<RecoveryAgentNodes> recoveryAgents;
     private final ReplicaHosts hosts;
-    private long ticket;
+    private long currentTicket;
 
     /** The time of the next poll while waiting for an era, or 0 if not waiting. */
     private long nextPollMicros;
@@ -87,35 +88,35 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private long requestedAtMicros;
     private long timeoutMicros;
     private boolean requestInFlight;
-    private long finishedCount;
+    private long finishedTaskCount;
 
     /** Whether the next new replica was started as a learner. */
     private boolean learnerStarted;
 
     /** Whether administrative changes are enabled, or soon will be. A version 1 cluster must activate them first. */
-    private boolean activated;
+    private boolean registryActivated;
 
     public AdministratorNode(World world, List<ClientNode> clients, ReplicaHosts hosts, RunObserver watch) {
         this.world = world;
         this.hosts = hosts;
-        this.activated = world.genesis().activeAfterSeq() != GenesisRegistry.NOT_ACTIVATED;
-        this.planner = new PlanBuilder(world);
+        this.registryActivated = world.genesis().activeAfterSeq() != GenesisRegistry.NOT_ACTIVATED;
+        this.planBuilder = new EraPlanBuilder(world);
         this.clients = clients;
-        for (int i = 0; i < world.options().administrators(); i++) {
+        for (int i = 0; i < world.options().administratorCount(); i++) {
             keys.add(world.takeKey(NodeId.client(Administrators.FIRST_ID + i)));
         }
         this.timeoutMicros = timeoutMicros(world.options());
         this.process = new ClientProcess(world, node, name(), keys.get(0), watch, new ProcessCallbacks());
-        this.endpoint = world.network().add(this);
+        this.endpoint = world.network().addEndpoint(this);
         boolean recovers = world.options().hasFault(NodeFault.Kind.RECOVER_REPLICA)
                 || world.options().hasFault(NodeFault.Kind.STEAL_RECOVERY_KEY);
-        this.agents = recovers ? Optional.of(new RecoveryAgentNodes(world, hosts)) : Optional.empty();
+        this.recoveryAgents = recovers ? Optional.of(new RecoveryAgentNodes(world, hosts)) : Optional.empty();
     }
 
     /** Returns the first administrator's initial timeout. */
     public static long timeoutMicros(SimOptions options) {
-        return WAIT_TIMEOUTS * 1_000L * options.parameters().requestTimeoutMillis()
-                + WAIT_LATENCIES * options.latencyMaxMicros();
+        return KEY_SWITCH_TIMEOUTS * 1_000L * options.parameters().requestTimeoutMillis()
+                + KEY_SWITCH_LATENCIES * options.latencyMaxMicros();
     }
 
     @Override
@@ -149,7 +150,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     }
 
     @Override
-    public void deliverCorrupted(InFlightMessage parcel) {
+    public void verifyCorrupted(InFlightMessage parcel) {
         process.verify(parcel);
     }
 
@@ -159,11 +160,11 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     }
 
     private void scheduleTick() {
-        world.events().after(world.options().parameters().tickMillis() * 1_000L, () -> {
+        world.eventQueue().scheduleAfter(world.options().parameters().tickMillis() * 1_000L, () -> {
             process.step(new Input.Tick());
-            tryOtherKey();
+            switchKeyOnTimeout();
             if (nextPollMicros > 0) {
-                poll();
+                pollForCurrentTask();
             }
             boolean waitsForEra = requestInFlight
                     && !tasks.isEmpty()
@@ -173,7 +174,7 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
                 // replica.
                 process.restart(process.key());
                 requestInFlight = false;
-                poll();
+                pollForCurrentTask();
             }
             scheduleTick();
         });
@@ -182,18 +183,18 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** Appends a task to the queue. */
     public void addTask(NodeFault.Kind kind, int about) {
         tasks.add(new Task(kind, about));
-        poll();
+        pollForCurrentTask();
     }
 
     /** Appends a change of the cluster parameters to the queue. */
     public void addParameterChange(UnaryOperator<ProtocolParameters> parameters) {
         tasks.add(new Task(NodeFault.Kind.CHANGE_PARAMETERS, 0, Optional.of(parameters)));
-        poll();
+        pollForCurrentTask();
     }
 
     /** Returns the recovery agents of a run that has any. */
-    public RecoveryAgentNodes agents() {
-        return agents.orElseThrow();
+    public RecoveryAgentNodes recoveryAgents() {
+        return recoveryAgents.orElseThrow();
     }
 
     public boolean isDone() {
@@ -206,43 +207,44 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     }
 
     /** Queries the current state. Every task starts and ends with such a query. */
-    private void poll() {
+    private void pollForCurrentTask() {
         if (requestInFlight || tasks.isEmpty() || world.now() < nextPollMicros) {
             return;
         }
         nextPollMicros = 0;
-        if (!activated) {
+        if (!registryActivated) {
             submit(new AdminOperation.ActivateRegistry());
             return;
         }
         if (tasks.element().kind().endsEra()) {
             requestInFlight = true;
             requestedAtMicros = world.now();
-            ticket++;
-            process.step(new Input.Read(ticket, new AdminOperation.ReadEraStatus().encode(), false));
+            currentTicket++;
+            process.step(new Input.Read(currentTicket, new AdminOperation.ReadEraStatus().encode(), false));
         } else if (tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
-            activate(0, 0);
+            activateVersion(0, 0);
         } else {
             submit(new AdminOperation.ListRegistrations(subjectId(tasks.element())));
         }
     }
 
     /** Activates an application version, or only queries the active version if {@code to} is 0. */
-    private void activate(int from, int to) {
-        long until = World.START_WALL_MILLIS + world.now() / 1_000 + PlanBuilder.VALID_MILLIS;
+    private void activateVersion(int from, int to) {
+        long until = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
         String service = world.application().versionedService();
-        ServiceChange change =
-                to == 0 ? ServiceChange.query(service, until) : new ServiceChange(service, from, to, until);
+        ServiceChange change = to == 0
+                ? ServiceChange.activeVersionQuery(service, until)
+                : new ServiceChange(service, from, to, until);
         submit(new AdminOperation.ActivateService(
-                change.approve(world.clusterId(), signers(world.genesis().requiredApprovals(), to))));
+                change.approve(world.clusterId(), chooseSigners(world.genesis().requiredApprovals(), to))));
     }
 
     private void onActiveVersion(int version) {
         Task task = tasks.element();
-        if (version >= task.node()) {
+        if (version >= task.targetId()) {
             completeTask(task);
         } else {
-            activate(version, task.node());
+            activateVersion(version, task.targetId());
         }
     }
 
@@ -250,116 +252,127 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     private void onEraStatus(AdminResult.EraStatus now) {
         Task task = tasks.element();
         if (task.kind() == NodeFault.Kind.RECOVER_REPLICA) {
-            recover(task, now);
+            advanceRecovery(task, now);
             return;
         }
         if (task.kind() == NodeFault.Kind.ROTATE_REPLICA && nextKey.isEmpty()) {
-            nextKey = Optional.of(world.newKey(NodeId.replica(task.node())));
-            hosts.installNextKey(task.node(), nextKey.get());
+            nextKey = Optional.of(world.newKey(NodeId.replica(task.targetId())));
+            hosts.stageNextEraKey(task.targetId(), nextKey.get());
         }
-        Optional<Plan> wanted = planner.planForChange(
-                task.kind(), task.node(), nextKey, task.change().orElse(same -> same), now);
+        Optional<Plan> wanted = planBuilder.planForChange(
+                task.kind(), task.targetId(), nextKey, task.parameterChange().orElse(same -> same), now);
         if (wanted.isEmpty()) {
             if (task.kind() == NodeFault.Kind.REPLACE_REPLICA && hasNewReplicaJoined(now)) {
-                hosts.stop(task.node());
+                hosts.stop(task.targetId());
                 if (!learnerStarted) {
-                    hosts.start(planner.nextReplicaId(), now);
+                    hosts.start(planBuilder.nextReplicaId(), now);
                 }
                 learnerStarted = false;
-                planner.recordJoin();
+                planBuilder.advanceNextReplicaId();
             }
             completeTask(task);
             if (now.number() > 0) {
                 distributeClusterFile(now);
             }
         } else if (now.boundary() > 0) {
-            nextPollMicros = world.now() + POLL_MICROS;
+            nextPollMicros = world.now() + POLL_INTERVAL_MICROS;
         } else if (task.kind() == NodeFault.Kind.REPLACE_REPLICA && awaitsNewReplica(now)) {
-            nextPollMicros = world.now() + POLL_MICROS;
+            nextPollMicros = world.now() + POLL_INTERVAL_MICROS;
             if (!learnerStarted) {
                 learnerStarted = true;
-                hosts.start(planner.nextReplicaId(), now);
-            } else if ((world.keyedRandom().randomBits(DecisionKind.KEY, Mix.mix(8, task.node()), ticket) & 7) == 0) {
+                hosts.start(planBuilder.nextReplicaId(), now);
+            } else if ((world.keyedRandom()
+                                    .randomBits(
+                                            RandomDecisionKind.KEY, SplitMix64.mix(8, task.targetId()), currentTicket)
+                            & 7)
+                    == 0) {
                 // Occasionally cancel the pending plan. A later poll submits it again.
-                List<Signer> signers = signers(world.genesis().requiredApprovals(), task.node());
-                submit(new AdminOperation.AwaitLearners(
-                        planner.unchangedPlan(now).approveWaiting(world.clusterId(), signers)));
+                List<Signer> signers = chooseSigners(world.genesis().requiredApprovals(), task.targetId());
+                submit(new AdminOperation.StagePlanForLearners(
+                        planBuilder.unchangedPlan(now).approveAsPending(world.clusterId(), signers)));
             }
         } else {
-            nextPollMicros = world.now() + POLL_MICROS;
-            List<Signer> signers = signers(world.genesis().requiredApprovals(), task.node());
+            nextPollMicros = world.now() + POLL_INTERVAL_MICROS;
+            List<Signer> signers = chooseSigners(world.genesis().requiredApprovals(), task.targetId());
             // Usually let the new replica copy the state as a learner first, but sometimes skip that step.
             boolean waits = task.kind() == NodeFault.Kind.REPLACE_REPLICA
                     && (learnerStarted
-                            || (world.keyedRandom().randomBits(DecisionKind.KEY, Mix.mix(7, task.node()), finishedCount)
+                            || (world.keyedRandom()
+                                                    .randomBits(
+                                                            RandomDecisionKind.KEY,
+                                                            SplitMix64.mix(7, task.targetId()),
+                                                            finishedTaskCount)
                                             & 3)
                                     != 0);
             submit(
                     waits
-                            ? new AdminOperation.AwaitLearners(wanted.get().approveWaiting(world.clusterId(), signers))
+                            ? new AdminOperation.StagePlanForLearners(
+                                    wanted.get().approveAsPending(world.clusterId(), signers))
                             : new AdminOperation.AdoptPlan(wanted.get().approve(world.clusterId(), signers)));
         }
     }
 
     private void distributeClusterFile(AdminResult.EraStatus now) {
-        world.eras().distributeToClients(hosts.config(), now);
+        world.eras().distributeToClients(hosts.anyReplicaConfig(), now);
         clients.forEach(ClientNode::restart);
         process.restart(process.key());
     }
 
     /** Administrators only enable proactive recovery. The agent then needs none of their keys. */
-    private void recover(Task task, AdminResult.EraStatus now) {
-        boolean enabled = PlanBuilder.recovery(now).isEnabled();
-        if (enabled && agents().recover(task.node(), now)) {
+    private void advanceRecovery(Task task, AdminResult.EraStatus now) {
+        boolean enabled = EraPlanBuilder.recoveryPolicy(now).isEnabled();
+        if (enabled && recoveryAgents().advanceRecovery(task.targetId(), now)) {
             completeTask(task);
             distributeClusterFile(now);
             return;
         }
-        nextPollMicros = world.now() + POLL_MICROS;
+        nextPollMicros = world.now() + POLL_INTERVAL_MICROS;
         if (!enabled && now.boundary() == 0) {
-            Plan plan = agents().withRecoveryEnabled(planner.unchangedPlan(now));
-            submit(new AdminOperation.AdoptPlan(
-                    plan.approve(world.clusterId(), signers(world.genesis().requiredApprovals(), task.node()))));
+            Plan plan = recoveryAgents().withRecoveryEnabled(planBuilder.unchangedPlan(now));
+            submit(new AdminOperation.AdoptPlan(plan.approve(
+                    world.clusterId(), chooseSigners(world.genesis().requiredApprovals(), task.targetId()))));
         }
     }
 
     private boolean awaitsNewReplica(AdminResult.EraStatus now) {
         return now.waitingPlan()
-                .filter(approved -> approved.plan().members().has(planner.nextReplicaId()))
+                .filter(approved -> approved.plan().members().has(planBuilder.nextReplicaId()))
                 .isPresent();
     }
 
     /** Returns whether the next new replica is a member. It is not if the replica to be replaced had already left. */
     private boolean hasNewReplicaJoined(AdminResult.EraStatus now) {
         return now.plan()
-                .filter(approved -> approved.plan().members().has(planner.nextReplicaId()))
+                .filter(approved -> approved.plan().members().has(planBuilder.nextReplicaId()))
                 .isPresent();
     }
 
     /** Returns the registry ID of the task's subject. */
     private static int subjectId(Task task) {
-        return task.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR ? Administrators.FIRST_ID + task.node() : task.node();
+        return task.kind() == NodeFault.Kind.ROTATE_ADMINISTRATOR
+                ? Administrators.FIRST_ID + task.targetId()
+                : task.targetId();
     }
 
     private void submit(AdminOperation operation) {
         requestInFlight = true;
         requestedAtMicros = world.now();
-        ticket++;
-        process.step(new Input.Submit(ticket, operation.encode()));
+        currentTicket++;
+        process.step(new Input.Submit(currentTicket, operation.encode()));
     }
 
-    private void tryOtherKey() {
+    private void switchKeyOnTimeout() {
         boolean mayBeReplaced =
-                requestInFlight && nextKey.isPresent() && tasks.element().equals(ownKeyRotation());
+                requestInFlight && nextKey.isPresent() && tasks.element().equals(ownKeyRotationTask());
         if (mayBeReplaced && world.now() - requestedAtMicros >= timeoutMicros) {
             timeoutMicros *= 2;
             NodeKey other = process.key().equals(keys.get(0)) ? nextKey.get() : keys.get(0);
             process.restart(other);
-            submit(new AdminOperation.ListRegistrations(subjectId(ownKeyRotation())));
+            submit(new AdminOperation.ListRegistrations(subjectId(ownKeyRotationTask())));
         }
     }
 
-    private static Task ownKeyRotation() {
+    private static Task ownKeyRotationTask() {
         return new Task(NodeFault.Kind.ROTATE_ADMINISTRATOR, 0);
     }
 
@@ -368,21 +381,21 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             onRegistryPage(page);
         } else if (result instanceof AdminResult.EraStatus now) {
             onEraStatus(now);
-        } else if (activated && tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
-            AdminResult.ChangeResult made = (AdminResult.ChangeResult) result;
-            if (made.verdict() == AdminResult.Verdict.DONE) {
-                onActiveVersion(Math.toIntExact(made.number()));
+        } else if (registryActivated && tasks.element().kind() == NodeFault.Kind.ACTIVATE_VERSION) {
+            AdminResult.ChangeResult changeResult = (AdminResult.ChangeResult) result;
+            if (changeResult.verdict() == AdminResult.Verdict.DONE) {
+                onActiveVersion(Math.toIntExact(changeResult.number()));
             }
         } else {
             // The first reply is the reply to the Begin operation.
-            activated = true;
+            registryActivated = true;
         }
     }
 
     private void onRegistryPage(AdminResult.RegistrationPage page) {
         Task task = tasks.element();
         Optional<Registration> now = page.registrations().stream()
-                .filter(one -> one.id() == subjectId(task))
+                .filter(registration -> registration.id() == subjectId(task))
                 .findFirst();
         Optional<Registration> wanted = desiredRegistration(task, now);
         if (wanted.isEmpty() || wanted.equals(now)) {
@@ -395,57 +408,60 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
     /** Returns the registration that should replace {@code now}, or empty if there is nothing to change. */
     private Optional<Registration> desiredRegistration(Task task, Optional<Registration> now) {
         if (task.kind() == NodeFault.Kind.ADD_CLIENT) {
-            PublicKey key = clients.get(task.node()).key().publicKey();
-            return now.or(() -> Optional.of(new Registration(task.node(), key, "", Rights.ALL, true, 0)));
+            PublicKey key = clients.get(task.targetId()).key().publicKey();
+            return now.or(() -> Optional.of(new Registration(task.targetId(), key, "", Rights.ALL, true, 0)));
         }
         if (now.isEmpty() || !now.get().active()) {
             return now;
         }
         Registration before = now.get();
         return switch (task.kind()) {
-            case REVOKE_CLIENT -> Optional.of(with(before, before.key(), before.rights(), false));
-            case CHANGE_RIGHTS -> Optional.of(with(before, before.key(), randomPermissions(task), true));
+            case REVOKE_CLIENT -> Optional.of(updatedRegistration(before, before.key(), before.rights(), false));
+            case CHANGE_RIGHTS -> Optional.of(updatedRegistration(before, before.key(), randomPermissions(task), true));
             case ROTATE_CLIENT, ROTATE_ADMINISTRATOR -> {
                 if (nextKey.isEmpty()) {
                     nextKey = Optional.of(world.newKey(NodeId.client(before.id())));
                 }
-                yield Optional.of(with(before, nextKey.get().publicKey(), before.rights(), true));
+                yield Optional.of(updatedRegistration(before, nextKey.get().publicKey(), before.rights(), true));
             }
             default -> throw new IllegalStateException(task.kind() + " is not for administrators");
         };
     }
 
-    private static Registration with(Registration before, PublicKey key, Rights rights, boolean active) {
+    private static Registration updatedRegistration(Registration before, PublicKey key, Rights rights, boolean active) {
         return new Registration(before.id(), key, before.name(), rights, active, before.configuration());
     }
 
     private Rights randomPermissions(Task task) {
-        long chance = world.keyedRandom().randomBits(DecisionKind.KEY, Mix.mix(4, task.node()), finishedCount);
+        long chance = world.keyedRandom()
+                .randomBits(RandomDecisionKind.KEY, SplitMix64.mix(4, task.targetId()), finishedTaskCount);
         return new Rights((chance & 1) == 0, List.of(Bytes.utf8("k" + ((chance >>> 1) & 3))));
     }
 
     /** Signs a change, occasionally with a retired key. That attempt must be rejected, and the change is retried. */
     private Change.Approved signChange(Registration wanted, int needed) {
-        long until = World.START_WALL_MILLIS + world.now() / 1_000 + PlanBuilder.VALID_MILLIS;
-        return new Change(wanted, until).approve(world.clusterId(), signers(needed, wanted.id()));
+        long until = World.START_WALL_MILLIS + world.now() / 1_000 + EraPlanBuilder.VALIDITY_PERIOD_MILLIS;
+        return new Change(wanted, until).approve(world.clusterId(), chooseSigners(needed, wanted.id()));
     }
 
-    private List<Signer> signers(int needed, int about) {
-        long chance = world.keyedRandom().randomBits(DecisionKind.KEY, Mix.mix(5, about), ticket);
+    private List<Signer> chooseSigners(int needed, int about) {
+        long chance = world.keyedRandom().randomBits(RandomDecisionKind.KEY, SplitMix64.mix(5, about), currentTicket);
         List<Signer> signers = new ArrayList<>();
         if (!retiredKeys.isEmpty() && (chance & 3) == 0) {
             signers.add(retiredKeys.get((int) Long.remainderUnsigned(chance >>> 2, retiredKeys.size())));
         }
         for (int i = 0; signers.size() < needed; i++) {
-            signers.add(keys.get((int) ((ticket + i) % keys.size())).signer());
+            signers.add(keys.get((int) ((currentTicket + i) % keys.size())).signer());
         }
         return signers;
     }
 
     private void completeTask(Task task) {
-        world.trace().event("administered", name(), task.node(), 0, task.kind().name());
+        world.trace()
+                .recordEvent(
+                        "administered", name(), task.targetId(), 0, task.kind().name());
         tasks.remove();
-        finishedCount++;
+        finishedTaskCount++;
         nextKey.ifPresent(key -> onKeyReplaced(task, key));
         nextKey = Optional.empty();
     }
@@ -455,12 +471,12 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
             return;
         }
         if (task.kind() == NodeFault.Kind.ROTATE_CLIENT) {
-            ClientNode client = clients.get(task.node());
-            world.leak(client.node(), client.restart(key));
+            ClientNode client = clients.get(task.targetId());
+            world.leakKey(client.node(), client.restart(key));
         } else {
-            NodeKey before = keys.set(task.node(), key);
+            NodeKey before = keys.set(task.targetId(), key);
             retiredKeys.add(before.signer());
-            world.leak(NodeId.client(Administrators.FIRST_ID + task.node()), before);
+            world.leakKey(NodeId.client(Administrators.FIRST_ID + task.targetId()), before);
         }
     }
 
@@ -471,26 +487,26 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         }
 
         @Override
-        public void onReply(long asked, AgreedReply answer) {
-            if (asked != ticket) {
+        public void onReply(long callTicket, AgreedReply reply) {
+            if (callTicket != currentTicket) {
                 return;
             }
             requestInFlight = false;
-            if (answer.leaf().outcome() == Outcome.EXECUTED) {
-                onResult(AdminResult.decode(answer.result()));
-            } else if (answer.leaf().outcome() == Outcome.FAILED) {
+            if (reply.leaf().outcome() == Outcome.EXECUTED) {
+                onResult(AdminResult.decode(reply.result()));
+            } else if (reply.leaf().outcome() == Outcome.FAILED) {
                 // Only activations fail. Either an earlier attempt succeeded, or a migration threw and would again.
                 completeTask(tasks.element());
             }
-            poll();
+            pollForCurrentTask();
         }
 
         @Override
-        public void onReadReply(long asked, Effect.CompleteRead read) {
-            if (asked == ticket) {
+        public void onReadReply(long callTicket, Effect.CompleteRead read) {
+            if (callTicket == currentTicket) {
                 requestInFlight = false;
                 onResult(AdminResult.decode(read.reply().result()));
-                poll();
+                pollForCurrentTask();
             }
         }
 
@@ -500,10 +516,10 @@ public final class AdministratorNode implements SimNetwork.Endpoint {
         }
 
         @Override
-        public void onFailure(long asked, Failure failure) {
-            if (asked == ticket) {
+        public void onFailure(long callTicket, CallFailure failure) {
+            if (callTicket == currentTicket) {
                 requestInFlight = false;
-                poll();
+                pollForCurrentTask();
             }
         }
     }

@@ -1,8 +1,8 @@
 package io.pbft.simulator.node;
 
 import io.pbft.client.core.AgreedReply;
+import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.Effect;
-import io.pbft.client.core.Failure;
 import io.pbft.client.core.Input;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
@@ -13,8 +13,8 @@ import io.pbft.protocol.message.Message;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
-import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.InFlightMessage;
+import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SimNetwork;
 import java.util.List;
 import java.util.Map;
@@ -50,18 +50,18 @@ public final class ClientNode implements SimNetwork.Endpoint {
     private final long faultsEndMicros;
 
     /** The operations in flight, by ticket. The ticket is the operation number. */
-    private final Map<Long, Call> inFlight = new TreeMap<>();
+    private final Map<Long, Call> inFlightCalls = new TreeMap<>();
 
     private final Map<Long, Long> submittedAtMicros = new TreeMap<>();
-    private final Set<Long> fastTickets = new TreeSet<>();
+    private final Set<Long> fastReadTickets = new TreeSet<>();
     private Outbox outbox;
     private Runnable onTick = () -> {};
-    private long nextOperation;
+    private long nextOperationNumber;
     /** Whether an ordered operation submitted after the last fault has completed. Only that proves liveness. */
     private boolean servedAfterFaults;
 
     /** Whether the next operation is waiting for an in-flight operation to finish. */
-    private boolean blocked;
+    private boolean waitingForInFlightSlot;
 
     private final Optional<EventSubscriber> subscriber;
     private boolean started;
@@ -76,12 +76,12 @@ public final class ClientNode implements SimNetwork.Endpoint {
         this.observer = observer;
         this.faultsEndMicros = world.options().faultsEndMicros();
         this.process = new ClientProcess(world, node, name, world.takeKey(node), observer, new ProcessCallbacks());
-        this.endpoint = world.network().add(this);
+        this.endpoint = world.network().addEndpoint(this);
         this.outbox = (to, message) -> world.network().send(endpoint, NodeId.replica(to), message, 0);
-        this.nextOperation = index;
+        this.nextOperationNumber = index;
         boolean follows = correct && world.options().parameters().eventBytesMax() > 0;
         this.subscriber = follows
-                ? Optional.of(new EventSubscriber(world, index, observer.subscriptions(), process::step))
+                ? Optional.of(new EventSubscriber(world, index, observer.subscriptionCheck(), process::step))
                 : Optional.empty();
     }
 
@@ -130,32 +130,32 @@ public final class ClientNode implements SimNetwork.Endpoint {
         return true;
     }
 
-    public void makeByzantine(Outbox mouth, Runnable everyTick) {
-        outbox = mouth;
+    public void makeByzantine(Outbox newOutbox, Runnable everyTick) {
+        outbox = newOutbox;
         onTick = everyTick;
     }
 
     /** Returns whether all operations are complete, including one submitted after the last fault. */
     public boolean isDone() {
-        return hasSubmittedAll() && inFlight.isEmpty() && wasServedAfterFaults();
+        return hasSubmittedAll() && inFlightCalls.isEmpty() && wasServedAfterFaults();
     }
 
     /** Returns whether the client has received all events that it subscribes to. */
     public boolean hasAllEvents() {
-        return subscriber.map(EventSubscriber::isDone).orElse(true);
+        return subscriber.map(EventSubscriber::hasAllEvents).orElse(true);
     }
 
     private boolean hasSubmittedAll() {
-        return nextOperation >= world.options().ops();
+        return nextOperationNumber >= world.options().operationCount();
     }
 
     /** Returns whether the client was served after the last fault, or does not need to be. */
     public boolean wasServedAfterFaults() {
-        return servedAfterFaults || !correct || index >= world.options().ops();
+        return servedAfterFaults || !correct || index >= world.options().operationCount();
     }
 
     public int inFlightCount() {
-        return inFlight.size();
+        return inFlightCalls.size();
     }
 
     /** Starts the client's timer and workload. */
@@ -178,9 +178,9 @@ public final class ClientNode implements SimNetwork.Endpoint {
     /** Restarts the process with a new key and returns the previous key. */
     NodeKey restart(NodeKey next) {
         NodeKey before = process.key();
-        world.trace().event("restart", name(), inFlight.size(), 0, "");
-        for (long ticket : List.copyOf(inFlight.keySet())) {
-            finish(ticket, Optional.empty(), 0);
+        world.trace().recordEvent("restart", name(), inFlightCalls.size(), 0, "");
+        for (long ticket : List.copyOf(inFlightCalls.keySet())) {
+            finishCall(ticket, Optional.empty(), 0);
         }
         process.resetCore(next);
         if (started) {
@@ -191,7 +191,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     private void scheduleTick() {
-        world.events().after(world.options().parameters().tickMillis() * 1_000L, () -> {
+        world.eventQueue().scheduleAfter(world.options().parameters().tickMillis() * 1_000L, () -> {
             onTick.run();
             process.step(new Input.Tick());
             if (!isDone() || subscriber.isPresent()) {
@@ -201,35 +201,37 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     private void scheduleSubmit() {
-        long think = world.options().thinkMicros();
-        long pause = world.keyedRandom().between(DecisionKind.WORKLOAD, nextOperation, 5, think / 4, think * 7 / 4);
+        long think = world.options().thinkTimeMicros();
+        long pause = world.keyedRandom()
+                .randomBetween(RandomDecisionKind.WORKLOAD, nextOperationNumber, 5, think / 4, think * 7 / 4);
         // Delay the last operation until all faults have ended, so that its reply proves liveness.
         long from = isLastOperation() ? Math.max(world.now(), faultsEndMicros) : world.now();
-        world.events().at(from + Math.max(pause, hasSubmittedAll() ? 1_000 : 0), this::submitNext);
+        world.eventQueue().scheduleAt(from + Math.max(pause, hasSubmittedAll() ? 1_000 : 0), this::submitNext);
     }
 
     private boolean isLastOperation() {
-        return nextOperation + world.options().clients() >= world.options().ops();
+        return nextOperationNumber + world.options().clients()
+                >= world.options().operationCount();
     }
 
     private void submitNext() {
-        if (isDone() || (hasSubmittedAll() && !inFlight.isEmpty())) {
+        if (isDone() || (hasSubmittedAll() && !inFlightCalls.isEmpty())) {
             return;
         }
-        if (inFlight.size() >= IN_FLIGHT_MAX) {
-            blocked = true;
+        if (inFlightCalls.size() >= IN_FLIGHT_MAX) {
+            waitingForInFlightSlot = true;
             return;
         }
-        Call call = application.call(nextOperation);
-        boolean fast = !isLastOperation() && call.isRead() && application.isFastRead(nextOperation);
-        nextOperation += world.options().clients();
-        inFlight.put(call.number(), call);
+        Call call = application.generateCall(nextOperationNumber);
+        boolean fast = !isLastOperation() && call.isRead() && application.isFastRead(nextOperationNumber);
+        nextOperationNumber += world.options().clients();
+        inFlightCalls.put(call.number(), call);
         submittedAtMicros.put(call.number(), world.now());
         Bytes operation = call.encode();
-        observer.onInvoked(index, correct, call, operation, fast);
-        world.trace().event(fast ? "read" : "ask", name(), call.number(), 0, operation.toUtf8());
+        observer.onCallInvoked(index, correct, call, operation, fast);
+        world.trace().recordEvent(fast ? "read" : "ask", name(), call.number(), 0, operation.toUtf8());
         if (fast) {
-            fastTickets.add(call.number());
+            fastReadTickets.add(call.number());
             process.step(new Input.Read(call.number(), operation, true));
         } else {
             process.step(new Input.Submit(call.number(), operation));
@@ -243,7 +245,7 @@ public final class ClientNode implements SimNetwork.Endpoint {
     }
 
     @Override
-    public void deliverCorrupted(InFlightMessage parcel) {
+    public void verifyCorrupted(InFlightMessage parcel) {
         process.verify(parcel);
     }
 
@@ -255,21 +257,21 @@ public final class ClientNode implements SimNetwork.Endpoint {
         }
 
         @Override
-        public void onReply(long ticket, AgreedReply answer) {
-            complete(ticket, answer);
+        public void onReply(long ticket, AgreedReply reply) {
+            onAgreedReply(ticket, reply);
         }
 
         @Override
         public void onReadReply(long ticket, Effect.CompleteRead read) {
-            KeyModel.Response answer = new KeyModel.Response(
+            KeyModel.Response reply = new KeyModel.Response(
                     read.reply().outcome() == Outcome.FAILED,
                     read.reply().result().toUtf8());
-            finish(ticket, Optional.of(answer), 0);
+            finishCall(ticket, Optional.of(reply), 0);
         }
 
         @Override
-        public void onFailure(long ticket, Failure failure) {
-            fail(ticket, failure);
+        public void onFailure(long ticket, CallFailure failure) {
+            onCallFailed(ticket, failure);
         }
 
         @Override
@@ -278,65 +280,64 @@ public final class ClientNode implements SimNetwork.Endpoint {
         }
     }
 
-    private void complete(long ticket, AgreedReply answer) {
-        Call call = inFlight.get(ticket);
+    private void onAgreedReply(long ticket, AgreedReply reply) {
+        Call call = inFlightCalls.get(ticket);
         if (call == null) {
             return;
         }
         if (correct) {
             ReceiptCheck.problems(
-                            call, answer, process.verifier(), world.options().quorum())
+                            call, reply, process.verifier(), world.options().quorum())
                     .forEach(fault -> observer.onBadReceipt(index, fault));
         }
-        Outcome outcome = answer.leaf().outcome();
+        Outcome outcome = reply.leaf().outcome();
         if (outcome == Outcome.EXECUTED || outcome == Outcome.FAILED) {
-            KeyModel.Response told = new KeyModel.Response(
-                    outcome == Outcome.FAILED, answer.result().toUtf8());
-            finish(ticket, Optional.of(told), answer.leaf().seq());
+            KeyModel.Response response = new KeyModel.Response(
+                    outcome == Outcome.FAILED, reply.result().toUtf8());
+            finishCall(ticket, Optional.of(response), reply.leaf().seq());
         } else {
-            world.probe("answered " + outcome);
-            withdraw(ticket);
+            world.hitProbe("answered " + outcome);
+            withdrawUnexecutedCall(ticket);
         }
     }
 
-    private void fail(long ticket, Failure failure) {
-        world.probe("failed " + failure);
+    private void onCallFailed(long ticket, CallFailure failure) {
+        world.hitProbe("failed " + failure);
         switch (failure) {
-            case NOT_SENT, OVERLOADED, READ_UNANSWERED -> withdraw(ticket);
-            case UNKNOWN, SESSION_LOST, GIVEN_UP -> finish(ticket, Optional.empty(), 0);
+            case NOT_SENT, OVERLOADED, READ_UNANSWERED -> withdrawUnexecutedCall(ticket);
+            case UNKNOWN, SESSION_LOST, GIVEN_UP -> finishCall(ticket, Optional.empty(), 0);
         }
     }
 
-    private void withdraw(long ticket) {
-        Call call = inFlight.get(ticket);
+    private void withdrawUnexecutedCall(long ticket) {
+        Call call = inFlightCalls.get(ticket);
         if (call != null && correct) {
-            observer.onWithdrawn(index, call);
+            observer.onCallWithdrawn(index, call);
         }
-        finish(ticket, Optional.empty(), 0);
+        finishCall(ticket, Optional.empty(), 0);
     }
 
-    private void finish(long ticket, Optional<KeyModel.Response> answer, long seq) {
-        Call call = inFlight.remove(ticket);
+    private void finishCall(long ticket, Optional<KeyModel.Response> reply, long seq) {
+        Call call = inFlightCalls.remove(ticket);
         if (call == null) {
             return;
         }
-        boolean ordered = !fastTickets.remove(ticket) || seq > 0;
-        long asked = Objects.requireNonNull(submittedAtMicros.remove(ticket));
-        if (answer.isPresent()) {
-            world.recordReply(world.now() - asked, seq);
-            servedAfterFaults |= ordered && asked >= faultsEndMicros;
+        boolean ordered = !fastReadTickets.remove(ticket) || seq > 0;
+        long submitMicros = Objects.requireNonNull(submittedAtMicros.remove(ticket));
+        if (reply.isPresent()) {
+            world.recordReply(world.now() - submitMicros, seq);
+            servedAfterFaults |= ordered && submitMicros >= faultsEndMicros;
         }
-        String text =
-                answer.map(a -> (a.failed() ? "refused: " : "") + a.text()).orElse("outcome unknown");
-        world.trace().event(ordered ? "answer" : "read-answer", name(), ticket, seq, text);
+        String text = reply.map(a -> (a.failed() ? "refused: " : "") + a.text()).orElse("outcome unknown");
+        world.trace().recordEvent(ordered ? "answer" : "read-answer", name(), ticket, seq, text);
         if (correct) {
-            answer.ifPresent(a -> observer.onReturned(index, call, a, seq));
+            reply.ifPresent(a -> observer.onCallReturned(index, call, a, seq));
         }
-        application.onCallEnded(call, answer);
+        application.onCallEnded(call, reply);
         // Like a real user, a rejected client submits further operations until one succeeds.
-        boolean refused = hasSubmittedAll() && inFlight.isEmpty() && !wasServedAfterFaults();
-        if (blocked || refused) {
-            blocked = false;
+        boolean refused = hasSubmittedAll() && inFlightCalls.isEmpty() && !wasServedAfterFaults();
+        if (waitingForInFlightSlot || refused) {
+            waitingForInFlightSlot = false;
             scheduleSubmit();
         }
     }

@@ -1,23 +1,23 @@
 package io.pbft.simulator.node;
 
 import io.pbft.client.core.AgreedReply;
+import io.pbft.client.core.CallFailure;
 import io.pbft.client.core.ClientCore;
-import io.pbft.client.core.Config;
+import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
-import io.pbft.client.core.Failure;
 import io.pbft.client.core.Input;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.BroadcastRequest;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.check.CoverageProbes;
-import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.InFlightMessage;
+import io.pbft.simulator.world.RandomDecisionKind;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -31,11 +31,11 @@ final class ClientProcess {
     interface Callbacks {
         void send(int to, Message message);
 
-        void onReply(long ticket, AgreedReply answer);
+        void onReply(long ticket, AgreedReply reply);
 
         void onReadReply(long ticket, Effect.CompleteRead read);
 
-        void onFailure(long ticket, Failure failure);
+        void onFailure(long ticket, CallFailure failure);
 
         /** Receives the effects that concern event subscriptions. */
         void onSubscriptionEffect(Effect effect);
@@ -59,7 +59,7 @@ final class ClientProcess {
         this.node = node;
         this.index = node.index();
         this.name = name;
-        this.verifier = world.verifierOf(node);
+        this.verifier = world.clientVerifier(node);
         this.observer = observer;
         this.callbacks = callbacks;
         this.key = key;
@@ -76,32 +76,32 @@ final class ClientProcess {
 
     private ClientCore newCore() {
         VerifierContext file = world.eras().clientContext();
-        Config config = Config.of(
+        ClientCoreConfig config = ClientCoreConfig.of(
                 index,
                 file.era().members(),
                 file.era().number(),
                 file.parameters(),
-                world.options().broadcastBytes());
-        return new ClientCore(config, newEpoch());
+                world.options().broadcastThresholdBytes());
+        return new ClientCore(config, newSessionEpoch());
     }
 
     /** Derives a session epoch from the clock, as a real client does. */
-    private long newEpoch() {
+    private long newSessionEpoch() {
         long clock = World.START_WALL_MILLIS + world.options().clientClockAheadMillis(index, world.now());
-        return newEpoch(clock + world.now() / 1_000 + sessionCount);
+        return newSessionEpoch(clock + world.now() / 1_000 + sessionCount);
     }
 
     /**
      * Derives a session epoch from a given time, such as the time that the core suggests after a session was rejected.
      */
-    private long newEpoch(long millis) {
+    private long newSessionEpoch(long millis) {
         sessionCount++;
-        return millis << 20 | (world.keyedRandom().randomBits(DecisionKind.KEY, ~index, sessionCount) & 0xfffff);
+        return millis << 20 | (world.keyedRandom().randomBits(RandomDecisionKind.KEY, ~index, sessionCount) & 0xfffff);
     }
 
     /** Opens a session, as a real client does before its first request. */
     void openSession() {
-        step(new Input.SessionStarted(newEpoch(), true));
+        step(new Input.SessionStarted(newSessionEpoch(), true));
     }
 
     /** Restarts with the given key. The outcomes of in-flight operations remain unknown. */
@@ -114,21 +114,21 @@ final class ClientProcess {
     void resetCore(NodeKey next) {
         key = next;
         signedRequests.clear();
-        verifier = world.verifierOf(node);
+        verifier = world.clientVerifier(node);
         core = newCore();
     }
 
     void deliver(InFlightMessage parcel) {
-        if (verify(parcel).orElse(null) instanceof Verdict.Accepted accepted) {
+        if (verify(parcel).orElse(null) instanceof VerifierResult.Accepted accepted) {
             step(new Input.Received(accepted.message()));
         }
     }
 
-    Optional<Verdict> verify(InFlightMessage parcel) {
+    Optional<VerifierResult> verify(InFlightMessage parcel) {
         try {
-            Verdict verdict = parcel.verdict(verifier);
-            if (verdict instanceof Verdict.Rejected rejected) {
-                world.probe(CoverageProbes.rejected(rejected.reason()));
+            VerifierResult verdict = parcel.verifyCached(verifier);
+            if (verdict instanceof VerifierResult.Rejected rejected) {
+                world.hitProbe(CoverageProbes.rejectionProbe(rejected.reason()));
             }
             return Optional.of(verdict);
         } catch (RuntimeException e) {
@@ -159,22 +159,22 @@ final class ClientProcess {
             Signed<Request> request = sign(e.request());
             e.to().forEach(replica -> callbacks.send(replica, request));
         } else if (effect instanceof Effect.BroadcastLargeRequest e) {
-            BroadcastRequest spread = new BroadcastRequest(sign(e.request()));
-            e.to().forEach(replica -> callbacks.send(replica, spread));
-        } else if (effect instanceof Effect.ReleaseRequest e) {
-            signedRequests.remove(e.first());
-        } else if (effect instanceof Effect.Send e) {
+            BroadcastRequest broadcast = new BroadcastRequest(sign(e.request()));
+            e.to().forEach(replica -> callbacks.send(replica, broadcast));
+        } else if (effect instanceof Effect.DiscardSignedRequest e) {
+            signedRequests.remove(e.firstNumber());
+        } else if (effect instanceof Effect.SendUnsigned e) {
             callbacks.send(e.to(), e.message());
-        } else if (effect instanceof Effect.Complete e) {
+        } else if (effect instanceof Effect.CompleteOperation e) {
             callbacks.onReply(e.ticket(), e.reply());
         } else if (effect instanceof Effect.CompleteRead e) {
             callbacks.onReadReply(e.ticket(), e);
-        } else if (effect instanceof Effect.Fail e) {
+        } else if (effect instanceof Effect.FailCall e) {
             callbacks.onFailure(e.ticket(), e.failure());
-        } else if (effect instanceof Effect.BeginSession e) {
-            world.probe("session ended: " + e.reason());
+        } else if (effect instanceof Effect.RequestNewSession e) {
+            world.hitProbe("session ended: " + e.reason());
             signedRequests.clear();
-            step(new Input.SessionStarted(newEpoch(e.millis())));
+            step(new Input.SessionStarted(newSessionEpoch(e.timestampMillis())));
         } else {
             callbacks.onSubscriptionEffect(effect);
         }

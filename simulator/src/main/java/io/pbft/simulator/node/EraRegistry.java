@@ -31,37 +31,37 @@ public final class EraRegistry {
 
     private final GenesisRegistry genesis;
     private final SignatureScheme scheme;
-    private final int cacheEntries;
-    private final List<VerifierContext> contexts = new ArrayList<>();
+    private final int verifierCacheEntries;
+    private final List<VerifierContext> contextsByEra = new ArrayList<>();
     private VerifierContext clientContext;
 
     /** Used only for lookups, so the iteration order cannot affect a run. */
     private final Map<VerifierKey, Verifier> verifiersByKey = new HashMap<>();
 
-    private final Map<Long, Verifier> verifiers = new HashMap<>();
+    private final Map<Long, Verifier> verifiersByEra = new HashMap<>();
     private final Map<Long, Verifier> uncachedVerifiers = new HashMap<>();
 
-    EraRegistry(VerifierContext first, GenesisRegistry genesis, SignatureScheme scheme, int cacheEntries) {
+    EraRegistry(VerifierContext first, GenesisRegistry genesis, SignatureScheme scheme, int verifierCacheEntries) {
         this.genesis = genesis;
         this.scheme = scheme;
-        this.cacheEntries = cacheEntries;
-        contexts.add(first);
+        this.verifierCacheEntries = verifierCacheEntries;
+        contextsByEra.add(first);
         this.clientContext = first;
     }
 
-    /** Returns a replica's configuration for the era that {@code link} leads to. */
-    Config nextConfig(Config before, Link link) {
-        Plan plan = link.plan().plan();
-        Era era = before.era().next(plan, link.border());
-        List<Link> links = new ArrayList<>(before.links());
-        links.add(link);
-        return config(before.self(), before, era, plan, links);
+    /** Returns a replica's configuration for the era that {@code proof} leads to. */
+    Config nextEraConfig(Config before, Link proof) {
+        Plan plan = proof.plan().plan();
+        Era era = before.era().next(plan, proof.border());
+        List<Link> proofs = new ArrayList<>(before.links());
+        proofs.add(proof);
+        return config(before.self(), before, era, plan, proofs);
     }
 
     /** Distributes the cluster file of this era to all clients. */
     void distributeToClients(Config any, AdminResult.EraStatus now) {
-        joinConfig(now.plan().orElseThrow().plan().firstPrimary(), any, now);
-        clientContext = contexts.get(Math.toIntExact(now.number()));
+        joiningReplicaConfig(now.plan().orElseThrow().plan().firstPrimary(), any, now);
+        clientContext = contextsByEra.get(Math.toIntExact(now.number()));
     }
 
     /** Returns the cluster file that clients read at startup. */
@@ -70,21 +70,21 @@ public final class EraRegistry {
     }
 
     /** Returns the initial configuration of a new replica that joins in the current era. */
-    Config joinConfig(int self, Config any, AdminResult.EraStatus now) {
+    Config joiningReplicaConfig(int self, Config any, AdminResult.EraStatus now) {
         Plan plan = now.plan().orElseThrow().plan();
         CheckpointCertificate base = new CheckpointCertificate(now.baseSeq(), now.baseRoot(), List.of());
         Era era = new Era(now.number(), now.id(), base, plan.members(), now.firstPrimary(), plan.recovery());
         return config(self, any, era, plan, List.of());
     }
 
-    private Config config(int self, Config before, Era era, Plan plan, List<Link> links) {
-        if (era.number() == contexts.size()) {
-            VerifierContext first = contexts.get(0);
-            contexts.add(new VerifierContext(
+    private Config config(int self, Config before, Era era, Plan plan, List<Link> proofs) {
+        if (era.number() == contextsByEra.size()) {
+            VerifierContext first = contextsByEra.get(0);
+            contextsByEra.add(new VerifierContext(
                     first.clusterId(),
                     era.members().quorum(),
                     plan.replicas().stream().map(ReplicaInfo::publicKey).toList(),
-                    first.clients(),
+                    first.clientKeys(),
                     plan.parameters(),
                     Optional.empty(),
                     era));
@@ -97,34 +97,35 @@ public final class EraRegistry {
                 List.of(ExecutionParameters.of(0, 0, plan.parameters())),
                 before.founders(),
                 era,
-                links);
+                proofs);
     }
 
     private Verifier verifier(long era) {
-        return verifiers.computeIfAbsent(
-                era, number -> new Verifier(contexts.get(Math.toIntExact(number)), scheme, cacheEntries));
+        return verifiersByEra.computeIfAbsent(
+                era, number -> new Verifier(contextsByEra.get(Math.toIntExact(number)), scheme, verifierCacheEntries));
     }
 
     /** Returns the shared verifier for the replicas in {@code era} whose state registers the given keys. */
     Verifier verifierFor(long era, Map<Integer, PublicKey> served) {
-        return verifiersByKey.computeIfAbsent(new VerifierKey(era, Map.copyOf(served)), judges -> {
+        return verifiersByKey.computeIfAbsent(new VerifierKey(era, Map.copyOf(served)), verifierKey -> {
             ClientKeys now = client -> {
-                PublicKey key = judges.clientKeys().get(client);
+                PublicKey key = verifierKey.clientKeys().get(client);
                 return key == null ? List.of() : List.of(key);
             };
             // Batches from before the activation of administrators carry no keys.
             return era > 0 || genesis.activeAfterSeq() == 0
                     ? verifier(era).withClientsInState(now)
-                    : verifier(era).withClientsInState(now, genesis.keys());
+                    : verifier(era).withClientsInState(now, genesis.preActivationKeys());
         });
     }
 
     /** Verifies a statement's signature with the keys of the era that it names, the only era in which it is valid. */
     public boolean isSigned(Signed<?> statement) {
         long era = Math.max(0, Era.of(statement));
-        return era < contexts.size()
+        return era < contextsByEra.size()
                 && uncachedVerifiers
-                        .computeIfAbsent(era, number -> new Verifier(contexts.get(Math.toIntExact(number)), scheme, 0))
+                        .computeIfAbsent(
+                                era, number -> new Verifier(contextsByEra.get(Math.toIntExact(number)), scheme, 0))
                         .isValidlySigned(statement);
     }
 }

@@ -18,8 +18,8 @@ final class EventSubscriber {
     private final World world;
     private final int client;
     private final Bytes prefix;
-    private final SubscriptionCheck checks;
-    private final Consumer<Input> core;
+    private final SubscriptionCheck subscriptionCheck;
+    private final Consumer<Input> inputSink;
 
     /** For each horizon query, the highest sequence number in any reply at the time of the query. */
     private final TreeMap<Long, Long> replySeqByQuery = new TreeMap<>();
@@ -27,45 +27,45 @@ final class EventSubscriber {
     private long ticket = Long.MIN_VALUE;
     private Place lastPosition = Place.START;
 
-    /** @param core passes inputs to the client's current process */
-    EventSubscriber(World world, int client, SubscriptionCheck checks, Consumer<Input> core) {
+    /** @param inputSink passes inputs to the client's current process */
+    EventSubscriber(World world, int client, SubscriptionCheck subscriptionCheck, Consumer<Input> inputSink) {
         this.world = world;
         this.client = client;
         // Some clients subscribe to all events, and the rest to a single key.
         this.prefix = client % 2 == 0 ? Bytes.EMPTY : Bytes.utf8("k" + client % 3);
-        this.checks = checks;
-        this.core = core;
+        this.subscriptionCheck = subscriptionCheck;
+        this.inputSink = inputSink;
     }
 
     /** Subscribes after a client process has started. */
     void subscribe() {
         ticket++;
         replySeqByQuery.clear();
-        core.accept(new Input.Subscribe(ticket, prefix, Bytes.EMPTY, lastPosition));
+        inputSink.accept(new Input.Subscribe(ticket, prefix, Bytes.EMPTY, lastPosition));
     }
 
     /** Returns whether the client has received all matching events. */
-    boolean isDone() {
-        return !checks.hasMore(prefix, lastPosition);
+    boolean hasAllEvents() {
+        return !subscriptionCheck.hasUndeliveredEvents(prefix, lastPosition);
     }
 
     /** @param highest the highest sequence number in any reply that a client has received */
     void onEffect(Effect effect, long highest) {
-        if (effect instanceof Effect.DeliverEvents tell) {
-            checks.onDelivered(client, prefix, lastPosition, tell.events());
-            lastPosition = tell.events().get(tell.events().size() - 1).place();
+        if (effect instanceof Effect.DeliverEvents delivery) {
+            subscriptionCheck.onDelivered(client, prefix, lastPosition, delivery.events());
+            lastPosition = delivery.events().get(delivery.events().size() - 1).place();
             world.trace()
-                    .event(
+                    .recordEvent(
                             "told",
                             "c" + client,
                             lastPosition.seq(),
-                            tell.events().size(),
+                            delivery.events().size(),
                             "");
-            core.accept(new Input.EventsConsumed(ticket, EventChain.bytes(tell.events())));
-        } else if (effect instanceof Effect.HorizonQueryStarted asks) {
-            replySeqByQuery.put(asks.queryNumber(), highest);
-        } else if (effect instanceof Effect.ReportProgress quiet) {
-            checks.onNoMoreEvents(
+            inputSink.accept(new Input.EventsConsumed(ticket, EventChain.encodedSize(delivery.events())));
+        } else if (effect instanceof Effect.HorizonQueryStarted queryStarted) {
+            replySeqByQuery.put(queryStarted.queryNumber(), highest);
+        } else if (effect instanceof Effect.ReportEventProgress quiet) {
+            subscriptionCheck.onNoMoreEvents(
                     client,
                     prefix,
                     lastPosition,
@@ -73,16 +73,16 @@ final class EventSubscriber {
                     replySeqByQuery.getOrDefault(quiet.queryNumber(), 0L));
             replySeqByQuery.headMap(quiet.queryNumber()).clear();
         } else if (effect instanceof Effect.EndSubscription end) {
-            world.probe("events " + end.reason());
+            world.hitProbe("events " + end.reason());
             if (end.reason() == Events.Availability.GONE) {
-                checks.onEvicted(client, lastPosition);
+                subscriptionCheck.onEvicted(client, lastPosition);
                 lastPosition = end.position();
             }
             subscribe();
-        } else if (effect instanceof Effect.SubscriptionAhead) {
-            checks.onPositionAhead(client, lastPosition);
+        } else if (effect instanceof Effect.StartAheadOfCluster) {
+            subscriptionCheck.onPositionAhead(client, lastPosition);
         } else if (effect instanceof Effect.ReportForgedEvents) {
-            world.probe("wrong events");
+            world.hitProbe("wrong events");
         }
     }
 }

@@ -1,7 +1,7 @@
 package io.pbft.simulator.node;
 
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.world.DecisionKind;
+import io.pbft.simulator.world.RandomDecisionKind;
 
 /** A replica's clock, with a configurable offset, drift and steps. Not thread-safe. */
 final class NodeClock {
@@ -16,19 +16,19 @@ final class NodeClock {
     }
 
     /** Returns the drift in parts per million. A positive value means that the clock runs fast. */
-    private long drift() {
+    private long driftPpm() {
         int max = world.options().clocks().driftPpm();
-        return max == 0 ? 0 : world.keyedRandom().between(DecisionKind.LATENCY, ~endpoint, 0, -max, max);
+        return max == 0 ? 0 : world.keyedRandom().randomBetween(RandomDecisionKind.LATENCY, ~endpoint, 0, -max, max);
     }
 
-    long tickMicros() {
+    long tickIntervalMicros() {
         long nominal = world.options().parameters().tickMillis() * 1_000L;
-        return nominal - nominal * drift() / 1_000_000;
+        return nominal - nominal * driftPpm() / 1_000_000;
     }
 
     long wallMillis() {
         SimOptions options = world.options();
-        long passed = world.now() + world.now() * drift() / 1_000_000;
+        long passed = world.now() + world.now() * driftPpm() / 1_000_000;
         return World.START_WALL_MILLIS + options.clockAheadMillis(replica, world.now()) + passed / 1_000;
     }
 }

@@ -15,18 +15,18 @@ import io.pbft.replica.core.WrappedCore;
 final class ObservedCore implements WrappedCore {
     private final Core core;
     private final World world;
-    private final int index;
+    private final int replicaId;
     private final String name;
     private final boolean correct;
     private final RunObserver observer;
     private final Effects effects = new Effects();
     private final StatusTracer statusTracer;
-    private long coreTicks;
+    private long tickCount;
 
     ObservedCore(Core core, World world, ProcessHost node, RunObserver observer) {
         this.core = core;
         this.world = world;
-        this.index = node.index();
+        this.replicaId = node.index();
         this.name = node.name();
         this.correct = node.isCorrect();
         this.observer = observer;
@@ -36,7 +36,7 @@ final class ObservedCore implements WrappedCore {
 
     private void traceStatus() {
         if (world.trace().keepsText()) {
-            statusTracer.traceChanges(core.report(), coreTicks);
+            statusTracer.traceChanges(core.report(), tickCount);
         }
     }
 
@@ -45,18 +45,19 @@ final class ObservedCore implements WrappedCore {
         if (correct
                 && input instanceof Input.Received received
                 && received.message().message() instanceof ReadRequest request) {
-            observer.onRead(index, received.message().from().index(), request);
+            observer.onRead(replicaId, received.message().from().index(), request);
         }
         if (correct && input instanceof Input.Executed executed) {
-            observer.subscriptions().onExecuted(executed);
+            observer.subscriptionCheck().onExecuted(executed);
         }
         core.step(input, effects);
-        coreTicks += input instanceof Input.Tick ? 1 : 0;
+        tickCount += input instanceof Input.Tick ? 1 : 0;
         traceStatus();
         for (Effect effect : effects.drain()) {
             if (effect instanceof Effect.Execute execute) {
                 world.trace()
-                        .event("execute", name, execute.seq(), execute.calls().size(), "");
+                        .recordEvent(
+                                "execute", name, execute.seq(), execute.calls().size(), "");
             }
             if (correct) {
                 reportEffect(effect);
@@ -66,17 +67,19 @@ final class ObservedCore implements WrappedCore {
     }
 
     private void reportEffect(Effect effect) {
-        observer.onEffect(index, effect);
+        observer.onEffect(replicaId, effect);
         if (effect instanceof Effect.Send send && send.message() instanceof BatchFetch fetch) {
-            observer.onBatchFetch(index, fetch, core.report().stableCheckpoint());
+            observer.onBatchFetch(replicaId, fetch, core.report().stableCheckpoint());
         } else if (effect instanceof Effect.PublishClientKeys serve) {
-            observer.onAcceptedKeys(index, core.report().lastExecuted(), serve.keys());
+            observer.onAcceptedKeys(replicaId, core.report().lastExecuted(), serve.keys());
         } else if (effect instanceof Effect.Execute execute) {
-            observer.onExecuted(index, execute);
-        } else if (effect instanceof Effect.JournalAndSend bind
-                && bind.promise() instanceof Promise.SendCheckpoint vouch) {
+            observer.onExecuted(replicaId, execute);
+        } else if (effect instanceof Effect.JournalAndSend journalAndSend
+                && journalAndSend.promise() instanceof Promise.SendCheckpoint sendCheckpoint) {
             observer.onCheckpoint(
-                    index, vouch.checkpoint().seq(), vouch.checkpoint().state());
+                    replicaId,
+                    sendCheckpoint.checkpoint().seq(),
+                    sendCheckpoint.checkpoint().state());
         }
     }
 

@@ -23,11 +23,11 @@ interface ProcessHost {
     boolean isByzantine();
 
     /** Returns the views that its processes entered without sending a vote. See {@link io.pbft.simulator.model.StepRecorder}. */
-    SortedMap<Long, NewView> enteredViews();
+    SortedMap<Long, NewView> unrecordedNewViews();
 
     /** Verifies a reassembled proposal after a delay, so that other messages can overtake it as in a real server. */
     void onProposalAssembled(NodeId from, Proposal proposal);
 
     /** Persists the era transition proof. The next process belongs to the next era however this process ends. */
-    void onEraTransition(Link link);
+    void onEraTransition(Link proof);
 }

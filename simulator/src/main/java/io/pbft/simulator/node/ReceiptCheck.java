@@ -17,23 +17,23 @@ final class ReceiptCheck {
     private ReceiptCheck() {}
 
     /**
-     * Returns the reasons why {@code answer} does not prove the result of {@code call}, or an empty list if it does.
+     * Returns the reasons why {@code reply} does not prove the result of {@code call}, or an empty list if it does.
      */
-    static List<String> problems(Call call, AgreedReply answer, Verifier verifier, Quorum quorum) {
+    static List<String> problems(Call call, AgreedReply reply, Verifier verifier, Quorum quorum) {
         List<String> faults = new ArrayList<>();
         Digest operation = Digest.of(call.encode());
-        if (!answer.leaf().operation().equals(operation)) {
+        if (!reply.leaf().operation().equals(operation)) {
             faults.add("the leaf is about another operation than " + call);
         }
-        if (!answer.leaf().result().equals(Digest.of(answer.result()))) {
-            faults.add("the leaf is about another result than " + answer.result());
+        if (!reply.leaf().result().equals(Digest.of(reply.result()))) {
+            faults.add("the leaf is about another result than " + reply.result());
         }
         Set<Integer> replicas = new TreeSet<>();
-        Digest leaf = MerkleTree.leafHash(Codec.leafBytes(answer.leaf()));
-        for (AgreedReply.Attestation attestation : answer.attestations()) {
+        Digest leaf = MerkleTree.leafHash(Codec.encodeLeaf(reply.leaf()));
+        for (AgreedReply.Attestation attestation : reply.attestations()) {
             var root = attestation.root().statement();
-            boolean leads =
-                    MerkleTree.verify(root.root(), leaf, attestation.index(), root.leaves(), attestation.path());
+            boolean leads = MerkleTree.verify(
+                    root.root(), leaf, attestation.leafIndex(), root.leaves(), attestation.merklePath());
             if (!leads || !verifier.isValidlySigned(attestation.root())) {
                 faults.add("replica " + attestation.replica() + "'s word for " + call + " does not hold");
             }

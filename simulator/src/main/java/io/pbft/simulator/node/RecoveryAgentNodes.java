@@ -6,16 +6,16 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.simulator.NodeFault;
-import io.pbft.simulator.world.DecisionKind;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SendOnlyEndpoint;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,14 +26,14 @@ import java.util.stream.IntStream;
  * the current era and runs one recovery at a time, as the slots of real agents do. Not thread-safe.
  */
 public final class RecoveryAgentNodes {
-    private static final int PERIOD_SECONDS = 1;
-    private static final long RESEND_MICROS = 300_000;
+    private static final int RECOVERY_PERIOD_SECONDS = 1;
+    private static final long RESEND_INTERVAL_MICROS = 300_000;
     private static final long THIEF_INTERVAL_MICROS = 60_000;
     private static final int FORBIDDEN_PLAN_KINDS = 7;
 
     private final World world;
     private final ReplicaHosts hosts;
-    private final List<NodeKey> keys = new ArrayList<>();
+    private final List<NodeKey> agentKeys = new ArrayList<>();
     private final List<Integer> endpoints = new ArrayList<>();
 
     /** The latest plan that an agent has seen. */
@@ -42,16 +42,16 @@ public final class RecoveryAgentNodes {
     /** The new key of the replica that is stopped for its recovery. */
     private Optional<NodeKey> nextKey = Optional.empty();
 
-    private long resendMicros;
+    private long nextResendAtMicros;
     private long sentCount;
 
     RecoveryAgentNodes(World world, ReplicaHosts hosts) {
         this.world = world;
         this.hosts = hosts;
         for (int replica = 0; replica < world.options().replicas(); replica++) {
-            NodeId node = NodeId.client(RecoveryAgents.clientId(replica));
-            keys.add(world.newKey(node));
-            endpoints.add(world.network().add(new SendOnlyEndpoint(node, "agent-" + replica, false)));
+            NodeId node = NodeId.client(RecoveryAgentIds.clientId(replica));
+            agentKeys.add(world.newKey(node));
+            endpoints.add(world.network().addEndpoint(new SendOnlyEndpoint(node, "agent-" + replica, false)));
         }
     }
 
@@ -61,15 +61,18 @@ public final class RecoveryAgentNodes {
 
     /** Returns {@code plan} with proactive recovery enabled. */
     Plan withRecoveryEnabled(Plan plan) {
-        List<RecoveryPolicy.Agent> agents = IntStream.range(0, keys.size())
+        List<RecoveryPolicy.Agent> agents = IntStream.range(0, agentKeys.size())
                 .mapToObj(replica ->
-                        new RecoveryPolicy.Agent(replica, keys.get(replica).publicKey(), nowMillis()))
+                        new RecoveryPolicy.Agent(replica, agentKeys.get(replica).publicKey(), nowMillis()))
                 .toList();
-        return with(plan, plan.replicas(), new RecoveryPolicy(PERIOD_SECONDS, 0, agents).restrictedTo(plan.replicas()));
+        return modifiedPlan(
+                plan,
+                plan.replicas(),
+                new RecoveryPolicy(RECOVERY_PERIOD_SECONDS, 0, agents).restrictedTo(plan.replicas()));
     }
 
     /** Advances the recovery of {@code replica}, and returns whether it is over. */
-    boolean recover(int replica, AdminResult.EraStatus now) {
+    boolean advanceRecovery(int replica, AdminResult.EraStatus now) {
         Plan plan = now.plan().orElseThrow().plan();
         currentPlan = Optional.of(plan);
         Optional<RecoveryPolicy.Agent> agent = plan.recovery().agent(replica);
@@ -81,7 +84,7 @@ public final class RecoveryAgentNodes {
         List<Integer> peers = plan.members().ids().stream()
                 .filter(id -> id != replica
                         && !world.options().faultyReplicas().contains(id)
-                        && !world.options().permanentlyDown().contains(id))
+                        && !world.options().permanentlyDownReplicas().contains(id))
                 .toList();
         int quorum = plan.members().quorum().quorum();
         if (agent.isEmpty() || peers.size() < quorum || mayAgreedTimeBeAhead()) {
@@ -91,12 +94,15 @@ public final class RecoveryAgentNodes {
         if (nextKey.isEmpty()
                 && nowMillis() >= plan.recovery().nextRenewalMillis(agent.get())
                 && peers.stream().filter(hosts::isVoting).count() >= quorum) {
-            hosts.holdDown(replica);
+            hosts.stopUntilReinstall(replica);
             nextKey = Optional.of(world.newKey(NodeId.replica(replica)));
         }
-        if (nextKey.isPresent() && now.boundary() == 0 && world.now() >= resendMicros) {
-            resendMicros = world.now() + RESEND_MICROS;
-            submit(replica, Renewal.plan(plan, replica, nextKey.get().publicKey(), peers.get(0), nowMillis()), plan);
+        if (nextKey.isPresent() && now.boundary() == 0 && world.now() >= nextResendAtMicros) {
+            nextResendAtMicros = world.now() + RESEND_INTERVAL_MICROS;
+            submitPlan(
+                    replica,
+                    KeyRenewal.buildPlan(plan, replica, nextKey.get().publicKey(), peers.get(0), nowMillis()),
+                    plan);
         }
         return false;
     }
@@ -105,7 +111,7 @@ public final class RecoveryAgentNodes {
     private boolean mayAgreedTimeBeAhead() {
         return world.options().faults().stream()
                         .filter(fault -> fault.kind() == NodeFault.Kind.STEP_CLOCK)
-                        .map(NodeFault::replica)
+                        .map(NodeFault::targetId)
                         .distinct()
                         .count()
                 > world.options().quorum().faulty();
@@ -113,7 +119,7 @@ public final class RecoveryAgentNodes {
 
     /** Makes a thief of the replica's recovery key submit forbidden plans until the last fault ends. */
     public void stealRecoveryKey(int replica) {
-        world.events().after(THIEF_INTERVAL_MICROS, () -> {
+        world.eventQueue().scheduleAfter(THIEF_INTERVAL_MICROS, () -> {
             currentPlan.ifPresent(
                     plan -> plan.recovery().agent(replica).ifPresent(agent -> submitForbiddenPlan(plan, agent)));
             if (world.now() < world.options().faultsEndMicros()) {
@@ -124,19 +130,31 @@ public final class RecoveryAgentNodes {
 
     /** Submits a plan that breaks exactly one of the rules for renewals. */
     private void submitForbiddenPlan(Plan plan, RecoveryPolicy.Agent agent) {
-        int own = agent.replica();
+        int agentReplica = agent.replica();
         int other = plan.members().ids().stream()
-                .filter(id -> id != own)
+                .filter(id -> id != agentReplica)
                 .findFirst()
                 .orElseThrow();
-        PublicKey key =
-                world.newKey(NodeId.client(RecoveryAgents.clientId(own))).publicKey();
-        Plan legal = Renewal.plan(plan, own, key, other, nowMillis());
+        PublicKey key = world.newKey(NodeId.client(RecoveryAgentIds.clientId(agentReplica)))
+                .publicKey();
+        Plan legal = KeyRenewal.buildPlan(plan, agentReplica, key, other, nowMillis());
         RecoveryPolicy policy = legal.recovery();
         Plan forbidden = switch ((int) world.keyedRandom()
-                .between(DecisionKind.KEY, Mix.mix(9, own), sentCount, 0, FORBIDDEN_PLAN_KINDS - 1)) {
-            case 0 -> with(legal, Renewal.plan(legal, other, spareKey(), own, 0).replicas(), policy);
-            case 1 -> with(legal, legal.replicas(), new RecoveryPolicy(PERIOD_SECONDS + 1, 0, policy.agents()));
+                .randomBetween(
+                        RandomDecisionKind.KEY,
+                        SplitMix64.mix(9, agentReplica),
+                        sentCount,
+                        0,
+                        FORBIDDEN_PLAN_KINDS - 1)) {
+            case 0 ->
+                modifiedPlan(
+                        legal,
+                        KeyRenewal.buildPlan(legal, other, newUnusedKey(), agentReplica, 0)
+                                .replicas(),
+                        policy);
+            case 1 ->
+                modifiedPlan(
+                        legal, legal.replicas(), new RecoveryPolicy(RECOVERY_PERIOD_SECONDS + 1, 0, policy.agents()));
             case 2 ->
                 new Plan(
                         legal.era(),
@@ -147,30 +165,35 @@ public final class RecoveryAgentNodes {
                         other,
                         legal.validUntilMillis(),
                         policy);
-            case 3 -> Renewal.plan(plan, own, key, other, agent.renewedMillis() + 1);
-            case 4 -> Renewal.plan(plan, own, key, other, nowMillis() + 3_600_000);
+            case 3 -> KeyRenewal.buildPlan(plan, agentReplica, key, other, agent.renewedMillis() + 1);
+            case 4 -> KeyRenewal.buildPlan(plan, agentReplica, key, other, nowMillis() + 3_600_000);
             case 5 ->
-                Renewal.plan(plan, own, world.genesis().registrations().get(0).key(), other, nowMillis());
-            default -> Renewal.plan(plan, own, world.replicaKey(own), other, nowMillis());
+                KeyRenewal.buildPlan(
+                        plan,
+                        agentReplica,
+                        world.genesis().registrations().get(0).key(),
+                        other,
+                        nowMillis());
+            default -> KeyRenewal.buildPlan(plan, agentReplica, world.replicaKey(agentReplica), other, nowMillis());
         };
-        world.probe("a thief abuses a recovery key");
-        submit(own, forbidden, plan);
+        world.hitProbe("a thief abuses a recovery key");
+        submitPlan(agentReplica, forbidden, plan);
     }
 
-    private PublicKey spareKey() {
-        return world.newKey(NodeId.client(RecoveryAgents.LAST_ID)).publicKey();
+    private PublicKey newUnusedKey() {
+        return world.newKey(NodeId.client(RecoveryAgentIds.LAST_ID)).publicKey();
     }
 
-    private static Plan with(Plan plan, List<ClusterConfig.ReplicaInfo> replicas, RecoveryPolicy policy) {
+    private static Plan modifiedPlan(Plan plan, List<ClusterConfig.ReplicaInfo> replicas, RecoveryPolicy policy) {
         return new Plan(plan.era(), replicas, plan.parameters(), plan.firstPrimary(), plan.validUntilMillis(), policy);
     }
 
-    private void submit(int replica, Plan plan, Plan before) {
-        NodeKey key = keys.get(replica);
+    private void submitPlan(int replica, Plan plan, Plan before) {
+        NodeKey key = agentKeys.get(replica);
         Bytes operation = new AdminOperation.AdoptPlan(plan.approve(world.clusterId(), List.of(key.signer()))).encode();
         long epoch = nowMillis() << 20 | ++sentCount;
         Message request = key.sealer()
-                .seal(new Request(RecoveryAgents.clientId(replica), epoch, 1, 1, -1, List.of(operation)))
+                .seal(new Request(RecoveryAgentIds.clientId(replica), epoch, 1, 1, -1, List.of(operation)))
                 .message();
         for (int to : before.members().ids()) {
             world.network().send(endpoints.get(replica), NodeId.replica(to), request, 0);

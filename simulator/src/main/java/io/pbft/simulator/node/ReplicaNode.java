@@ -6,7 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.message.Message;
@@ -19,10 +19,10 @@ import io.pbft.replica.core.Input;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.check.CoverageProbes;
-import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.DiskHealth;
 import io.pbft.simulator.world.InFlightMessage;
-import io.pbft.simulator.world.MessageKey;
+import io.pbft.simulator.world.MessageHash;
+import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SimJournal;
 import io.pbft.simulator.world.SimNetwork;
 import java.util.ArrayDeque;
@@ -44,22 +44,22 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     private static final int QUEUE_WHILE_PAUSED_MAX = 4_096;
 
     /** The number of ticks between checks of a correct replica's status report. */
-    private static final int REPORT_TICKS = 32;
+    private static final int REPORT_CHECK_INTERVAL_TICKS = 32;
 
     private final World world;
     private final int index;
     private final NodeId node;
     private final String name;
-    private final StartupFiles files;
+    private final StartupFiles startupFiles;
     private final boolean correct;
-    private final SimJournal.Disk disk = new SimJournal.Disk();
-    private final DiskHealth health = new DiskHealth();
-    private final MemoryStores stores;
+    private final SimJournal.Disk journalDisk = new SimJournal.Disk();
+    private final DiskHealth diskHealth = new DiskHealth();
+    private final SimStateDisk stateDisk;
     private final RunObserver runObserver;
-    private final Deque<InFlightMessage> queue = new ArrayDeque<>();
+    private final Deque<InFlightMessage> queuedWhilePaused = new ArrayDeque<>();
     private final int endpoint;
     private final NodeClock clock;
-    private final SortedMap<Long, NewView> enteredViews = new TreeMap<>();
+    private final SortedMap<Long, NewView> unrecordedNewViews = new TreeMap<>();
     private Outbox outbox;
     private TwinFilter twinFilter = (from, now) -> true;
     private InboundFilter inboundFilter = (from, message) -> true;
@@ -82,7 +82,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     private boolean rejoinInNextEra;
     /** Whether a recovery agent keeps the replica from starting. */
-    private boolean heldDown;
+    private boolean startBlocked;
 
     private long startCount;
     private long ticks;
@@ -111,15 +111,15 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         this.index = index;
         this.node = NodeId.replica(index);
         this.name = "r" + index + (second ? "'" : "");
-        this.files = new StartupFiles(world, index, sealer);
+        this.startupFiles = new StartupFiles(world, index, sealer);
         this.correct = correct;
-        this.stores = new MemoryStores(world, second ? ~index : index);
+        this.stateDisk = new SimStateDisk(world, second ? ~index : index);
         this.runObserver = runObserver;
-        this.endpoint = world.network().add(this);
+        this.endpoint = world.network().addEndpoint(this);
         this.clock = new NodeClock(world, index, endpoint);
         this.outbox = new HonestOutbox();
         if (correct) {
-            disk.observe(entry -> runObserver.onDurable(index, entry));
+            journalDisk.setEntryObserver(entry -> runObserver.onJournalEntryDurable(index, entry));
         }
     }
 
@@ -149,12 +149,12 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     @Override
     public Sealer sealer() {
-        return files.sealer();
+        return startupFiles.sealer();
     }
 
     /** Installs the key that administrators are about to assign to this replica. */
-    public void nextKey(NodeKey key) {
-        files.nextKey(key);
+    public void stageNextEraKey(NodeKey key) {
+        startupFiles.stageNextEraKey(key);
     }
 
     @Override
@@ -180,8 +180,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public SortedMap<Long, NewView> enteredViews() {
-        return enteredViews;
+    public SortedMap<Long, NewView> unrecordedNewViews() {
+        return unrecordedNewViews;
     }
 
     @Override
@@ -190,13 +190,13 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     /**
-     * Makes the replica Byzantine. Outgoing messages pass through {@code mouth}, and {@code ears} filters incoming
+     * Makes the replica Byzantine. Outgoing messages pass through {@code newOutbox}, and {@code filter} filters incoming
      * messages.
      */
-    public void makeByzantine(Outbox mouth, InboundFilter ears, Runnable everyTick) {
+    public void makeByzantine(Outbox newOutbox, InboundFilter filter, Runnable everyTick) {
         byzantine = true;
-        outbox = mouth;
-        inboundFilter = ears;
+        outbox = newOutbox;
+        inboundFilter = filter;
         onTick = everyTick;
     }
 
@@ -212,12 +212,12 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         return wasDiskLost;
     }
 
-    public SimJournal.Disk disk() {
-        return disk;
+    public SimJournal.Disk journalDisk() {
+        return journalDisk;
     }
 
-    public DiskHealth health() {
-        return health;
+    public DiskHealth diskHealth() {
+        return diskHealth;
     }
 
     /** Returns whether the replica is down because it halted on a disk error, as a real server does. */
@@ -236,22 +236,23 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     @Override
-    public void onEraTransition(Link link) {
+    public void onEraTransition(Link proof) {
         long start = startCount;
         world.trace()
-                .event("cross", name, link.border().seq(), link.plan().plan().era(), "");
+                .recordEvent(
+                        "cross", name, proof.border().seq(), proof.plan().plan().era(), "");
         if (correct) {
-            runObserver.onEraTransition(index, files.config(), link);
+            runObserver.onEraTransition(index, startupFiles.config(), proof);
         }
         rejoinInNextEra &= report().filter(report -> report.status() == ReplicaReport.Status.REJOINING
                         || report.status() == ReplicaReport.Status.JOINING)
                 .isPresent();
-        files.enterEra(link);
+        startupFiles.enterEra(proof);
         // Defer the shutdown until the current step has finished.
-        world.events().after(0, () -> {
+        world.eventQueue().scheduleAfter(0, () -> {
             SimProcess p = process;
             if (p != null && start == startCount) {
-                p.leaveEra();
+                p.flushBeforeNextEra();
                 onProcessEnded();
                 enteringNextEra = true;
                 onEraEnded.run();
@@ -261,42 +262,42 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Starts the process for the next era unless the replica was stopped meanwhile. Returns whether it started. */
     public boolean startNextEra() {
-        boolean goesOn = enteringNextEra;
-        if (goesOn) {
+        boolean continues = enteringNextEra;
+        if (continues) {
             start(rejoinInNextEra);
         }
-        return goesOn;
+        return continues;
     }
 
     /** Configures a new replica to start in the current era. */
     public void joinCurrentEra(AdminResult.EraStatus now) {
-        files.join(now);
+        startupFiles.joinCurrentEra(now);
     }
 
     /** Keeps the replica from starting until {@link #reinstall}. */
-    public void holdDown() {
-        heldDown = true;
+    public void blockStartUntilReinstall() {
+        startBlocked = true;
     }
 
     /** Replaces the key, configuration and disk. The replica stays correct, because its new key has never voted. */
     public void reinstall(NodeKey key, AdminResult.EraStatus now) {
         crash();
-        world.trace().event("reinstall", name, startCount, now.number(), "");
-        disk.lose();
-        stores.loseDisk();
+        world.trace().recordEvent("reinstall", name, startCount, now.number(), "");
+        journalDisk.wipe();
+        stateDisk.loseDisk();
         runObserver.onReinstalled(index);
-        files.reinstall(key, now);
-        heldDown = false;
+        startupFiles.reinstall(key, now);
+        startBlocked = false;
     }
 
     /** Returns whether {@code replica} is a member of this replica's current era. */
     public boolean hasMember(int replica) {
-        return files.config().era().members().has(replica);
+        return startupFiles.config().era().members().has(replica);
     }
 
     /** Returns whether this replica is in an era after the first. */
     public boolean isInLaterEra() {
-        return files.config().era().number() > 0;
+        return startupFiles.config().era().number() > 0;
     }
 
     /** Returns the replica's status, or empty if it is down. */
@@ -306,20 +307,20 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
     /** Starts the process from the data on its disk. */
     public void start(boolean rejoin) {
-        if (process != null || heldDown) {
+        if (process != null || startBlocked) {
             return;
         }
         startCount++;
         enteringNextEra = false;
         rejoinInNextEra = rejoin;
-        world.trace().event("start", name, startCount, rejoin ? 1 : 0, "");
+        world.trace().recordEvent("start", name, startCount, rejoin ? 1 : 0, "");
         SimOptions.Disk latency = world.options().disk();
         wasStoppedByDisk = false;
         SimJournal journal = new SimJournal(
-                disk,
-                health,
+                journalDisk,
+                diskHealth,
                 this::onDiskFailure,
-                world.events(),
+                world.eventQueue(),
                 world.keyedRandom(),
                 endpoint,
                 latency.latencyMinMicros(),
@@ -332,37 +333,39 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                     world,
                     this,
                     runObserver,
-                    files.config(),
+                    startupFiles.config(),
                     new SimProcess.Resources(
-                            journal, stores.open(health, this::onDiskFailure), outbox, this::onFailure),
+                            journal, stateDisk.open(diskHealth, this::onDiskFailure), outbox, this::onFailure),
                     rejoin);
             process = started;
-            started.reportStore();
+            started.reportStableState();
             if (correct) {
-                runObserver.onReport(index, started.report(), disk.size());
+                runObserver.onStatusReport(index, started.report(), journalDisk.size());
             }
         } catch (RuntimeException e) {
             onFailure(e);
             return;
         }
-        long period = clock.tickMicros();
-        scheduleTick(startCount, world.keyedRandom().between(DecisionKind.LATENCY, endpoint, -startCount, 0, period));
+        long period = clock.tickIntervalMicros();
+        scheduleTick(
+                startCount,
+                world.keyedRandom().randomBetween(RandomDecisionKind.LATENCY, endpoint, -startCount, 0, period));
     }
 
     /** Returns the configuration for the next start. */
     public Config config() {
-        return files.config();
+        return startupFiles.config();
     }
 
     /** Sets the configuration for the next start. */
-    public void configure(Config next) {
-        files.configure(next);
+    public void setNextStartConfig(Config next) {
+        startupFiles.setConfig(next);
     }
 
     /** Returns the end of the log window. No replica that relied on this replica's vote has executed beyond it. */
-    public long windowEnd() {
+    public long highWatermarkOnDisk() {
         long highest = 0;
-        for (JournalEntry entry : disk.entries()) {
+        for (JournalEntry entry : journalDisk.entries()) {
             highest = Math.max(highest, entry.seq());
             if (entry.kind() == JournalEntry.Kind.STABLE) {
                 highest = Math.max(
@@ -370,7 +373,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                         Codec.decodeCheckpointCertificate(entry.content()).seq());
             }
         }
-        return highest + files.config().parameters().window();
+        return highest + startupFiles.config().parameters().window();
     }
 
     /** Kills the process. Data that is not durable is lost. */
@@ -378,7 +381,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         enteringNextEra = false;
         SimProcess p = process;
         if (p != null) {
-            world.trace().event("crash", name, startCount, 0, "");
+            world.trace().recordEvent("crash", name, startCount, 0, "");
             p.kill();
             onProcessEnded();
         }
@@ -388,7 +391,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public boolean startHandover() {
         handingOver = process != null && !paused && process.report().primary();
         if (handingOver) {
-            world.trace().event("hand-over", name, startCount, 0, "");
+            world.trace().recordEvent("hand-over", name, startCount, 0, "");
             handle(new Input.ShutdownRequested());
         }
         return isHandingOver();
@@ -404,7 +407,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         enteringNextEra = false;
         SimProcess p = process;
         if (p != null) {
-            world.trace().event("stop", name, startCount, 0, "");
+            world.trace().recordEvent("stop", name, startCount, 0, "");
             if (correct) {
                 runObserver.onStopping(index);
             }
@@ -414,23 +417,24 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     private void onProcessEnded() {
-        stores.crash();
+        stateDisk.crash();
         process = null;
         paused = false;
         handingOver = false;
         tickWhilePaused = false;
-        queue.clear();
+        queuedWhilePaused.clear();
     }
 
     public void loseDisk() {
         crash();
-        world.trace().event("lose-disk", name, startCount, 0, "");
+        world.trace().recordEvent("lose-disk", name, startCount, 0, "");
         runObserver.onDiskLost(index);
-        disk.lose();
-        stores.loseDisk();
+        journalDisk.wipe();
+        stateDisk.loseDisk();
         // The operator may restore any earlier cluster.json that still lists the replica's current key.
-        if (files.hasOlderConfig() && world.keyedRandom().randomBits(DecisionKind.KEY, ~endpoint, startCount) < 0) {
-            files.restoreInitialConfig();
+        if (startupFiles.hasOlderConfig()
+                && world.keyedRandom().randomBits(RandomDecisionKind.KEY, ~endpoint, startCount) < 0) {
+            startupFiles.restoreInitialConfig();
         }
         wasDiskLost = true;
     }
@@ -438,7 +442,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     public void pause() {
         if (process != null) {
             paused = true;
-            world.trace().event("pause", name, startCount, 0, "");
+            world.trace().recordEvent("pause", name, startCount, 0, "");
         }
     }
 
@@ -448,13 +452,13 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             return;
         }
         paused = false;
-        world.trace().event("resume", name, startCount, queue.size(), "");
+        world.trace().recordEvent("resume", name, startCount, queuedWhilePaused.size(), "");
         if (tickWhilePaused) {
             tickWhilePaused = false;
             handle(new Input.Tick(clock.wallMillis()));
         }
-        while (!queue.isEmpty() && !paused) {
-            receive(queue.remove());
+        while (!queuedWhilePaused.isEmpty() && !paused) {
+            receive(queuedWhilePaused.remove());
         }
     }
 
@@ -478,8 +482,8 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             return;
         }
         if (paused) {
-            if (queue.size() < QUEUE_WHILE_PAUSED_MAX) {
-                queue.add(parcel);
+            if (queuedWhilePaused.size() < QUEUE_WHILE_PAUSED_MAX) {
+                queuedWhilePaused.add(parcel);
             }
             return;
         }
@@ -501,9 +505,11 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     @Override
     public void onProposalAssembled(NodeId from, Proposal proposal) {
         long start = startCount;
-        world.events()
-                .after(
-                        world.keyedRandom().between(DecisionKind.LATENCY, endpoint, MessageKey.of(proposal), 0, 2_000),
+        world.eventQueue()
+                .scheduleAfter(
+                        world.keyedRandom()
+                                .randomBetween(
+                                        RandomDecisionKind.LATENCY, endpoint, MessageHash.of(proposal), 0, 2_000),
                         () -> {
                             SimProcess p = process;
                             if (p != null && start == startCount && !paused) {
@@ -512,34 +518,34 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
                         });
     }
 
-    private void onVerdict(NodeId from, Message message, @Nullable Verdict verdict) {
+    private void onVerdict(NodeId from, Message message, @Nullable VerifierResult verdict) {
         SimProcess p = process;
-        if (p != null && verdict instanceof Verdict.Accepted accepted) {
+        if (p != null && verdict instanceof VerifierResult.Accepted accepted) {
             p.receive(new Input.Received(accepted.message()));
-        } else if (verdict instanceof Verdict.Rejected rejected) {
-            world.probe(CoverageProbes.rejected(rejected.reason()));
+        } else if (verdict instanceof VerifierResult.Rejected rejected) {
+            world.hitProbe(CoverageProbes.rejectionProbe(rejected.reason()));
             world.trace()
-                    .event(
+                    .recordEvent(
                             "reject",
                             name,
-                            MessageKey.of(message),
+                            MessageHash.of(message),
                             0,
                             rejected.reason().name());
             if (correct) {
-                runObserver.onRejected(index, from, message, rejected);
+                runObserver.onMessageRejected(index, from, message, rejected);
             }
         }
     }
 
     @Override
-    public void deliverCorrupted(InFlightMessage parcel) {
+    public void verifyCorrupted(InFlightMessage parcel) {
         verify(parcel);
     }
 
-    private @Nullable Verdict verify(InFlightMessage parcel) {
+    private @Nullable VerifierResult verify(InFlightMessage parcel) {
         try {
             SimProcess p = process;
-            return parcel.verdict(p == null ? world.verifier() : p.verifier());
+            return parcel.verifyCached(p == null ? world.verifier() : p.verifier());
         } catch (RuntimeException e) {
             runObserver.onFailure(name, e);
             return null;
@@ -554,10 +560,10 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     private void scheduleTick(long start, long delayMicros) {
-        world.events().after(delayMicros, () -> {
+        world.eventQueue().scheduleAfter(delayMicros, () -> {
             if (start == startCount && process != null) {
                 tick();
-                scheduleTick(start, clock.tickMicros());
+                scheduleTick(start, clock.tickIntervalMicros());
             }
         });
     }
@@ -570,9 +576,9 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
         }
         onTick.run();
         handle(new Input.Tick(clock.wallMillis()));
-        if (correct && ticks % REPORT_TICKS == 0) {
-            report().ifPresent(report -> runObserver.onReport(index, report, disk.size()));
-            Optional.ofNullable(process).ifPresent(SimProcess::reportStore);
+        if (correct && ticks % REPORT_CHECK_INTERVAL_TICKS == 0) {
+            report().ifPresent(report -> runObserver.onStatusReport(index, report, journalDisk.size()));
+            Optional.ofNullable(process).ifPresent(SimProcess::reportStableState);
         }
     }
 
@@ -583,10 +589,10 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
             // Any other exception from a store is a bug and is reported as a violation.
             wasStoppedByDisk = cause instanceof StorageFailure;
             p.halt(cause);
-            stores.crash();
+            stateDisk.crash();
             paused = false;
             tickWhilePaused = false;
-            queue.clear();
+            queuedWhilePaused.clear();
             if (wasStoppedByDisk) {
                 onStoppedByDisk.run();
             }
@@ -594,7 +600,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
     }
 
     private void onFailure(Throwable cause) {
-        world.trace().event("halt", name, startCount, 0, String.valueOf(cause));
+        world.trace().recordEvent("halt", name, startCount, 0, String.valueOf(cause));
         process = null;
         if (correct && !wasStoppedByDisk) {
             runObserver.onFailure(name, cause);
@@ -610,7 +616,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
         @Override
         public void broadcast(Message message) {
-            for (int i : files.config().era().members().ids()) {
+            for (int i : startupFiles.config().era().members().ids()) {
                 if (i != index) {
                     send(NodeId.replica(i), message);
                 }
@@ -619,7 +625,7 @@ public final class ReplicaNode implements SimNetwork.Endpoint, ProcessHost {
 
         @Override
         public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-            for (int i : files.config().era().members().ids()) {
+            for (int i : startupFiles.config().era().members().ids()) {
                 if (i != index) {
                     Outline outline = outlines.get(i);
                     send(NodeId.replica(i), outline == null ? proposal : outline);

@@ -6,7 +6,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Verdict;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.BatchFetch;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
@@ -15,7 +15,7 @@ import io.pbft.replica.core.Config;
 import io.pbft.replica.core.Effect;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.simulator.check.SubscriptionCheck;
-import io.pbft.simulator.model.Step;
+import io.pbft.simulator.model.ModelStep;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.KeyModel;
 import java.util.Map;
@@ -26,7 +26,7 @@ import java.util.Map;
  */
 public interface RunObserver {
     /** Returns the checker for emitted events and their delivery to subscribers. */
-    SubscriptionCheck subscriptions();
+    SubscriptionCheck subscriptionCheck();
 
     /** A process of the replica started. */
     void onStarted(int replica);
@@ -34,8 +34,8 @@ public interface RunObserver {
     /** The replica began a graceful shutdown. */
     void onStopping(int replica);
 
-    /** The replica moves from the era of {@code config} to the next era, with {@code link} as proof. */
-    void onEraTransition(int replica, Config config, Link link);
+    /** The replica moves from the era of {@code config} to the next era, with {@code proof} as proof. */
+    void onEraTransition(int replica, Config config, Link proof);
 
     void onExecuted(int replica, Effect.Execute batch);
 
@@ -46,7 +46,7 @@ public interface RunObserver {
     void onAcceptedKeys(int replica, long seq, Map<Integer, PublicKey> keys);
 
     /** The replica's verifier rejected a message. */
-    void onRejected(int replica, NodeId from, Message message, Verdict.Rejected why);
+    void onMessageRejected(int replica, NodeId from, Message message, VerifierResult.Rejected reason);
 
     /** A client's read reached the replica's core. */
     void onRead(int replica, int client, ReadRequest request);
@@ -60,39 +60,39 @@ public interface RunObserver {
     void onDiskLost(int replica);
 
     /** A replica that counts as faulty but is not Byzantine sent a message. {@code stable} is its stable checkpoint. */
-    void onSentByUnreliable(int replica, long stable, Message message);
+    void onSentByDiskFaultReplica(int replica, long stable, Message message);
 
     /** An entry became durable in a replica's journal. */
-    void onDurable(int replica, JournalEntry entry);
+    void onJournalEntryDurable(int replica, JournalEntry entry);
 
     /** A replica took a step of the protocol model. */
-    void onModelStep(Step step);
+    void onModelStep(ModelStep step);
 
     void onCheckpoint(int replica, long seq, Digest state);
 
     /** The replica's store has or lacks the state of its stable checkpoint. */
-    void onStoreReport(int replica, long stable, boolean hasState);
+    void onStableStateReport(int replica, long stable, boolean hasState);
 
     /** A recovery agent replaced the replica's key and erased its disk. */
     void onReinstalled(int replica);
 
-    void onReport(int replica, ReplicaReport report, int journalEntries);
+    void onStatusReport(int replica, ReplicaReport report, int journalEntries);
 
-    void onNote(int replica, Effect.ReportEvent note);
+    void onCoreEvent(int replica, Effect.ReportEvent note);
 
     /** A correct or faulty replica stored two statements as evidence against their signer. */
-    void onAccusation(int replica, Signed<?> first, Signed<?> second);
+    void onEvidenceStored(int replica, Signed<?> first, Signed<?> second);
 
     /** A node threw an exception or halted. */
     void onFailure(String node, Throwable cause);
 
     /** A client signed and sent an operation. {@code correct} is false for a Byzantine client. */
-    void onInvoked(int client, boolean correct, Call call, Bytes operation, boolean fast);
+    void onCallInvoked(int client, boolean correct, Call call, Bytes operation, boolean fast);
 
-    void onWithdrawn(int client, Call call);
+    void onCallWithdrawn(int client, Call call);
 
-    void onReturned(int client, Call call, KeyModel.Response answer, long seq);
+    void onCallReturned(int client, Call call, KeyModel.Response response, long seq);
 
     /** A client accepted an invalid receipt. */
-    void onBadReceipt(int client, String why);
+    void onBadReceipt(int client, String reason);
 }

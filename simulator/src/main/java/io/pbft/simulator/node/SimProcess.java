@@ -42,7 +42,7 @@ final class SimProcess {
     record Resources(SimJournal journal, StateStore store, Outbox outbox, Consumer<Throwable> onHalt) {}
 
     private final World world;
-    private final ProcessHost node;
+    private final ProcessHost host;
     private final RunObserver observer;
     private final Resources resources;
     private final long era;
@@ -51,7 +51,7 @@ final class SimProcess {
     /** The client keys that the replicated state authorizes, if the cluster has a registry. */
     private Map<Integer, PublicKey> clientKeys = Map.of();
 
-    private final LostVoteDetector ownVotes;
+    private final LostVoteDetector lostVoteDetector;
     private final ReplicaDriver driver;
     private boolean ended;
 
@@ -61,27 +61,27 @@ final class SimProcess {
      * @throws RuntimeException if a real server would fail to start, for example with a {@link StorageFailure}
      */
     SimProcess(
-            World world, ProcessHost node, RunObserver observer, Config config, Resources resources, boolean rejoin) {
+            World world, ProcessHost host, RunObserver observer, Config config, Resources resources, boolean rejoin) {
         this.world = world;
-        this.node = node;
+        this.host = host;
         this.observer = observer;
         this.resources = resources;
         this.verifier = world.verifier(config);
         this.era = config.era().number();
         // The journal may contain requests from clients that are no longer authorized.
-        Verifier own = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
-        Recovered recovered =
-                JournalRecovery.recover(config, resources.journal(), resources.store(), own, node.name(), rejoin);
-        this.ownVotes = new LostVoteDetector(node.index(), recovered);
-        boolean isMember = config.era().members().has(node.index());
+        Verifier journalVerifier = world.hasReplicatedRegistry() ? verifier.forLocalJournal() : verifier;
+        Recovered recovered = JournalRecovery.recover(
+                config, resources.journal(), resources.store(), journalVerifier, host.name(), rejoin);
+        this.lostVoteDetector = new LostVoteDetector(host.index(), recovered);
+        boolean isMember = config.era().members().has(host.index());
         Core core = new ObservedCore(
                 isMember ? Replica.withInvariantChecks(config, recovered) : new Learner(config, recovered),
                 world,
-                node,
+                host,
                 observer);
         Outbox gate = new ObservedOutbox();
-        if (node.isCorrect() && isMember) {
-            StepRecorder tap = new StepRecorder(config, recovered, observer::onModelStep, node.enteredViews());
+        if (host.isCorrect() && isMember) {
+            StepRecorder tap = new StepRecorder(config, recovered, observer::onModelStep, host.unrecordedNewViews());
             core = tap.wrapCore(core);
             gate = tap.wrapOutbox(gate);
         }
@@ -90,10 +90,10 @@ final class SimProcess {
                 core,
                 recovered.reserved(),
                 new ReplicaDriver.Dependencies(
-                        node.sealer(),
+                        host.sealer(),
                         resources.journal(),
                         resources.store(),
-                        world.application().machine(node.name(), node.isCorrect()),
+                        world.application().newMachine(host.name(), host.isCorrect()),
                         gate,
                         new Listener(),
                         Runnable::run),
@@ -115,11 +115,11 @@ final class SimProcess {
     }
 
     /** Reports to the checkers whether the store can serve the root of the stable checkpoint. */
-    void reportStore() {
-        if (node.isCorrect()) {
+    void reportStableState() {
+        if (host.isCorrect()) {
             long stable = driver.report().stableCheckpoint();
-            observer.onStoreReport(
-                    node.index(),
+            observer.onStableStateReport(
+                    host.index(),
                     stable,
                     resources.store().node(stable, Bytes.EMPTY).isPresent());
         }
@@ -139,9 +139,9 @@ final class SimProcess {
      * check, because their core is unaware of the votes that the behaviours sent.
      */
     void receive(Input.Received received) {
-        if (!node.isByzantine()) {
+        if (!host.isByzantine()) {
             try {
-                ownVotes.check(received.message().message());
+                lostVoteDetector.check(received.message().message());
             } catch (StorageFailure lost) {
                 driver.halt(lost);
                 return;
@@ -156,57 +156,57 @@ final class SimProcess {
 
     /** Kills the process. A random part of the write in progress survives. */
     void kill() {
-        reportStore();
+        reportStableState();
         ended = true;
         resources.journal().crash();
     }
 
     /** Shuts down gracefully and flushes the journal. */
     void stop() {
-        reportStore();
+        reportStableState();
         ended = true;
         driver.releaseReservation();
-        resources.journal().flush();
+        resources.journal().flushAndClose();
     }
 
     /** Flushes the journal before the replica continues in the next era. */
-    void leaveEra() {
-        resources.journal().flush();
+    void flushBeforeNextEra() {
+        resources.journal().flushAndClose();
     }
 
     /** Forwards outgoing messages while the process runs, and reports them to the checkers. */
     private final class ObservedOutbox implements Outbox {
         @Override
         public void send(NodeId to, Message message) {
-            if (admit(message)) {
+            if (reportIfRunning(message)) {
                 resources.outbox().send(to, message);
             }
         }
 
         @Override
         public void broadcast(Message message) {
-            if (admit(message)) {
-                ownVotes.recordSent(message);
+            if (reportIfRunning(message)) {
+                lostVoteDetector.recordSent(message);
                 resources.outbox().broadcast(message);
             }
         }
 
         @Override
         public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
-            if (admit(proposal)) {
-                ownVotes.recordSent(proposal);
+            if (reportIfRunning(proposal)) {
+                lostVoteDetector.recordSent(proposal);
                 resources.outbox().propose(proposal, outlines);
             }
         }
 
-        private boolean admit(Message message) {
+        private boolean reportIfRunning(Message message) {
             if (ended) {
                 return false;
             }
-            if (node.isCorrect()) {
-                observer.onSent(node.index(), message);
-            } else if (!node.isByzantine()) {
-                observer.onSentByUnreliable(node.index(), driver.report().stableCheckpoint(), message);
+            if (host.isCorrect()) {
+                observer.onSent(host.index(), message);
+            } else if (!host.isByzantine()) {
+                observer.onSentByDiskFaultReplica(host.index(), driver.report().stableCheckpoint(), message);
             }
             return true;
         }
@@ -215,28 +215,29 @@ final class SimProcess {
     private final class Listener implements DriverListener {
         @Override
         public void onCoreEvent(Effect.ReportEvent note) {
-            world.probe(CoverageProbes.note(note.event()));
-            world.trace().event("note", node.name(), note.view(), note.seq(), note.event() + ": " + note.detail());
-            if (node.isCorrect()) {
-                observer.onNote(node.index(), note);
+            world.hitProbe(CoverageProbes.coreEventProbe(note.event()));
+            world.trace()
+                    .recordEvent("note", host.name(), note.view(), note.seq(), note.event() + ": " + note.detail());
+            if (host.isCorrect()) {
+                observer.onCoreEvent(host.index(), note);
             }
         }
 
         @Override
         public void onEquivocation(Signed<?> first, Signed<?> second) {
             world.trace()
-                    .event(
+                    .recordEvent(
                             "accuse",
-                            node.name(),
+                            host.name(),
                             0,
                             0,
                             String.valueOf(first.statement().signer()));
-            observer.onAccusation(node.index(), first, second);
+            observer.onEvidenceStored(host.index(), first, second);
         }
 
         @Override
         public void onProposalReconstructed(NodeId from, Proposal proposal) {
-            node.onProposalAssembled(from, proposal);
+            host.onProposalAssembled(from, proposal);
         }
 
         @Override
@@ -246,9 +247,9 @@ final class SimProcess {
         }
 
         @Override
-        public void onEraEnded(Link link) {
+        public void onEraEnded(Link proof) {
             ended = true;
-            node.onEraTransition(link);
+            host.onEraTransition(proof);
         }
 
         @Override

@@ -40,18 +40,19 @@ final class StartupFiles {
         if (!world.hasReplicatedRegistry()) {
             return new Config(index, options.quorum(), options.clients(), options.parameters());
         }
-        ExecutionParameters inState = ExecutionParameters.of(options.administratorsAfter(), 0, options.parameters());
-        List<ExecutionParameters> terms = inState.afterSeq() == 0
+        ExecutionParameters inState = ExecutionParameters.of(options.adminActivationSeq(), 0, options.parameters());
+        List<ExecutionParameters> parameterHistory = inState.afterSeq() == 0
                 ? List.of(inState)
                 : List.of(ExecutionParameters.of(0, options.clients(), options.parameters()), inState);
-        return new Config(index, options.quorum(), options.clients(), options.parameters(), terms, world.genesis());
+        return new Config(
+                index, options.quorum(), options.clients(), options.parameters(), parameterHistory, world.genesis());
     }
 
     Config config() {
         return config;
     }
 
-    void configure(Config next) {
+    void setConfig(Config next) {
         config = next;
     }
 
@@ -61,14 +62,14 @@ final class StartupFiles {
     }
 
     /** Installs the key that administrators are about to assign to this replica. */
-    void nextKey(NodeKey key) {
+    void stageNextEraKey(NodeKey key) {
         nextKey = Optional.of(key);
     }
 
     /** Switches to the era that the link leads to. */
-    void enterEra(Link link) {
-        config = world.eras().nextConfig(config, link);
-        PublicKey key = link.plan().plan().replicas().stream()
+    void enterEra(Link proof) {
+        config = world.eras().nextEraConfig(config, proof);
+        PublicKey key = proof.plan().plan().replicas().stream()
                 .filter(replica -> replica.id() == index)
                 .findFirst()
                 .orElseThrow()
@@ -77,9 +78,9 @@ final class StartupFiles {
     }
 
     /** Configures a new replica to start in the current era, as a member or a learner. */
-    void join(AdminResult.EraStatus now) {
+    void joinCurrentEra(AdminResult.EraStatus now) {
         if (now.number() > 0) {
-            config = world.eras().joinConfig(index, config, now);
+            config = world.eras().joiningReplicaConfig(index, config, now);
         }
         initialConfig = config;
     }
@@ -87,7 +88,7 @@ final class StartupFiles {
     /** Replaces all files, as a recovery agent does. */
     void reinstall(NodeKey key, AdminResult.EraStatus now) {
         sealer = key.sealer();
-        join(now);
+        joinCurrentEra(now);
     }
 
     /** Returns whether an older configuration exists that still lists the replica's key. */

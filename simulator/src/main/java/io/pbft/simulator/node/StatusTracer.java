@@ -12,9 +12,9 @@ import java.util.Optional;
 final class StatusTracer {
     private final Trace trace;
     private final String name;
-    private long stable = -1;
-    private long executed = -1;
-    private Optional<Timer> timer = Optional.empty();
+    private long lastStableSeq = -1;
+    private long lastExecutedSeq = -1;
+    private Optional<Timer> lastTimer = Optional.empty();
 
     StatusTracer(Trace trace, String name) {
         this.trace = trace;
@@ -23,18 +23,22 @@ final class StatusTracer {
 
     /** Records changes in a replica's status. {@code tick} counts the ticks since the process started. */
     void traceChanges(ReplicaReport report, long tick) {
-        if (report.stableCheckpoint() != stable || report.lastExecuted() != executed) {
-            stable = report.stableCheckpoint();
-            executed = report.lastExecuted();
-            trace.annotate("marks", name, stable, executed, "");
+        if (report.stableCheckpoint() != lastStableSeq || report.lastExecuted() != lastExecutedSeq) {
+            lastStableSeq = report.stableCheckpoint();
+            lastExecutedSeq = report.lastExecuted();
+            trace.annotate("marks", name, lastStableSeq, lastExecutedSeq, "");
         }
-        if (!report.timer().equals(timer)) {
-            timer = report.timer();
+        if (!report.timer().equals(lastTimer)) {
+            lastTimer = report.timer();
             // A timer that restarts with every batch has an elapsed time of zero.
-            long ran = timer.map(t -> tick - t.sinceTick()).orElse(0L);
-            long lasts = timer.map(Timer::timeoutTicks).orElse(0L);
+            long ran = lastTimer.map(t -> tick - t.sinceTick()).orElse(0L);
+            long lasts = lastTimer.map(Timer::timeoutTicks).orElse(0L);
             trace.annotate(
-                    "timer", name, ran, lasts, timer.map(t -> t.kind().name()).orElse(""));
+                    "timer",
+                    name,
+                    ran,
+                    lasts,
+                    lastTimer.map(t -> t.kind().name()).orElse(""));
         }
     }
 }

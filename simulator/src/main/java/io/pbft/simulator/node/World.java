@@ -20,13 +20,13 @@ import io.pbft.simulator.NodeFault;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.workload.Application;
 import io.pbft.simulator.workload.BuiltInApplication;
-import io.pbft.simulator.world.DecisionKind;
 import io.pbft.simulator.world.EventQueue;
-import io.pbft.simulator.world.FastScheme;
 import io.pbft.simulator.world.FaultPlan;
-import io.pbft.simulator.world.Keyed;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.InsecureSignatureScheme;
+import io.pbft.simulator.world.KeyedRandom;
+import io.pbft.simulator.world.RandomDecisionKind;
 import io.pbft.simulator.world.SimNetwork;
+import io.pbft.simulator.world.SplitMix64;
 import io.pbft.simulator.world.Trace;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -44,19 +44,19 @@ public final class World {
     private static final long SMALL_READ_BUDGET_BYTES = 1 << 10;
 
     /** The size of each verifier's signature cache. */
-    private static final int CACHE_ENTRIES = 4_096;
+    private static final int VERIFIER_CACHE_ENTRIES = 4_096;
 
     /** The wall-clock time at the start of every run (2025-01-01), in milliseconds since the epoch. */
     public static final long START_WALL_MILLIS = 1_735_689_600_000L;
 
     private final SimOptions options;
-    private final EventQueue events = new EventQueue();
+    private final EventQueue eventQueue = new EventQueue();
     private final FaultPlan faultPlan;
-    private final Keyed keyedRandom;
+    private final KeyedRandom keyedRandom;
     private final Trace trace;
     private final SimNetwork network;
     private final SignatureScheme scheme;
-    private final VerifierContext context;
+    private final VerifierContext verifierContext;
     private final Verifier verifier;
 
     /** The keys of all clients in any configuration of the run. */
@@ -68,17 +68,17 @@ public final class World {
     private final EraRegistry eras;
 
     /** The keys of the replicas that may join later. */
-    private final List<PublicKey> spareKeys;
+    private final List<PublicKey> spareReplicaKeys;
 
     private final GenesisRegistry genesis;
     private final Application application;
-    private final Map<NodeId, Signer> signers = new TreeMap<>();
+    private final Map<NodeId, Signer> unclaimedSigners = new TreeMap<>();
 
     /** The former keys of each node, which attackers may use. */
     private final Map<NodeId, List<NodeKey>> leakedKeys = new TreeMap<>();
 
     private final Map<NodeId, Long> generatedKeyCounts = new TreeMap<>();
-    private final Map<String, Long> probes = new TreeMap<>();
+    private final Map<String, Long> probeHits = new TreeMap<>();
     private final List<Long> latenciesMicros = new ArrayList<>();
     private long highestReplySeq;
 
@@ -92,40 +92,41 @@ public final class World {
                         keyedRandom,
                         options.faults().stream()
                                 .filter(fault -> fault.kind() == NodeFault.Kind.ACTIVATE_VERSION)
-                                .mapToInt(fault -> Math.max(1, fault.replica()))
+                                .mapToInt(fault -> Math.max(1, fault.targetId()))
                                 .max()
                                 .orElse(0)));
     }
 
     /** @param applications creates the replicated application from the run's source of randomness */
-    public World(SimOptions options, boolean keepTrace, Function<Keyed, Application> applications) {
+    public World(SimOptions options, boolean keepTrace, Function<KeyedRandom, Application> applications) {
         this.options = options;
-        this.faultPlan = new FaultPlan(options.removedFaults(), options.onlyFaults());
-        this.keyedRandom = new Keyed(options.seed(), faultPlan);
+        this.faultPlan = new FaultPlan(options.suppressedFaultIds(), options.allowedFaultIds());
+        this.keyedRandom = new KeyedRandom(options.seed(), faultPlan);
         this.application = applications.apply(keyedRandom);
-        this.trace = new Trace(events, keepTrace);
-        this.network = new SimNetwork(events, keyedRandom, trace, options);
-        this.scheme = options.realCrypto() ? new Ed25519() : new FastScheme();
-        this.clientKeys = keys(NodeId.Kind.CLIENT, options.clientsMax());
-        this.context = new VerifierContext(
+        this.trace = new Trace(eventQueue, keepTrace);
+        this.network = new SimNetwork(eventQueue, keyedRandom, trace, options);
+        this.scheme = options.realCrypto() ? new Ed25519() : new InsecureSignatureScheme();
+        this.clientKeys = generateKeys(NodeId.Kind.CLIENT, options.clientsMax());
+        this.verifierContext = new VerifierContext(
                 Digest.of(Bytes.utf8("simulated cluster")),
                 options.quorum(),
-                keys(NodeId.Kind.REPLICA, options.replicas()),
+                generateKeys(NodeId.Kind.REPLICA, options.replicas()),
                 clientKeys.subList(0, options.clients()),
                 options.parameters(),
                 Optional.empty());
-        this.genesis = options.administrators() == 0
+        this.genesis = options.administratorCount() == 0
                 ? GenesisRegistry.NONE
                 : GenesisRegistry.of(
-                                (options.administrators() + 1) / 2,
+                                (options.administratorCount() + 1) / 2,
                                 clientKeys.subList(0, options.initialClientCount()),
-                                keys(NodeId.Kind.CLIENT, Administrators.FIRST_ID, options.administrators()),
-                                context.replicas())
-                        .activatedAfter(options.administratorsAfter());
-        this.eras = new EraRegistry(context, genesis, scheme, CACHE_ENTRIES);
-        this.verifier =
-                hasReplicatedRegistry() ? eras.verifierFor(0, Map.of()) : new Verifier(context, scheme, CACHE_ENTRIES);
-        this.spareKeys = keys(NodeId.Kind.REPLICA, options.replicas(), options.spareReplicaCount());
+                                generateKeys(NodeId.Kind.CLIENT, Administrators.FIRST_ID, options.administratorCount()),
+                                verifierContext.replicaKeys())
+                        .activatedAfter(options.adminActivationSeq());
+        this.eras = new EraRegistry(verifierContext, genesis, scheme, VERIFIER_CACHE_ENTRIES);
+        this.verifier = hasReplicatedRegistry()
+                ? eras.verifierFor(0, Map.of())
+                : new Verifier(verifierContext, scheme, VERIFIER_CACHE_ENTRIES);
+        this.spareReplicaKeys = generateKeys(NodeId.Kind.REPLICA, options.replicas(), options.spareReplicaCount());
     }
 
     /** Returns the read budget per tick. Some seeds make it so small that most reads have to queue. */
@@ -133,25 +134,25 @@ public final class World {
         return Math.floorMod(options.seed(), 4) == 3 ? SMALL_READ_BUDGET_BYTES : ReplicaDriver.READ_BYTES_MAX;
     }
 
-    private List<PublicKey> keys(NodeId.Kind kind, int count) {
-        return keys(kind, 0, count);
+    private List<PublicKey> generateKeys(NodeId.Kind kind, int count) {
+        return generateKeys(kind, 0, count);
     }
 
-    private List<PublicKey> keys(NodeId.Kind kind, int first, int count) {
+    private List<PublicKey> generateKeys(NodeId.Kind kind, int first, int count) {
         List<PublicKey> keys = new ArrayList<>();
         for (int i = first; i < first + count; i++) {
             NodeId node = new NodeId(kind, i);
-            Signer signer = signer(Mix.mix(node.isReplica() ? 1 : 2, i));
-            signers.put(node, signer);
+            Signer signer = deriveSigner(SplitMix64.mix(node.isReplica() ? 1 : 2, i));
+            unclaimedSigners.put(node, signer);
             keys.add(signer.publicKey());
         }
         return keys;
     }
 
-    private Signer signer(long which) {
+    private Signer deriveSigner(long keyIndex) {
         byte[] secret = new byte[PublicKey.SIZE];
         for (int j = 0; j < secret.length; j++) {
-            secret[j] = (byte) keyedRandom.randomBits(DecisionKind.KEY, which, j);
+            secret[j] = (byte) keyedRandom.randomBits(RandomDecisionKind.KEY, keyIndex, j);
         }
         return scheme.signer(Bytes.wrap(secret));
     }
@@ -163,7 +164,7 @@ public final class World {
 
     /** Hands out the initial key of {@code node}. Only that node may call this, and only once. */
     NodeKey takeKey(NodeId node) {
-        Signer signer = signers.remove(node);
+        Signer signer = unclaimedSigners.remove(node);
         if (signer == null) {
             throw new IllegalStateException("the signer of " + node + " was handed out already");
         }
@@ -171,13 +172,13 @@ public final class World {
     }
 
     private NodeKey key(NodeId node, Signer signer) {
-        return new NodeKey(signer, new Sealer(context.clusterId(), node, signer));
+        return new NodeKey(signer, new Sealer(verifierContext.clusterId(), node, signer));
     }
 
     /** Generates a new key for {@code node}. */
     public NodeKey newKey(NodeId node) {
-        long made = generatedKeyCounts.merge(node, 1L, Long::sum);
-        return key(node, signer(Mix.mix(node.isReplica() ? 6 : 3, node.index(), made)));
+        long keyCount = generatedKeyCounts.merge(node, 1L, Long::sum);
+        return key(node, deriveSigner(SplitMix64.mix(node.isReplica() ? 6 : 3, node.index(), keyCount)));
     }
 
     public SignatureScheme scheme() {
@@ -185,7 +186,7 @@ public final class World {
     }
 
     public Digest clusterId() {
-        return context.clusterId();
+        return verifierContext.clusterId();
     }
 
     /** Returns whether the client registry is part of the replicated state. */
@@ -203,8 +204,8 @@ public final class World {
     }
 
     /** Makes a replaced key available to attackers. */
-    void leak(NodeId node, NodeKey key) {
-        trace.event("leak", "world", node.index(), 0, "");
+    void leakKey(NodeId node, NodeKey key) {
+        trace.recordEvent("leak", "world", node.index(), 0, "");
         leakedKeys.computeIfAbsent(node, none -> new ArrayList<>()).add(key);
     }
 
@@ -216,13 +217,13 @@ public final class World {
     /**
      * Returns a separate verifier for a client, which accepts only messages addressed to it, or for checking receipts.
      */
-    Verifier verifierOf(NodeId node) {
-        return new Verifier(eras.clientContext().withSelf(node), scheme, CACHE_ENTRIES);
+    Verifier clientVerifier(NodeId node) {
+        return new Verifier(eras.clientContext().withSelf(node), scheme, VERIFIER_CACHE_ENTRIES);
     }
 
     /** Returns a verifier without a cache, so that checkers always verify signatures themselves. */
     Verifier uncachedVerifier() {
-        return new Verifier(context, scheme, 0);
+        return new Verifier(verifierContext, scheme, 0);
     }
 
     /** Returns whether the statement is signed with {@code key}, regardless of the key's owner. */
@@ -237,7 +238,8 @@ public final class World {
     public boolean isSigned(Signed<?> statement) {
         if (statement.statement() instanceof Request request && request.client() >= Administrators.FIRST_ID) {
             return genesis.registrations().stream()
-                    .anyMatch(one -> one.id() == request.client() && isSignedBy(one.key(), statement));
+                    .anyMatch(registration ->
+                            registration.id() == request.client() && isSignedBy(registration.key(), statement));
         }
         return eras.isSigned(statement);
     }
@@ -249,8 +251,8 @@ public final class World {
     /** Returns the initial key of an original or replacement replica. */
     PublicKey replicaKey(int replica) {
         return replica < options.replicas()
-                ? context.replicas().get(replica)
-                : spareKeys.get(replica - options.replicas());
+                ? verifierContext.replicaKeys().get(replica)
+                : spareReplicaKeys.get(replica - options.replicas());
     }
 
     /** Returns the shared verifier for replicas with the initial configuration. */
@@ -263,16 +265,16 @@ public final class World {
         if (hasReplicatedRegistry()) {
             return eras.verifierFor(config.era().number(), Map.of());
         }
-        VerifierContext own = new VerifierContext(
-                context.clusterId(),
-                context.quorum(),
-                context.replicas(),
+        VerifierContext nodeContext = new VerifierContext(
+                verifierContext.clusterId(),
+                verifierContext.quorum(),
+                verifierContext.replicaKeys(),
                 clientKeys.subList(0, config.clients()),
                 config.parameters(),
                 Optional.empty());
-        return own.equals(context)
+        return nodeContext.equals(verifierContext)
                 ? verifier
-                : verifiers.computeIfAbsent(own, other -> new Verifier(other, scheme, CACHE_ENTRIES));
+                : verifiers.computeIfAbsent(nodeContext, other -> new Verifier(other, scheme, VERIFIER_CACHE_ENTRIES));
     }
 
     public SimOptions options() {
@@ -283,19 +285,19 @@ public final class World {
         return application;
     }
 
-    public EventQueue events() {
-        return events;
+    public EventQueue eventQueue() {
+        return eventQueue;
     }
 
     public long now() {
-        return events.now();
+        return eventQueue.now();
     }
 
     public FaultPlan faultPlan() {
         return faultPlan;
     }
 
-    public Keyed keyedRandom() {
+    public KeyedRandom keyedRandom() {
         return keyedRandom;
     }
 
@@ -324,11 +326,11 @@ public final class World {
     }
 
     /** Counts a rare event that a campaign is expected to cover. */
-    public void probe(String name) {
-        probes.merge(name, 1L, Long::sum);
+    public void hitProbe(String name) {
+        probeHits.merge(name, 1L, Long::sum);
     }
 
-    public Map<String, Long> probes() {
-        return new TreeMap<>(probes);
+    public Map<String, Long> probeHits() {
+        return new TreeMap<>(probeHits);
     }
 }

@@ -13,7 +13,7 @@ final class EventText {
 
     private EventText() {}
 
-    static String message(JsonNode line, String behaviour) {
+    static String formatMessage(JsonNode line, String behaviour) {
         StringBuilder out = linePrefix(line.path("t").asLong(), line.path("e").asText());
         out.append(String.format(
                 Locale.ROOT,
@@ -21,61 +21,66 @@ final class EventText {
                 line.path("from").asText(),
                 line.path("to").asText(),
                 line.path("m").asText()));
-        fields(line, out);
+        appendFields(line, out);
         out.append(" #").append(line.path("id").asText());
         return out.append(behaviour.isEmpty() ? "" : "  LIE: " + behaviour).toString();
     }
 
-    static String event(Event event, JsonNode line, List<Lane> lanes) {
+    static String formatEvent(TraceEvent event, JsonNode line, List<NodeLane> lanes) {
         StringBuilder out = linePrefix(event.atMicros(), event.kind());
         out.append(String.format(
                 Locale.ROOT,
                 "%-3s ",
-                event.lane() < 0 ? "" : lanes.get(event.lane()).name()));
+                event.laneIndex() < 0 ? "" : lanes.get(event.laneIndex()).name()));
         switch (event.kind()) {
             case "execute" ->
-                out.append("seq ").append(event.first()).append(", operations ").append(event.second());
+                out.append("seq ")
+                        .append(event.firstValue())
+                        .append(", operations ")
+                        .append(event.secondValue());
             case "note" ->
                 out.append("view ")
-                        .append(event.first())
+                        .append(event.firstValue())
                         .append(" seq ")
-                        .append(event.second())
+                        .append(event.secondValue())
                         .append(' ');
-            case "ask", "read" -> out.append("operation ").append(event.first()).append(": ");
+            case "ask", "read" ->
+                out.append("operation ").append(event.firstValue()).append(": ");
             case "answer", "read-answer" -> {
-                out.append("operation ").append(event.first());
-                out.append(event.second() > 0 ? " at seq " + event.second() : "")
+                out.append("operation ").append(event.firstValue());
+                out.append(event.secondValue() > 0 ? " at seq " + event.secondValue() : "")
                         .append(": ");
             }
             case "marks" ->
                 out.append("stable ")
-                        .append(event.first())
+                        .append(event.firstValue())
                         .append(", executed ")
-                        .append(event.second());
+                        .append(event.secondValue());
             case "timer" ->
                 out.append(
                         event.detail().isEmpty()
                                 ? "stopped"
-                                : "runs for " + event.first() + " of " + event.second() + " ticks: ");
+                                : "runs for " + event.firstValue() + " of " + event.secondValue() + " ticks: ");
             case "lie" -> {
                 out.append("to ").append(line.path("to").asText()).append(": ");
             }
-            case "delay" -> out.append("by ").append(millis(event.second())).append(" ms: ");
+            case "delay" ->
+                out.append("by ").append(formatMillis(event.secondValue())).append(" ms: ");
             default -> {}
         }
         out.append(event.detail().replace('\n', ' '));
         if (line.has("instead")) {
             out.append("; honest: ").append(line.path("instead").path("m").asText());
-            fields(line.path("instead"), out);
+            appendFields(line.path("instead"), out);
         }
         return out.toString();
     }
 
     private static StringBuilder linePrefix(long atMicros, String kind) {
-        return new StringBuilder(String.format(Locale.ROOT, "%12s %-9s ", millis(atMicros), kind));
+        return new StringBuilder(String.format(Locale.ROOT, "%12s %-9s ", formatMillis(atMicros), kind));
     }
 
-    private static void fields(JsonNode line, StringBuilder out) {
+    private static void appendFields(JsonNode line, StringBuilder out) {
         for (Map.Entry<String, JsonNode> field : line.properties()) {
             if (!HEADER_FIELDS.contains(field.getKey())) {
                 String value = field.getValue().asText();
@@ -86,7 +91,7 @@ final class EventText {
         }
     }
 
-    static String millis(long micros) {
+    static String formatMillis(long micros) {
         return String.format(Locale.ROOT, "%.3f", micros / 1e3);
     }
 }

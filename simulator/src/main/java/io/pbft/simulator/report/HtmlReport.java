@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.check.Check;
-import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.check.ViolationCollector;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -40,7 +40,7 @@ public final class HtmlReport {
      * @throws IllegalArgumentException if the result has no trace; request a report or a trace in the run's options
      */
     public static String render(SimResult result) {
-        return page(List.of(new RunSection("whole", "", result)));
+        return renderPage(List.of(new RunSection("whole", "", result)));
     }
 
     /**
@@ -50,32 +50,32 @@ public final class HtmlReport {
      * @throws IllegalArgumentException if either result has no trace
      */
     public static String render(SimResult result, SimResult smallest) {
-        return page(List.of(
+        return renderPage(List.of(
                 new RunSection(
                         "smallest",
                         "This is the smallest run found that fails in the same way. "
                                 + "<a href=\"#whole\">Show the original run</a> ("
-                                + result.messages() + " messages).",
+                                + result.messageCount() + " messages).",
                         smallest),
                 new RunSection(
                         "whole",
                         "This is the original run. "
                                 + "<a href=\"#smallest\">Show the smallest run found that fails in the same way</a> ("
-                                + smallest.messages() + " messages).",
+                                + smallest.messageCount() + " messages).",
                         result)));
     }
 
-    private static String page(List<RunSection> parts) {
-        SimResult asked = parts.get(parts.size() - 1).result;
-        String title = "PBFT run, seed " + asked.options().seed() + ": "
-                + asked.verdict().label();
+    private static String renderPage(List<RunSection> parts) {
+        SimResult originalResult = parts.get(parts.size() - 1).result;
+        String title = "PBFT run, seed " + originalResult.options().seed() + ": "
+                + originalResult.verdict().label();
         StringBuilder page = new StringBuilder(1 << 20);
-        for (String line : resource("page.html").split("(?=\\{\\{)|(?<=\\}\\})")) {
+        for (String line : readResource("page.html").split("(?=\\{\\{)|(?<=\\}\\})")) {
             switch (line) {
                 case "{{title}}" -> page.append(escapeHtml(title));
-                case "{{css}}" -> page.append(resource("report.css"));
-                case "{{js}}" -> page.append(resource("report.js"));
-                case "{{guide}}" -> page.append(resource("guide.html"));
+                case "{{css}}" -> page.append(readResource("report.css"));
+                case "{{js}}" -> page.append(readResource("report.js"));
+                case "{{guide}}" -> page.append(readResource("guide.html"));
                 case "{{data}}" -> parts.forEach(part -> data(part, page));
                 case "{{verdict}}" -> parts.forEach(part -> appendHeader(part, page));
                 case "{{events}}" -> parts.forEach(part -> appendEventList(part, page));
@@ -106,7 +106,7 @@ public final class HtmlReport {
 
     private static void appendEventList(RunSection part, StringBuilder page) {
         page.append("<div class=\"list\" data-run=\"").append(part.name).append("\">\n");
-        appendEvents(part.model.lines(), page);
+        appendEvents(part.model.eventLines(), page);
         page.append("</div>\n");
     }
 
@@ -121,7 +121,7 @@ public final class HtmlReport {
         json.put("window", options.parameters().window());
         json.put("tick", options.parameters().tickMillis() * 1_000L);
         ArrayNode violations = json.putArray("violations");
-        for (Findings.Violation violation : result.violations()) {
+        for (ViolationCollector.Violation violation : result.violations()) {
             violations
                     .addObject()
                     .put("check", violation.check().label())
@@ -142,11 +142,11 @@ public final class HtmlReport {
         page.append("</strong> ")
                 .append(result.replyCount())
                 .append(" of ")
-                .append(result.options().ops())
+                .append(result.options().operationCount())
                 .append(" operations answered, highest view ")
                 .append(result.highestView())
                 .append(", ")
-                .append(result.messages())
+                .append(result.messageCount())
                 .append(" messages, ")
                 .append(result.virtualMillis())
                 .append(" ms of virtual time.</p>\n");
@@ -168,7 +168,7 @@ public final class HtmlReport {
     /** Lists each failed check with an explanation and its violations. */
     private static void appendViolations(SimResult result, StringBuilder page) {
         List<Check> checks = result.violations().stream()
-                .map(Findings.Violation::check)
+                .map(ViolationCollector.Violation::check)
                 .distinct()
                 .toList();
         if (checks.isEmpty()) {
@@ -177,10 +177,10 @@ public final class HtmlReport {
         page.append("<ul class=\"violations\">\n");
         for (Check check : checks) {
             page.append("<li><strong>").append(check.label()).append("</strong>: ");
-            page.append(escapeHtml(explain(check)));
-            for (Findings.Violation violation : result.violations()) {
+            page.append(escapeHtml(explainViolation(check)));
+            for (ViolationCollector.Violation violation : result.violations()) {
                 if (violation.check() == check) {
-                    page.append("<br>").append(EventText.millis(violation.atMicros()));
+                    page.append("<br>").append(EventText.formatMillis(violation.atMicros()));
                     page.append(" ms <code>")
                             .append(escapeHtml(violation.text()))
                             .append("</code>");
@@ -191,18 +191,18 @@ public final class HtmlReport {
         page.append("</ul>\n");
     }
 
-    private static void appendEventLink(String what, int event, ReportModel model, StringBuilder page) {
+    private static void appendEventLink(String label, int event, ReportModel model, StringBuilder page) {
         page.append("<p class=\"note\">")
-                .append(what)
+                .append(label)
                 .append(": <a href=\"#\" data-event=\"")
                 .append(event)
                 .append("\">")
-                .append(escapeHtml(model.lines().get(event).strip()))
+                .append(escapeHtml(model.eventLines().get(event).strip()))
                 .append("</a></p>\n");
     }
 
     private static String describeFaults(SimOptions options) {
-        boolean twins = options.byzantine().values().stream()
+        boolean twins = options.byzantineReplicas().values().stream()
                 .flatMap(List::stream)
                 .anyMatch(spec -> spec.name().equals("twin"));
         if (twins) {
@@ -216,7 +216,7 @@ public final class HtmlReport {
 
     private static void appendOptions(SimResult result, StringBuilder page) {
         page.append("<p>Reproduce: <code class=\"command\">")
-                .append(escapeHtml(result.command()))
+                .append(escapeHtml(result.reproduceCommand()))
                 .append("</code> <button class=\"copy\">copy</button></p>\n<table>\n");
         appendRow("seed", Long.toString(result.options().seed()), page);
         appendRow(
@@ -225,7 +225,7 @@ public final class HtmlReport {
                         + result.options().quorum().faulty() + " may be faulty, a quorum is "
                         + result.options().quorum().quorum(),
                 page);
-        appendBehaviours("replica", result.options().byzantine(), page);
+        appendBehaviours("replica", result.options().byzantineReplicas(), page);
         appendBehaviours("client", result.options().byzantineClients(), page);
         appendRow("random faults", Integer.toString(result.firedFaults().size()), page);
         appendRow("trace", Long.toHexString(result.traceHash()), page);
@@ -256,7 +256,7 @@ public final class HtmlReport {
     }
 
     /** Explains a violation of {@code check} to a first-time reader. */
-    static String explain(Check check) {
+    static String explainViolation(Check check) {
         return switch (check) {
             case AGREEMENT -> "Two correct replicas executed different batches at the same sequence number.";
             case VALIDITY ->
@@ -316,7 +316,7 @@ public final class HtmlReport {
                 .replace("\"", "&quot;");
     }
 
-    private static String resource(String name) {
+    private static String readResource(String name) {
         try (InputStream in = HtmlReport.class.getResourceAsStream(name)) {
             if (in == null) {
                 throw new IllegalStateException("the simulator's jar lacks " + name);

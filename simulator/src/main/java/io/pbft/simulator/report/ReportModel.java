@@ -33,20 +33,20 @@ final class ReportModel {
     /** One message to one receiver. */
     static final class SentMessage {
         final long id;
-        final int from;
-        final int to;
-        final int content;
+        final int fromLane;
+        final int toLane;
+        final int contentIndex;
         final int sendEvent;
         int endEvent = NONE;
         String behaviour = "";
-        Optional<JsonNode> original = Optional.empty();
+        Optional<JsonNode> honestContent = Optional.empty();
         boolean inCausalPast;
 
-        SentMessage(long id, int from, int to, int content, int sendEvent) {
+        SentMessage(long id, int fromLane, int toLane, int contentIndex, int sendEvent) {
             this.id = id;
-            this.from = from;
-            this.to = to;
-            this.content = content;
+            this.fromLane = fromLane;
+            this.toLane = toLane;
+            this.contentIndex = contentIndex;
             this.sendEvent = sendEvent;
         }
     }
@@ -54,25 +54,25 @@ final class ReportModel {
     /** A Byzantine message that appears in the trace but has not been sent yet. */
     private record PendingForgery(String key, String to, String behaviour, Optional<JsonNode> original) {}
 
-    private final List<Lane> lanes = new ArrayList<>();
-    private final List<Event> events = new ArrayList<>();
-    private final List<String> lines = new ArrayList<>();
+    private final List<NodeLane> lanes = new ArrayList<>();
+    private final List<TraceEvent> events = new ArrayList<>();
+    private final List<String> eventLines = new ArrayList<>();
     private final List<SentMessage> messages = new ArrayList<>();
-    private final List<JsonNode> contents = new ArrayList<>();
+    private final List<JsonNode> messageContents = new ArrayList<>();
     private final List<DuplicateDelivery> duplicates = new ArrayList<>();
 
     /** These maps are used only for lookups, so their iteration order cannot affect the report. */
-    private final Map<String, Integer> laneOf = new HashMap<>();
+    private final Map<String, Integer> laneIndexByName = new HashMap<>();
 
-    private final Map<String, Integer> contentOf = new HashMap<>();
-    private final Map<Long, Integer> messageOf = new HashMap<>();
+    private final Map<String, Integer> contentIndexByKey = new HashMap<>();
+    private final Map<Long, Integer> messageIndexById = new HashMap<>();
     private final Map<Integer, PendingForgery> pendingForgeries = new HashMap<>();
 
-    private StatusBands bands = new StatusBands(0);
-    private TimerBars timers = new TimerBars(0, events);
+    private StatusBands statusBands = new StatusBands(0);
+    private TimerBars timerBars = new TimerBars(0, events);
     private OptionalInt violationEvent = OptionalInt.empty();
     private OptionalInt firstByzantineEvent = OptionalInt.empty();
-    private long slot = NONE;
+    private long violationSeq = NONE;
 
     private ReportModel() {}
 
@@ -82,8 +82,8 @@ final class ReportModel {
         }
         ReportModel model = new ReportModel();
         model.addLanes(result.options());
-        model.bands = new StatusBands(model.lanes.size());
-        model.timers = new TimerBars(model.lanes.size(), model.events);
+        model.statusBands = new StatusBands(model.lanes.size());
+        model.timerBars = new TimerBars(model.lanes.size(), model.events);
         ObjectMapper mapper = new ObjectMapper();
         try {
             for (String line : result.trace().split("\n")) {
@@ -92,8 +92,8 @@ final class ReportModel {
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("a line of the trace is not JSON", e);
         }
-        model.bands.end(model.events.size() - 1);
-        model.timers.end(model.events.size() - 1);
+        model.statusBands.closeAllBands(model.events.size() - 1);
+        model.timerBars.end(model.events.size() - 1);
         model.markCausalPast();
         model.findFirstByzantineEvent();
         return model;
@@ -101,19 +101,20 @@ final class ReportModel {
 
     private void addLanes(SimOptions options) {
         for (int i = 0; i < options.clients(); i++) {
-            String why = String.valueOf(options.byzantineClients().getOrDefault(i, List.of()));
-            addLane(new Lane("c" + i, false, options.byzantineClients().containsKey(i), why));
+            String behaviours = String.valueOf(options.byzantineClients().getOrDefault(i, List.of()));
+            addLane(new NodeLane("c" + i, false, options.byzantineClients().containsKey(i), behaviours));
         }
-        if (options.administrators() > 0) {
-            addLane(new Lane("admin", false, false, "[]"));
-            options.rotatedClients().forEach(client -> addLane(new Lane("thief-" + client, false, true, "an old key")));
+        if (options.administratorCount() > 0) {
+            addLane(new NodeLane("admin", false, false, "[]"));
+            options.rotatedClients()
+                    .forEach(client -> addLane(new NodeLane("thief-" + client, false, true, "an old key")));
         }
         for (int i = 0; i < options.replicas(); i++) {
-            var specs = options.byzantine().getOrDefault(i, List.of());
+            var specs = options.byzantineReplicas().getOrDefault(i, List.of());
             boolean faulty = options.faultyReplicas().contains(i);
-            addLane(new Lane("r" + i, true, faulty, specs.isEmpty() && faulty ? "disk" : behaviourNames(specs)));
+            addLane(new NodeLane("r" + i, true, faulty, specs.isEmpty() && faulty ? "disk" : behaviourNames(specs)));
             if (specs.stream().anyMatch(spec -> spec.name().equals("twin"))) {
-                addLane(new Lane("r" + i + "'", true, true, behaviourNames(specs)));
+                addLane(new NodeLane("r" + i + "'", true, true, behaviourNames(specs)));
             }
         }
     }
@@ -122,12 +123,12 @@ final class ReportModel {
         return String.join(", ", specs.stream().map(spec -> spec.name()).toList());
     }
 
-    private void addLane(Lane lane) {
-        laneOf.put(lane.name(), lanes.size());
+    private void addLane(NodeLane lane) {
+        laneIndexByName.put(lane.name(), lanes.size());
         lanes.add(lane);
     }
 
-    List<Event> events() {
+    List<TraceEvent> events() {
         return List.copyOf(events);
     }
 
@@ -136,16 +137,16 @@ final class ReportModel {
     }
 
     List<StatusBand> bands() {
-        return bands.all();
+        return statusBands.all();
     }
 
     List<TimerBars.Bar> timers() {
-        return timers.all();
+        return timerBars.all();
     }
 
     /** A line of text for each event. */
-    List<String> lines() {
-        return List.copyOf(lines);
+    List<String> eventLines() {
+        return List.copyOf(eventLines);
     }
 
     /** Returns the event of the first Byzantine message, preferring messages that led to the violation. */
@@ -168,25 +169,25 @@ final class ReportModel {
 
     private void readMessage(JsonNode line) {
         int index = events.size();
-        int from = laneOf.getOrDefault(line.path("from").asText(), NONE);
-        int to = laneOf.getOrDefault(line.path("to").asText(), NONE);
+        int from = laneIndexByName.getOrDefault(line.path("from").asText(), NONE);
+        int to = laneIndexByName.getOrDefault(line.path("to").asText(), NONE);
         String kind = line.path("e").asText();
         long id = line.path("id").asLong();
         int message;
         if (kind.equals("send")) {
             message = messages.size();
-            messageOf.put(id, message);
-            SentMessage sent = new SentMessage(id, from, to, content(line), index);
+            messageIndexById.put(id, message);
+            SentMessage sent = new SentMessage(id, from, to, internContent(line), index);
             messages.add(sent);
-            PendingForgery lie = pendingForgeries.remove(from);
-            if (lie != null
-                    && lie.key.equals(line.path("key").asText())
-                    && (lie.to + "'").startsWith(line.path("to").asText())) {
-                sent.behaviour = lie.behaviour;
-                sent.original = lie.original;
+            PendingForgery forgery = pendingForgeries.remove(from);
+            if (forgery != null
+                    && forgery.key.equals(line.path("key").asText())
+                    && (forgery.to + "'").startsWith(line.path("to").asText())) {
+                sent.behaviour = forgery.behaviour;
+                sent.honestContent = forgery.original;
             }
         } else {
-            message = messageOf.getOrDefault(id, NONE);
+            message = messageIndexById.getOrDefault(id, NONE);
             if (message == NONE) {
                 throw new IllegalStateException("the trace has no send event for " + line);
             }
@@ -200,26 +201,26 @@ final class ReportModel {
         SentMessage sent = messages.get(message);
         // Sends and drops belong to the sender's lane, and all other message events to the receiver's.
         int lane = kind.equals("send") || kind.equals("drop") ? from : to;
-        events.add(new Event(line.path("t").asLong(), kind, lane, message, 0, 0, sent.behaviour));
-        bands.onMessage(kind, from, line, lanes, index);
-        lines.add(EventText.message(line, sent.behaviour));
+        events.add(new TraceEvent(line.path("t").asLong(), kind, lane, message, 0, 0, sent.behaviour));
+        statusBands.onMessage(kind, from, line, lanes, index);
+        eventLines.add(EventText.formatMessage(line, sent.behaviour));
     }
 
-    private int content(JsonNode line) {
-        return contentOf.computeIfAbsent(
+    private int internContent(JsonNode line) {
+        return contentIndexByKey.computeIfAbsent(
                 line.path("m").asText() + line.path("key").asText(), key -> {
                     ObjectNode fields = line.deepCopy();
                     fields.remove(List.of("t", "e", "from", "to", "id"));
-                    contents.add(fields);
-                    return contents.size() - 1;
+                    messageContents.add(fields);
+                    return messageContents.size() - 1;
                 });
     }
 
     private void readEvent(JsonNode line) {
         int index = events.size();
-        int lane = laneOf.getOrDefault(line.path("at").asText(), NONE);
+        int lane = laneIndexByName.getOrDefault(line.path("at").asText(), NONE);
         String kind = line.path("e").asText();
-        Event event = new Event(
+        TraceEvent event = new TraceEvent(
                 line.path("t").asLong(),
                 kind,
                 lane,
@@ -228,7 +229,7 @@ final class ReportModel {
                 line.path("b").asLong(),
                 line.path("detail").asText());
         events.add(event);
-        lines.add(EventText.event(event, line, lanes));
+        eventLines.add(EventText.formatEvent(event, line, lanes));
         if (kind.equals("lie")) {
             pendingForgeries.put(
                     lane,
@@ -238,16 +239,16 @@ final class ReportModel {
                             event.detail(),
                             Optional.ofNullable(line.get("instead"))));
         } else if (kind.equals("violation") && violationEvent.isEmpty()) {
-            violationEvent = lastWithLane(index);
+            violationEvent = lastNodeEventBefore(index);
         }
-        bands.onEvent(event, index);
-        timers.onEvent(event, index);
+        statusBands.onEvent(event, index);
+        timerBars.onEvent(event, index);
     }
 
-    private OptionalInt lastWithLane(int before) {
+    private OptionalInt lastNodeEventBefore(int before) {
         for (int i = before - 1; i >= 0; i--) {
-            Event event = events.get(i);
-            if (event.lane() != NONE && !STATE_LINE_KINDS.contains(event.kind())) {
+            TraceEvent event = events.get(i);
+            if (event.laneIndex() != NONE && !STATE_LINE_KINDS.contains(event.kind())) {
                 return OptionalInt.of(i);
             }
         }
@@ -263,59 +264,62 @@ final class ReportModel {
             return;
         }
         int last = violationEvent.getAsInt();
-        slot = slotOf(last);
-        boolean[] matters = new boolean[contents.size()];
-        List<String> requests = requestsOf(slot);
+        violationSeq = seqOfEvent(last);
+        boolean[] matters = new boolean[messageContents.size()];
+        List<String> requests = requestsOf(violationSeq);
         for (int i = 0; i < matters.length; i++) {
-            matters[i] = isRelevant(contents.get(i), requests) || isAcceptedReply(last, contents.get(i));
+            matters[i] = isRelevantToViolation(messageContents.get(i), requests)
+                    || isAcceptedReply(last, messageContents.get(i));
         }
         int[] known = new int[lanes.size()];
         Arrays.fill(known, NONE);
-        known[events.get(last).lane()] = last;
+        known[events.get(last).laneIndex()] = last;
         for (int i = last; i >= 0; i--) {
-            Event event = events.get(i);
+            TraceEvent event = events.get(i);
             if (event.kind().equals("execute")
-                    && event.first() == slot
-                    && !lanes.get(event.lane()).faulty()) {
+                    && event.firstValue() == violationSeq
+                    && !lanes.get(event.laneIndex()).faulty()) {
                 // Include the other side of a disagreement.
-                known[event.lane()] = Math.max(known[event.lane()], i);
+                known[event.laneIndex()] = Math.max(known[event.laneIndex()], i);
             }
-            if (event.kind().equals("deliver") && i <= known[event.lane()]) {
-                SentMessage sent = messages.get(event.message());
-                if (matters[sent.content]) {
+            if (event.kind().equals("deliver") && i <= known[event.laneIndex()]) {
+                SentMessage sent = messages.get(event.messageIndex());
+                if (matters[sent.contentIndex]) {
                     sent.inCausalPast = true;
-                    known[sent.from] = Math.max(known[sent.from], sent.sendEvent);
+                    known[sent.fromLane] = Math.max(known[sent.fromLane], sent.sendEvent);
                 }
             }
         }
     }
 
-    private long slotOf(int index) {
-        Event event = events.get(index);
+    private long seqOfEvent(int index) {
+        TraceEvent event = events.get(index);
         if (event.kind().equals("execute")) {
-            return event.first();
+            return event.firstValue();
         }
-        if (event.kind().equals("answer") && event.second() > 0) {
-            return event.second();
+        if (event.kind().equals("answer") && event.secondValue() > 0) {
+            return event.secondValue();
         }
-        return event.message() == NONE
+        return event.messageIndex() == NONE
                 ? NONE
-                : contents.get(messages.get(event.message()).content)
+                : messageContents
+                        .get(messages.get(event.messageIndex()).contentIndex)
                         .path("seq")
                         .asLong(NONE);
     }
 
     /** Returns whether {@code content} matches the reply that made the client accept its result. */
-    private boolean isAcceptedReply(int answer, JsonNode content) {
-        if (!events.get(answer).kind().equals("answer")
+    private boolean isAcceptedReply(int replyIndex, JsonNode content) {
+        if (!events.get(replyIndex).kind().equals("answer")
                 || !content.path("m").asText().equals("REPLY")) {
             return false;
         }
-        for (int i = answer - 1; i >= 0; i--) {
-            Event event = events.get(i);
-            if (event.lane() == events.get(answer).lane() && event.kind().equals("deliver")) {
-                JsonNode told = contents.get(messages.get(event.message()).content);
-                return told.path("items").equals(content.path("items"));
+        for (int i = replyIndex - 1; i >= 0; i--) {
+            TraceEvent event = events.get(i);
+            if (event.laneIndex() == events.get(replyIndex).laneIndex()
+                    && event.kind().equals("deliver")) {
+                JsonNode replyContent = messageContents.get(messages.get(event.messageIndex()).contentIndex);
+                return replyContent.path("items").equals(content.path("items"));
             }
         }
         return false;
@@ -323,7 +327,7 @@ final class ReportModel {
 
     private List<String> requestsOf(long seq) {
         List<String> requests = new ArrayList<>();
-        for (JsonNode content : contents) {
+        for (JsonNode content : messageContents) {
             if (seq != NONE && content.path("seq").asLong(NONE) == seq && content.has("requests")) {
                 requests.addAll(List.of(content.path("requests").asText().split(" ")));
             }
@@ -331,19 +335,19 @@ final class ReportModel {
         return requests;
     }
 
-    private boolean isRelevant(JsonNode content, List<String> requests) {
+    private boolean isRelevantToViolation(JsonNode content, List<String> requests) {
         String type = content.path("m").asText();
         if (type.equals("VIEW_CHANGE") || type.equals("NEW_VIEW")) {
             return true;
         }
-        if (slot == NONE) {
+        if (violationSeq == NONE) {
             return !type.equals("STATUS");
         }
         if (type.equals("REQUEST")) {
             return requests.contains(content.path("client").asText() + "#"
                     + content.path("first").asText());
         }
-        return content.path("seq").asLong(NONE) == slot;
+        return content.path("seq").asLong(NONE) == violationSeq;
     }
 
     private void findFirstByzantineEvent() {
@@ -356,7 +360,7 @@ final class ReportModel {
         for (int i = 0; i < events.size() && firstByzantineEvent.isEmpty(); i++) {
             String kind = events.get(i).kind();
             if (kind.equals("send")
-                    && !messages.get(events.get(i).message()).behaviour.isEmpty()) {
+                    && !messages.get(events.get(i).messageIndex()).behaviour.isEmpty()) {
                 firstByzantineEvent = OptionalInt.of(i);
             }
         }
@@ -365,7 +369,7 @@ final class ReportModel {
     ObjectNode toJson() {
         ObjectNode json = JsonNodeFactory.instance.objectNode();
         ArrayNode laneRows = json.putArray("lanes");
-        for (Lane lane : lanes) {
+        for (NodeLane lane : lanes) {
             laneRows.addObject()
                     .put("name", lane.name())
                     .put("replica", lane.replica())
@@ -373,44 +377,46 @@ final class ReportModel {
                     .put("why", lane.faultDescription());
         }
         ArrayNode rows = json.putArray("events");
-        for (Event e : events) {
+        for (TraceEvent e : events) {
             ArrayNode row = rows.addArray()
                     .add(e.atMicros())
                     .add(e.kind())
-                    .add(e.lane())
-                    .add(e.message());
-            if (e.message() == NONE) {
-                row.add(e.first()).add(e.second()).add(e.detail());
+                    .add(e.laneIndex())
+                    .add(e.messageIndex());
+            if (e.messageIndex() == NONE) {
+                row.add(e.firstValue()).add(e.secondValue()).add(e.detail());
             }
         }
-        json.putArray("contents").addAll(contents);
+        json.putArray("contents").addAll(messageContents);
         ArrayNode sentRows = json.putArray("messages");
         for (SentMessage m : messages) {
-            ArrayNode row = sentRows.addArray().add(m.id).add(m.from).add(m.to).add(m.content);
+            ArrayNode row =
+                    sentRows.addArray().add(m.id).add(m.fromLane).add(m.toLane).add(m.contentIndex);
             row.add(m.sendEvent).add(m.endEvent).add(m.inCausalPast ? 1 : 0);
             if (!m.behaviour.isEmpty()) {
                 row.add(m.behaviour);
-                m.original.ifPresent(row::add);
+                m.honestContent.ifPresent(row::add);
             }
         }
         ArrayNode againRows = json.putArray("again");
         duplicates.forEach(a -> againRows.addArray().add(a.message).add(a.event));
         ArrayNode bandRows = json.putArray("bands");
-        for (StatusBand b : bands.all()) {
+        for (StatusBand b : statusBands.all()) {
             bandRows.addArray()
                     .add(b.lane())
-                    .add(b.from())
-                    .add(b.to())
+                    .add(b.fromEvent())
+                    .add(b.toEvent())
                     .add(b.view())
                     .add(b.status());
         }
         ArrayNode timerRows = json.putArray("timers");
-        for (TimerBars.Bar b : timers.all()) {
-            ArrayNode row = timerRows.addArray().add(b.lane()).add(b.from()).add(b.to());
-            row.add(b.awaited()).add(b.ticks()).add(b.end().name());
+        for (TimerBars.Bar b : timerBars.all()) {
+            ArrayNode row =
+                    timerRows.addArray().add(b.lane()).add(b.fromEvent()).add(b.toEvent());
+            row.add(b.timerKind()).add(b.timeoutTicks()).add(b.endReason().name());
         }
         json.put("anchor", violationEvent.orElse(NONE));
-        json.put("slot", slot);
+        json.put("slot", violationSeq);
         json.put("firstWrong", firstByzantineEvent.orElse(NONE));
         return json;
     }

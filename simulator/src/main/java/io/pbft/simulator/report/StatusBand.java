@@ -1,4 +1,4 @@
 package io.pbft.simulator.report;
 
 /** A replica's status between two events. */
-record StatusBand(int lane, int from, int to, long view, String status) {}
+record StatusBand(int lane, int fromEvent, int toEvent, long view, String status) {}

@@ -20,42 +20,42 @@ final class TimerBars {
     /**
      * One timer period.
      *
-     * @param awaited REQUEST or NEW_VIEW
-     * @param from the event that started it
-     * @param to the event that ended it
-     * @param ticks the timeout
+     * @param timerKind REQUEST or NEW_VIEW
+     * @param fromEvent the event that started it
+     * @param toEvent the event that ended it
+     * @param timeoutTicks the timeout
      */
-    record Bar(int lane, int from, int to, String awaited, long ticks, EndReason end) {}
+    record Bar(int lane, int fromEvent, int toEvent, String timerKind, long timeoutTicks, EndReason endReason) {}
 
-    private record RunningTimer(int from, String awaited, long ticks) {}
+    private record RunningTimer(int fromEvent, String timerKind, long timeoutTicks) {}
 
-    private final List<Bar> all = new ArrayList<>();
-    private final List<Event> events;
-    private final RunningTimer[] running;
+    private final List<Bar> bars = new ArrayList<>();
+    private final List<TraceEvent> events;
+    private final RunningTimer[] runningTimers;
 
     /** @param events the events of the run so far, to which the caller keeps appending */
-    TimerBars(int lanes, List<Event> events) {
-        this.running = new RunningTimer[lanes];
+    TimerBars(int lanes, List<TraceEvent> events) {
+        this.runningTimers = new RunningTimer[lanes];
         this.events = events;
     }
 
     List<Bar> all() {
-        return List.copyOf(all);
+        return List.copyOf(bars);
     }
 
     /** Processes the event at {@code index}. */
-    void onEvent(Event event, int index) {
-        if (event.lane() < 0) {
+    void onEvent(TraceEvent event, int index) {
+        if (event.laneIndex() < 0) {
             return;
         }
         switch (event.kind()) {
             case "timer" -> {
-                end(event.lane(), index, event.detail().isEmpty() ? EndReason.STOPPED : EndReason.RESTARTED);
+                end(event.laneIndex(), index, event.detail().isEmpty() ? EndReason.STOPPED : EndReason.RESTARTED);
                 if (!event.detail().isEmpty()) {
-                    running[event.lane()] = new RunningTimer(index, event.detail(), event.second());
+                    runningTimers[event.laneIndex()] = new RunningTimer(index, event.detail(), event.secondValue());
                 }
             }
-            case "crash", "halt", "lose-disk" -> end(event.lane(), index, EndReason.CUT_OFF);
+            case "crash", "halt", "lose-disk" -> end(event.laneIndex(), index, EndReason.CUT_OFF);
             case "note" -> {
                 if (event.detail().startsWith("REQUEST_TIMED_OUT")) {
                     markExpired(event, "REQUEST");
@@ -68,14 +68,22 @@ final class TimerBars {
     }
 
     /** Marks the last period as expired. A core reports a timeout in the same step, just after the timer has ended. */
-    private void markExpired(Event note, String awaited) {
-        for (int i = all.size() - 1; i >= 0; i--) {
-            Bar bar = all.get(i);
-            if (bar.lane() == note.lane()) {
-                boolean same =
-                        bar.awaited().equals(awaited) && events.get(bar.to()).atMicros() == note.atMicros();
+    private void markExpired(TraceEvent note, String awaited) {
+        for (int i = bars.size() - 1; i >= 0; i--) {
+            Bar bar = bars.get(i);
+            if (bar.lane() == note.laneIndex()) {
+                boolean same = bar.timerKind().equals(awaited)
+                        && events.get(bar.toEvent()).atMicros() == note.atMicros();
                 if (same) {
-                    all.set(i, new Bar(bar.lane(), bar.from(), bar.to(), awaited, bar.ticks(), EndReason.EXPIRED));
+                    bars.set(
+                            i,
+                            new Bar(
+                                    bar.lane(),
+                                    bar.fromEvent(),
+                                    bar.toEvent(),
+                                    awaited,
+                                    bar.timeoutTicks(),
+                                    EndReason.EXPIRED));
                 }
                 return;
             }
@@ -83,15 +91,15 @@ final class TimerBars {
     }
 
     private void end(int lane, int index, EndReason end) {
-        RunningTimer was = running[lane];
-        running[lane] = null;
+        RunningTimer was = runningTimers[lane];
+        runningTimers[lane] = null;
         if (was != null) {
-            all.add(new Bar(lane, was.from(), index, was.awaited(), was.ticks(), end));
+            bars.add(new Bar(lane, was.fromEvent(), index, was.timerKind(), was.timeoutTicks(), end));
         }
     }
 
     void end(int lastEvent) {
-        for (int lane = 0; lane < running.length; lane++) {
+        for (int lane = 0; lane < runningTimers.length; lane++) {
             end(lane, lastEvent, EndReason.CUT_OFF);
         }
     }

@@ -11,27 +11,27 @@ public interface Application {
      * @param node the replica's name in traces
      * @param correct whether its state must match that of its peers
      */
-    StateMachine machine(String node, boolean correct);
+    StateMachine newMachine(String node, boolean correct);
 
     /**
      * Returns operation {@code number} of the run. It is called once, when client {@code number % clients} submits the
      * operation.
      */
-    Call call(long number);
+    Call generateCall(long number);
 
     /**
      * Receives the outcome of an operation, so that later operations can depend on it.
      *
-     * @param answer the result, or empty if the operation was rejected or its outcome is unknown
+     * @param response the result, or empty if the operation was rejected or its outcome is unknown
      */
-    default void onCallEnded(Call call, Optional<KeyModel.Response> answer) {}
+    default void onCallEnded(Call call, Optional<KeyModel.Response> response) {}
 
     /** Returns whether a read bypasses ordering. */
     boolean isFastRead(long number);
 
     /** The name of the service whose versions administrators activate. */
     default String versionedService() {
-        return WorkloadVersions.SERVICE;
+        return WorkloadVersions.SERVICE_NAME;
     }
 
     /** Returns a custom specification, or empty if results are checked against {@link KeyModel}. */

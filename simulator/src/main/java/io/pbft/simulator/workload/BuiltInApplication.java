@@ -2,38 +2,38 @@ package io.pbft.simulator.workload;
 
 import io.pbft.replica.StateMachine;
 import io.pbft.simulator.Workload;
-import io.pbft.simulator.world.DecisionKind;
-import io.pbft.simulator.world.Keyed;
-import io.pbft.simulator.world.Mix;
+import io.pbft.simulator.world.KeyedRandom;
+import io.pbft.simulator.world.RandomDecisionKind;
+import io.pbft.simulator.world.SplitMix64;
 import java.util.Optional;
 
 /** The simulator's built-in application, which runs the operations of a {@link Workload} on a {@link WorkloadMachine}. */
 public final class BuiltInApplication implements Application {
-    private static final int KEYS = 5;
+    private static final int KEY_COUNT = 5;
 
     /** The maximum number of entries that one {@link Workload#BULK} operation writes. */
-    private static final int ENTRIES_MAX = 400;
+    private static final int BULK_ENTRIES_MAX = 400;
 
     private final Workload workload;
     private final double readShare;
-    private final Keyed keyedRandom;
-    private final int lastVersion;
+    private final KeyedRandom keyedRandom;
+    private final int highestVersion;
 
-    public BuiltInApplication(Workload workload, double readShare, Keyed keyedRandom) {
+    public BuiltInApplication(Workload workload, double readShare, KeyedRandom keyedRandom) {
         this(workload, readShare, keyedRandom, 0);
     }
 
-    /** @param lastVersion the highest of the application's {@link WorkloadVersions}, or 0 if it has none */
-    public BuiltInApplication(Workload workload, double readShare, Keyed keyedRandom, int lastVersion) {
-        this.lastVersion = lastVersion;
+    /** @param highestVersion the highest of the application's {@link WorkloadVersions}, or 0 if it has none */
+    public BuiltInApplication(Workload workload, double readShare, KeyedRandom keyedRandom, int highestVersion) {
+        this.highestVersion = highestVersion;
         this.workload = workload;
         this.readShare = readShare;
         this.keyedRandom = keyedRandom;
     }
 
     @Override
-    public StateMachine machine(String node, boolean correct) {
-        return lastVersion > 0 ? WorkloadVersions.machine(lastVersion) : new WorkloadMachine();
+    public StateMachine newMachine(String node, boolean correct) {
+        return highestVersion > 0 ? WorkloadVersions.machine(highestVersion) : new WorkloadMachine();
     }
 
     @Override
@@ -42,9 +42,9 @@ public final class BuiltInApplication implements Application {
     }
 
     @Override
-    public Call call(long number) {
-        String key = "k" + keyedRandom.between(DecisionKind.WORKLOAD, number, 1, 0, KEYS - 1);
-        if (keyedRandom.randomFraction(DecisionKind.WORKLOAD, number, 2) < readShare) {
+    public Call generateCall(long number) {
+        String key = "k" + keyedRandom.randomBetween(RandomDecisionKind.WORKLOAD, number, 1, 0, KEY_COUNT - 1);
+        if (keyedRandom.randomFraction(RandomDecisionKind.WORKLOAD, number, 2) < readShare) {
             return new Call(number, "get", key, "", "");
         }
         return switch (workload) {
@@ -57,24 +57,24 @@ public final class BuiltInApplication implements Application {
 
     @Override
     public boolean isFastRead(long number) {
-        return (keyedRandom.randomBits(DecisionKind.WORKLOAD, number, 3) & 3) != 0;
+        return (keyedRandom.randomBits(RandomDecisionKind.WORKLOAD, number, 3) & 3) != 0;
     }
 
     private Call bulkCall(long number, String key) {
-        long entries = keyedRandom.between(DecisionKind.WORKLOAD, number, 6, 1, ENTRIES_MAX);
-        return keyedRandom.between(DecisionKind.WORKLOAD, number, 4, 0, 99) < 60
+        long entries = keyedRandom.randomBetween(RandomDecisionKind.WORKLOAD, number, 6, 1, BULK_ENTRIES_MAX);
+        return keyedRandom.randomBetween(RandomDecisionKind.WORKLOAD, number, 4, 0, 99) < 60
                 ? new Call(number, "load", key, Long.toString(entries), "")
                 : new Call(number, "delete", key, "", "");
     }
 
     private Call kvCall(long number, String key) {
-        long choice = keyedRandom.between(DecisionKind.WORKLOAD, number, 4, 0, 99);
+        long choice = keyedRandom.randomBetween(RandomDecisionKind.WORKLOAD, number, 4, 0, 99);
         if (choice < 50) {
             return new Call(number, "put", key, "v" + number, "");
         } else if (choice < 65) {
             return new Call(number, "delete", key, "", "");
         } else if (choice < 80) {
-            long guess = Math.floorMod(Mix.mix(number), Math.max(1, number));
+            long guess = Math.floorMod(SplitMix64.mix(number), Math.max(1, number));
             return new Call(number, "cas", key, "v" + guess, "v" + number);
         }
         return new Call(number, "add", key, "1", "");

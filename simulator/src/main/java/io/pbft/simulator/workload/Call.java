@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
  * @param number a unique ID within the run; negative for an operation that an attacker invented
  */
 public record Call(long number, String verb, String key, String firstArgument, String secondArgument) {
-    private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,18}");
+    private static final Pattern NUMBER_PATTERN = Pattern.compile("-?[0-9]{1,18}");
 
     public Bytes encode() {
         String text = number + " " + verb + " " + key + (firstArgument.isEmpty() ? "" : " " + firstArgument);
@@ -21,7 +21,10 @@ public record Call(long number, String verb, String key, String firstArgument, S
     /** Parses the output of {@link #encode}, or returns empty for any other input. */
     public static Optional<Call> decode(Bytes payload) {
         String[] words = payload.toUtf8().split(" ", -1);
-        if (words.length < 3 || words.length > 5 || !NUMBER.matcher(words[0]).matches() || words[2].isEmpty()) {
+        if (words.length < 3
+                || words.length > 5
+                || !NUMBER_PATTERN.matcher(words[0]).matches()
+                || words[2].isEmpty()) {
             return Optional.empty();
         }
         String first = words.length > 3 ? words[3] : "";

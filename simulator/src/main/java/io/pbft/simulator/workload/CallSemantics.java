@@ -15,11 +15,11 @@ public final class CallSemantics {
     public record Effect(Optional<String> value, String result) {}
 
     /** The result for a missing value. */
-    static final String ABSENT = "-";
+    static final String ABSENT_RESULT = "-";
 
-    private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,15}");
+    private static final Pattern NUMBER_PATTERN = Pattern.compile("-?[0-9]{1,15}");
 
-    private static final Pattern BULK_VALUE = Pattern.compile("([0-9]{1,4})\\*v-?[0-9]+");
+    private static final Pattern BULK_VALUE_PATTERN = Pattern.compile("([0-9]{1,4})\\*v-?[0-9]+");
 
     private CallSemantics() {}
 
@@ -31,20 +31,21 @@ public final class CallSemantics {
      */
     static Effect apply(Call call, Optional<String> value) {
         return switch (call.verb()) {
-            case "get" -> new Effect(value, value.orElse(ABSENT));
-            case "put" -> new Effect(Optional.of(call.firstArgument()), value.orElse(ABSENT));
-            case "delete" -> new Effect(Optional.empty(), value.orElse(ABSENT));
+            case "get" -> new Effect(value, value.orElse(ABSENT_RESULT));
+            case "put" -> new Effect(Optional.of(call.firstArgument()), value.orElse(ABSENT_RESULT));
+            case "delete" -> new Effect(Optional.empty(), value.orElse(ABSENT_RESULT));
             case "cas" -> {
-                boolean equal = value.orElse(ABSENT).equals(call.firstArgument());
+                boolean equal = value.orElse(ABSENT_RESULT).equals(call.firstArgument());
                 yield new Effect(equal ? Optional.of(call.secondArgument()) : value, equal ? "yes" : "no");
             }
-            case "load" -> new Effect(Optional.of(call.firstArgument() + "*v" + call.number()), value.orElse(ABSENT));
+            case "load" ->
+                new Effect(Optional.of(call.firstArgument() + "*v" + call.number()), value.orElse(ABSENT_RESULT));
             case "append" -> {
                 String list = value.map(head -> head + ",").orElse("") + call.firstArgument();
                 yield new Effect(Optional.of(list), list);
             }
             case "add" -> {
-                String sum = Long.toString(number(value.orElse("0")) + number(call.firstArgument()));
+                String sum = Long.toString(parseNumber(value.orElse("0")) + parseNumber(call.firstArgument()));
                 yield new Effect(Optional.of(sum), sum);
             }
             default -> throw new IllegalArgumentException("no such operation: " + call.verb());
@@ -73,7 +74,7 @@ public final class CallSemantics {
     }
 
     private static int bulkEntryCount(Optional<String> value) {
-        Matcher loaded = BULK_VALUE.matcher(value.orElse(""));
+        Matcher loaded = BULK_VALUE_PATTERN.matcher(value.orElse(""));
         return loaded.matches() ? Integer.parseInt(loaded.group(1)) : 0;
     }
 
@@ -81,8 +82,8 @@ public final class CallSemantics {
         return key.concat(Bytes.utf8("/" + index));
     }
 
-    private static long number(String text) {
-        if (!NUMBER.matcher(text).matches()) {
+    private static long parseNumber(String text) {
+        if (!NUMBER_PATTERN.matcher(text).matches()) {
             throw new IllegalArgumentException("not a number: " + text);
         }
         return Long.parseLong(text);

@@ -1,10 +1,10 @@
 package io.pbft.simulator.workload;
 
-import io.pbft.simulator.linear.Model;
+import io.pbft.simulator.linear.SequentialModel;
 import java.util.Optional;
 
 /** The sequential specification of one key. Its state is the key's value. */
-public final class KeyModel implements Model<Optional<String>, Call, KeyModel.Response> {
+public final class KeyModel implements SequentialModel<Optional<String>, Call, KeyModel.Response> {
     /** The result that a client receives, and whether the operation failed. */
     public record Response(boolean failed, String text) {}
 
@@ -22,7 +22,7 @@ public final class KeyModel implements Model<Optional<String>, Call, KeyModel.Re
     }
 
     @Override
-    public Optional<String> initial() {
+    public Optional<String> initialState() {
         return Optional.empty();
     }
 

@@ -8,9 +8,9 @@ import java.util.Optional;
 /** An unreplicated copy of an application, used to replay the agreed log. Not thread-safe. */
 public interface Specification {
     /**
-     * Executes the next operation. Returns empty if it was rolled back because its result did not fit in {@code room}.
+     * Executes the next operation. Returns empty if it was rolled back because its result did not fit in {@code meter}.
      */
-    Optional<KeyModel.Response> apply(Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter room);
+    Optional<KeyModel.Response> apply(Effect.Execute batch, Effect.OperationCall call, ResultBudget.Meter meter);
 
     /** Executes a read on the current state. */
     KeyModel.Response query(int client, Call call);
@@ -18,7 +18,7 @@ public interface Specification {
     /**
      * Returns a description if all operations of correct clients failed, or empty if any succeeded or there were none.
      */
-    default Optional<String> allFailed() {
+    default Optional<String> describeIfAllFailed() {
         return Optional.empty();
     }
 

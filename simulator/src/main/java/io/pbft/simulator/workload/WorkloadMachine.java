@@ -16,14 +16,14 @@ public final class WorkloadMachine implements StateMachine {
         Optional<String> before = state.get(key).map(Bytes::toUtf8);
         if (call.verb().equals("add")) {
             // Write before the operation can fail, to test that a failed operation is rolled back.
-            Bytes spoilt = Bytes.utf8("spoilt by " + call.number());
-            state.put(key, spoilt);
-            state.emit(key, spoilt);
+            Bytes corrupted = Bytes.utf8("spoilt by " + call.number());
+            state.put(key, corrupted);
+            state.emit(key, corrupted);
         }
         CallSemantics.Effect effect = CallSemantics.apply(call, before);
         CallSemantics.write(state, key, before, effect.value());
         if (!effect.value().equals(before)) {
-            state.emit(key, Bytes.utf8(effect.value().orElse(CallSemantics.ABSENT)));
+            state.emit(key, Bytes.utf8(effect.value().orElse(CallSemantics.ABSENT_RESULT)));
         }
         return Bytes.utf8(effect.result());
     }

@@ -21,14 +21,14 @@ public final class WorkloadVersions {
     /** The highest version that an option may name. */
     public static final int VERSION_MAX = 1_000;
 
-    static final String SERVICE = "simulated";
+    static final String SERVICE_NAME = "simulated";
     private static final Bytes MIGRATED_VERSION_KEY = Bytes.utf8("version");
     private static final Bytes ACTIVE_VERSION_KEY = Bytes.wrap(new byte[] {(byte) 0xFF, 0});
 
     private WorkloadVersions() {}
 
     static StateMachine machine(int last) {
-        Releases releases = Releases.of(SERVICE, 1, new VersionedMachine(1));
+        Releases releases = Releases.of(SERVICE_NAME, 1, new VersionedMachine(1));
         for (int version = 2; version <= last; version++) {
             int to = version;
             releases = releases.with(version, new VersionedMachine(version), state -> migrate(state, to));
@@ -37,11 +37,11 @@ public final class WorkloadVersions {
     }
 
     private static void migrate(State state, int to) {
-        require(state, to - 1);
+        requireStateVersion(state, to - 1);
         state.put(MIGRATED_VERSION_KEY, encodeVersion(to));
     }
 
-    private static void require(StateView state, int version) {
+    private static void requireStateVersion(StateView state, int version) {
         int found = state.get(MIGRATED_VERSION_KEY)
                 .map(value -> value.asReadOnlyBuffer().getInt())
                 .orElse(1);
@@ -70,13 +70,13 @@ public final class WorkloadVersions {
 
         @Override
         public Bytes apply(Operation operation, State state) {
-            require(state, version);
+            requireStateVersion(state, version);
             return MACHINE.apply(operation, state);
         }
 
         @Override
         public Bytes query(Operation operation, StateView state) {
-            require(state, version);
+            requireStateVersion(state, version);
             return MACHINE.query(operation, state);
         }
     }

@@ -25,7 +25,7 @@ public final class DiskHealth {
     }
 
     /** Keeps the writes of the state store from finishing before the given virtual time. */
-    public void stallState(long untilMicros) {
+    public void stallStateWrites(long untilMicros) {
         stateStalledUntilMicros = Math.max(stateStalledUntilMicros, untilMicros);
     }
 
@@ -34,10 +34,12 @@ public final class DiskHealth {
     }
 
     /** Returns the latency of write {@code number} on the disk identified by {@code key}, in virtual microseconds. */
-    public long writeMicros(Keyed keyed, long key, long number, long minMicros, long maxMicros) {
-        long micros = keyed.between(DecisionKind.DISK_LATENCY, key, number, minMicros, maxMicros);
+    public long writeLatencyMicros(KeyedRandom keyed, long key, long number, long minMicros, long maxMicros) {
+        long micros = keyed.randomBetween(RandomDecisionKind.DISK_LATENCY, key, number, minMicros, maxMicros);
         return slow
-                ? micros * keyed.between(DecisionKind.SLOW_DISK, key, number, SLOW_FACTOR_MIN, SLOW_FACTOR_MAX)
+                ? micros
+                        * keyed.randomBetween(
+                                RandomDecisionKind.SLOW_DISK, key, number, SLOW_FACTOR_MIN, SLOW_FACTOR_MAX)
                 : micros;
     }
 }

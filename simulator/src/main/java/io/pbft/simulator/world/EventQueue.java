@@ -10,10 +10,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EventQueue {
     private long[] times = new long[1_024];
-    private long[] orders = new long[1_024];
+    private long[] insertionOrders = new long[1_024];
     private @Nullable Runnable[] events = new Runnable[1_024];
     private int size;
-    private long nextOrder;
+    private long nextInsertionOrder;
     private long now;
     private long executedCount;
 
@@ -28,26 +28,26 @@ public final class EventQueue {
     }
 
     /** Returns the time of the next event, or {@link Long#MAX_VALUE} if there is none. */
-    public long nextTime() {
+    public long nextEventMicros() {
         return size == 0 ? Long.MAX_VALUE : times[0];
     }
 
     /** Schedules {@code event} at {@code time}, or at the current time if that is later. */
-    public void at(long time, Runnable event) {
+    public void scheduleAt(long time, Runnable event) {
         if (size == times.length) {
             times = Arrays.copyOf(times, size * 2);
-            orders = Arrays.copyOf(orders, size * 2);
+            insertionOrders = Arrays.copyOf(insertionOrders, size * 2);
             events = Arrays.copyOf(events, size * 2);
         }
-        siftUp(Math.max(time, now), nextOrder++, event);
+        siftUp(Math.max(time, now), nextInsertionOrder++, event);
     }
 
-    public void after(long delay, Runnable event) {
-        at(now + delay, event);
+    public void scheduleAfter(long delay, Runnable event) {
+        scheduleAt(now + delay, event);
     }
 
     /** Advances the clock to the next event and runs it. Returns false if there is none. */
-    public boolean step() {
+    public boolean runNextEvent() {
         if (size == 0) {
             return false;
         }
@@ -63,7 +63,7 @@ public final class EventQueue {
         int at = size++;
         while (at > 0) {
             int parent = (at - 1) >>> 1;
-            if (times[parent] < time || (times[parent] == time && orders[parent] < order)) {
+            if (times[parent] < time || (times[parent] == time && insertionOrders[parent] < order)) {
                 break;
             }
             move(parent, at);
@@ -75,7 +75,7 @@ public final class EventQueue {
     private void removeFirst() {
         size--;
         long time = times[size];
-        long order = orders[size];
+        long order = insertionOrders[size];
         Runnable event = Objects.requireNonNull(events[size]);
         events[size] = null;
         if (size == 0) {
@@ -90,7 +90,7 @@ public final class EventQueue {
             if (child + 1 < size && isBefore(child + 1, child)) {
                 child++;
             }
-            if (time < times[child] || (time == times[child] && order < orders[child])) {
+            if (time < times[child] || (time == times[child] && order < insertionOrders[child])) {
                 break;
             }
             move(child, at);
@@ -100,18 +100,19 @@ public final class EventQueue {
     }
 
     private boolean isBefore(int left, int right) {
-        return times[left] < times[right] || (times[left] == times[right] && orders[left] < orders[right]);
+        return times[left] < times[right]
+                || (times[left] == times[right] && insertionOrders[left] < insertionOrders[right]);
     }
 
     private void move(int from, int to) {
         times[to] = times[from];
-        orders[to] = orders[from];
+        insertionOrders[to] = insertionOrders[from];
         events[to] = events[from];
     }
 
     private void setAt(int at, long time, long order, Runnable event) {
         times[at] = time;
-        orders[at] = order;
+        insertionOrders[at] = order;
         events[at] = event;
     }
 }

@@ -12,38 +12,40 @@ import java.util.TreeSet;
  */
 public final class FaultPlan {
     /** A fault that occurred, with the ID of its random decision and its time. */
-    public record Decision(DecisionKind kind, long id, long atMicros) {}
+    public record FiredFault(RandomDecisionKind kind, long id, long atMicros) {}
 
-    private final SortedSet<Long> removed;
-    private final Optional<SortedSet<Long>> only;
-    private final List<Decision> fired = new ArrayList<>();
+    private final SortedSet<Long> suppressedIds;
+    private final Optional<SortedSet<Long>> allowedIds;
+    private final List<FiredFault> firedFaults = new ArrayList<>();
 
     public FaultPlan() {
         this(new TreeSet<>());
     }
 
-    /** Creates a plan that suppresses the decisions in {@code removed}. */
-    FaultPlan(SortedSet<Long> removed) {
-        this(removed, Optional.empty());
+    /** Creates a plan that suppresses the decisions in {@code suppressedIds}. */
+    FaultPlan(SortedSet<Long> suppressedIds) {
+        this(suppressedIds, Optional.empty());
     }
 
-    /** Creates a plan that suppresses {@code removed} and, if {@code only} is present, every fault that it omits. */
-    public FaultPlan(SortedSet<Long> removed, Optional<SortedSet<Long>> only) {
-        this.removed = new TreeSet<>(removed);
-        this.only = only.map(TreeSet::new);
+    /** Creates a plan that suppresses {@code suppressedIds} and, if {@code allowedIds} is present, every fault that it omits. */
+    public FaultPlan(SortedSet<Long> suppressedIds, Optional<SortedSet<Long>> allowedIds) {
+        this.suppressedIds = new TreeSet<>(suppressedIds);
+        this.allowedIds = allowedIds.map(TreeSet::new);
     }
 
-    boolean isRemoved(DecisionKind kind, long id) {
-        return (!removed.isEmpty() && removed.contains(id))
-                || (only.isPresent() && kind.isRemovable() && !only.get().contains(id));
+    boolean isSuppressed(RandomDecisionKind kind, long id) {
+        return (!suppressedIds.isEmpty() && suppressedIds.contains(id))
+                || (allowedIds.isPresent()
+                        && kind.isRemovable()
+                        && !allowedIds.get().contains(id));
     }
 
-    void fired(DecisionKind kind, long id, long atMicros) {
-        fired.add(new Decision(kind, id, atMicros));
+    void fired(RandomDecisionKind kind, long id, long atMicros) {
+        firedFaults.add(new FiredFault(kind, id, atMicros));
     }
 
     /** Returns the faults that have occurred, in order. */
-    public List<Decision> fired() {
-        return List.copyOf(fired);
+    public List<FiredFault> fired() {
+        return List.copyOf(firedFaults);
     }
 }

@@ -1,8 +1,8 @@
 package io.pbft.simulator.world;
 
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Message;
 import org.jspecify.annotations.Nullable;
 
@@ -13,14 +13,14 @@ import org.jspecify.annotations.Nullable;
 public final class InFlightMessage {
     private final NodeId from;
     private final Message message;
-    private final long key;
-    private @Nullable Verdict verdict;
+    private final long contentHash;
+    private @Nullable VerifierResult cachedVerdict;
     private @Nullable Verifier lastVerifier;
 
-    InFlightMessage(NodeId from, Message message, long key) {
+    InFlightMessage(NodeId from, Message message, long contentHash) {
         this.from = from;
         this.message = message;
-        this.key = key;
+        this.contentHash = contentHash;
     }
 
     public NodeId from() {
@@ -31,17 +31,17 @@ public final class InFlightMessage {
         return message;
     }
 
-    /** See {@link MessageKey}. */
-    public long key() {
-        return key;
+    /** See {@link MessageHash}. */
+    public long contentHash() {
+        return contentHash;
     }
 
     /** Verifies the message, reusing the last verdict if it came from the same verifier. */
-    public Verdict verdict(Verifier verifier) {
-        Verdict known = verdict;
+    public VerifierResult verifyCached(Verifier verifier) {
+        VerifierResult known = cachedVerdict;
         if (known == null || lastVerifier != verifier) {
             known = verifier.verify(from, message);
-            verdict = known;
+            cachedVerdict = known;
             lastVerifier = verifier;
         }
         return known;

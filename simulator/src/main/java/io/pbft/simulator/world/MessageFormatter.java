@@ -34,69 +34,69 @@ import io.pbft.protocol.message.client.SubscribeRequest;
 final class MessageFormatter {
     private MessageFormatter() {}
 
-    static void fields(Message message, StringBuilder out) {
+    static void appendFields(Message message, StringBuilder out) {
         out.append("\"m\":\"").append(message.type()).append('"');
         if (message instanceof Signed<?> signed) {
-            statement(signed, out);
+            appendStatement(signed, out);
         } else if (message instanceof Proposal m) {
-            statement(m.prePrepare(), out);
-            batch(m.batch(), out);
+            appendStatement(m.prePrepare(), out);
+            appendBatch(m.batch(), out);
         } else if (message instanceof BroadcastRequest m) {
-            statement(m.request(), out);
+            appendStatement(m.request(), out);
         } else if (message instanceof BroadcastAck m) {
-            digest(out, m.request());
+            appendDigest(out, m.request());
         } else if (message instanceof RequestNotice m) {
-            number(out, "client", m.client());
-            number(out, "number", m.firstNumber());
+            appendNumber(out, "client", m.client());
+            appendNumber(out, "number", m.firstNumber());
             out.append(m.isFetch() ? ",\"wanted\":true" : "");
         } else if (message instanceof Outline m) {
-            statement(m.prePrepare(), out);
-            number(out, "count", m.omittedDigests().size());
+            appendStatement(m.prePrepare(), out);
+            appendNumber(out, "count", m.omittedDigests().size());
         } else if (message instanceof Reply m) {
-            number(out, "view", m.root().statement().view());
-            number(out, "by", m.root().statement().replica());
-            reply(m, out);
+            appendNumber(out, "view", m.root().statement().view());
+            appendNumber(out, "by", m.root().statement().replica());
+            appendReply(m, out);
         } else if (message instanceof ReadRequest m) {
-            number(out, "nonce", m.nonce());
+            appendNumber(out, "nonce", m.nonce());
         } else if (message instanceof ReadReply m) {
-            number(out, "nonce", m.nonce());
-            number(out, "seq", m.seq());
-            digest(out, m.digest());
+            appendNumber(out, "nonce", m.nonce());
+            appendNumber(out, "seq", m.seq());
+            appendDigest(out, m.digest());
         } else if (message instanceof Refusal m) {
-            number(out, "epoch", m.epoch());
-            number(out, "number", m.number());
+            appendNumber(out, "epoch", m.epoch());
+            appendNumber(out, "number", m.number());
             out.append(",\"reason\":\"").append(m.reason()).append('"');
         } else if (message instanceof Status m) {
-            number(out, "view", m.view());
-            number(out, "executed", m.lastExecuted());
-            number(out, "stable", m.stableSeq());
+            appendNumber(out, "view", m.view());
+            appendNumber(out, "executed", m.lastExecuted());
+            appendNumber(out, "stable", m.stableSeq());
             out.append(m.changingView() ? ",\"changing\":true" : "");
         } else if (message instanceof Decision m) {
-            number(out, "view", m.certificate().view());
-            number(out, "seq", m.certificate().seq());
-            digest(out, m.certificate().digest());
+            appendNumber(out, "view", m.certificate().view());
+            appendNumber(out, "seq", m.certificate().seq());
+            appendDigest(out, m.certificate().digest());
         } else if (message instanceof StableProof m) {
-            number(out, "seq", m.certificate().seq());
-            digest(out, m.certificate().state());
+            appendNumber(out, "seq", m.certificate().seq());
+            appendDigest(out, m.certificate().state());
         } else if (message instanceof BatchBody m) {
-            batch(m.batch(), out);
+            appendBatch(m.batch(), out);
         } else if (message instanceof BatchFetch m) {
-            number(out, "count", m.digests().size());
+            appendNumber(out, "count", m.digests().size());
         } else if (message instanceof StateFetch m) {
-            number(out, "seq", m.seq());
-            number(out, "count", m.paths().size());
+            appendNumber(out, "seq", m.seq());
+            appendNumber(out, "count", m.paths().size());
         } else if (message instanceof StateNodes m) {
-            number(out, "seq", m.seq());
-            number(out, "count", m.nodes().size());
+            appendNumber(out, "seq", m.seq());
+            appendNumber(out, "count", m.nodes().size());
         } else if (message instanceof Link m) {
-            number(out, "era", m.plan().plan().era());
-            number(out, "seq", m.border().seq());
+            appendNumber(out, "era", m.plan().plan().era());
+            appendNumber(out, "seq", m.border().seq());
         } else if (message instanceof SubscribeRequest m) {
-            number(out, "nonce", m.nonce());
+            appendNumber(out, "nonce", m.nonce());
             out.append(",\"after\":\"").append(m.after()).append('"');
         } else if (message instanceof Events m) {
-            number(out, "nonce", m.nonce());
-            number(out, "count", m.marks().size());
+            appendNumber(out, "nonce", m.nonce());
+            appendNumber(out, "count", m.marks().size());
             out.append(",\"standing\":\"")
                     .append(m.availability())
                     .append("\",\"upTo\":\"")
@@ -105,23 +105,23 @@ final class MessageFormatter {
         }
     }
 
-    private static void statement(Signed<?> signed, StringBuilder out) {
+    private static void appendStatement(Signed<?> signed, StringBuilder out) {
         if (signed.statement() instanceof Vote s) {
-            number(out, "view", s.view());
-            number(out, "seq", s.seq());
-            digest(out, s.digest());
-            number(out, "by", s.replica());
+            appendNumber(out, "view", s.view());
+            appendNumber(out, "seq", s.seq());
+            appendDigest(out, s.digest());
+            appendNumber(out, "by", s.replica());
         } else if (signed.statement() instanceof Request s) {
-            number(out, "client", s.client());
-            number(out, "first", s.firstNumber());
-            number(out, "count", s.operations().size());
+            appendNumber(out, "client", s.client());
+            appendNumber(out, "first", s.firstNumber());
+            appendNumber(out, "count", s.operations().size());
         } else if (signed.statement() instanceof Checkpoint s) {
-            number(out, "seq", s.seq());
-            digest(out, s.state());
-            number(out, "by", s.replica());
+            appendNumber(out, "seq", s.seq());
+            appendDigest(out, s.state());
+            appendNumber(out, "by", s.replica());
         } else if (signed.statement() instanceof ViewChange s) {
-            number(out, "view", s.view());
-            number(out, "stable", s.stable().seq());
+            appendNumber(out, "view", s.view());
+            appendNumber(out, "stable", s.stable().seq());
             out.append(",\"prepared\":\"");
             String separator = "";
             for (PreparedCertificate c : s.prepared()) {
@@ -134,9 +134,9 @@ final class MessageFormatter {
                 separator = " ";
             }
             out.append('"');
-            number(out, "by", s.replica());
+            appendNumber(out, "by", s.replica());
         } else if (signed.statement() instanceof NewView s) {
-            number(out, "view", s.view());
+            appendNumber(out, "view", s.view());
             out.append(",\"changesOf\":\"");
             String separator = "";
             for (Signed<ViewChange> viewChange : s.viewChanges()) {
@@ -144,13 +144,13 @@ final class MessageFormatter {
                 separator = " ";
             }
             out.append('"');
-            number(out, "count", s.proposals().size());
-            number(out, "by", s.replica());
+            appendNumber(out, "count", s.proposals().size());
+            appendNumber(out, "by", s.replica());
         }
     }
 
-    private static void batch(Batch batch, StringBuilder out) {
-        number(out, "time", batch.timeMillis());
+    private static void appendBatch(Batch batch, StringBuilder out) {
+        appendNumber(out, "time", batch.timeMillis());
         out.append(",\"requests\":\"");
         String separator = "";
         for (Signed<Request> request : batch.requests()) {
@@ -161,7 +161,7 @@ final class MessageFormatter {
         out.append('"');
     }
 
-    private static void reply(Reply reply, StringBuilder out) {
+    private static void appendReply(Reply reply, StringBuilder out) {
         out.append(",\"items\":\"");
         String separator = "";
         for (Reply.Item item : reply.items()) {
@@ -175,11 +175,11 @@ final class MessageFormatter {
         out.append('"');
     }
 
-    private static void number(StringBuilder out, String name, long value) {
+    private static void appendNumber(StringBuilder out, String name, long value) {
         out.append(",\"").append(name).append("\":").append(value);
     }
 
-    private static void digest(StringBuilder out, Digest digest) {
+    private static void appendDigest(StringBuilder out, Digest digest) {
         out.append(",\"digest\":\"").append(digest).append('"');
     }
 }

@@ -6,17 +6,17 @@ import java.util.Arrays;
 final class OccurrenceCounter {
     private long[] keys = new long[1_024];
     private int[] counts = new int[1_024];
-    private int used;
+    private int usedSlots;
 
     /** Increments the count of {@code key} and returns the previous count. */
     int getAndIncrement(long key) {
         long k = key == 0 ? 1 : key;
         int mask = keys.length - 1;
-        int at = (int) Mix.mix(k) & mask;
+        int at = (int) SplitMix64.mix(k) & mask;
         while (keys[at] != k) {
             if (keys[at] == 0) {
                 keys[at] = k;
-                if (++used * 2 > keys.length) {
+                if (++usedSlots * 2 > keys.length) {
                     grow();
                     return getAndIncrement(key);
                 }
@@ -36,7 +36,7 @@ final class OccurrenceCounter {
         int mask = keys.length - 1;
         for (int i = 0; i < oldKeys.length; i++) {
             if (oldKeys[i] != 0) {
-                int at = (int) Mix.mix(oldKeys[i]) & mask;
+                int at = (int) SplitMix64.mix(oldKeys[i]) & mask;
                 while (keys[at] != 0) {
                     at = at + 1 & mask;
                 }

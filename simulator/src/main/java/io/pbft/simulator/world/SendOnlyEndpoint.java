@@ -15,7 +15,7 @@ public record SendOnlyEndpoint(NodeId node, String name, boolean faulty) impleme
     }
 
     @Override
-    public void deliverCorrupted(InFlightMessage parcel) {
+    public void verifyCorrupted(InFlightMessage parcel) {
         deliver(parcel);
     }
 }

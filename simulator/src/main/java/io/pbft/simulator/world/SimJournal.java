@@ -19,78 +19,78 @@ import java.util.function.Supplier;
 public final class SimJournal implements Journal {
     /** The durable entries and the disk's faults. It survives crashes. */
     public static final class Disk {
-        private final TreeMap<EntryKey, JournalEntry> durable = new TreeMap<>();
+        private final TreeMap<EntryKey, JournalEntry> durableEntries = new TreeMap<>();
         private long writeCount;
         private long entriesWritten;
         private long truncatedSeq;
-        private boolean corrupt;
-        private boolean misdirects;
+        private boolean corruptsWrites;
+        private boolean misdirectsWrites;
         private Consumer<JournalEntry> entryObserver = entry -> {};
 
         /** The last reservation written, even if the write was misdirected. */
         private Reservation reservation = Reservation.NONE;
 
         /** Passes each entry to {@code observer} as it becomes durable. */
-        public void observe(Consumer<JournalEntry> observer) {
+        public void setEntryObserver(Consumer<JournalEntry> observer) {
             entryObserver = observer;
         }
 
         /** Every durable entry, in ascending order of (kind, seq, view). */
         public List<JournalEntry> entries() {
-            return List.copyOf(durable.values());
+            return List.copyOf(durableEntries.values());
         }
 
         /** Returns whether the entry exists, or was made obsolete by a stable checkpoint. */
         public boolean contains(JournalEntry.Kind kind, long seq, long view) {
             EntryKey place = new EntryKey(kind, seq, view);
-            return durable.containsKey(place) || isSuperseded(place, truncatedSeq);
+            return durableEntries.containsKey(place) || isSuperseded(place, truncatedSeq);
         }
 
         public int size() {
-            return durable.size();
+            return durableEntries.size();
         }
 
         /** Replaces the disk with an empty disk. */
-        public void lose() {
-            durable.clear();
+        public void wipe() {
+            durableEntries.clear();
             truncatedSeq = 0;
             reservation = Reservation.NONE;
-            corrupt = false;
-            misdirects = false;
+            corruptsWrites = false;
+            misdirectsWrites = false;
         }
 
         /** Flips a bit in every entry written from now on. */
         public void corruptFutureWrites() {
-            corrupt = true;
+            corruptsWrites = true;
         }
 
         /** Makes some entries overwrite a different entry from now on. */
-        public void misdirect() {
-            misdirects = true;
+        public void misdirectFutureWrites() {
+            misdirectsWrites = true;
         }
 
         /** Like {@link #contains}, but also true for a PRE-PREPARE or PREPARE that the reservation covers. */
-        public boolean covers(JournalEntry.Kind kind, long seq, long view) {
+        public boolean containsOrReserves(JournalEntry.Kind kind, long seq, long view) {
             boolean mayBeLost = kind == JournalEntry.Kind.PROPOSAL || kind == JournalEntry.Kind.PREPARE;
             return contains(kind, seq, view) || (mayBeLost && reservation.covers(view, seq));
         }
 
         private void put(JournalEntry original) {
-            JournalEntry entry = corrupt ? withFlippedBit(original) : original;
+            JournalEntry entry = corruptsWrites ? withFlippedBit(original) : original;
             entryObserver.accept(original);
-            durable.put(new EntryKey(entry.kind(), entry.seq(), entry.view()), entry);
+            durableEntries.put(new EntryKey(entry.kind(), entry.seq(), entry.view()), entry);
         }
 
-        /** Writes {@code entry} over a different entry, selected by {@code which}. */
-        private void putMisdirected(JournalEntry entry, long which) {
-            List<EntryKey> places = new ArrayList<>(durable.keySet());
+        /** Writes {@code entry} over a different entry, selected by {@code choice}. */
+        private void putMisdirected(JournalEntry entry, long choice) {
+            List<EntryKey> places = new ArrayList<>(durableEntries.keySet());
             places.remove(new EntryKey(entry.kind(), entry.seq(), entry.view()));
             if (places.isEmpty()) {
                 put(entry);
                 return;
             }
-            EntryKey place = places.get((int) Long.remainderUnsigned(which, places.size()));
-            durable.put(place, new JournalEntry(place.kind, place.seq, place.view, entry.content()));
+            EntryKey place = places.get((int) Long.remainderUnsigned(choice, places.size()));
+            durableEntries.put(place, new JournalEntry(place.kind, place.seq, place.view, entry.content()));
         }
 
         private static JournalEntry withFlippedBit(JournalEntry entry) {
@@ -103,7 +103,7 @@ public final class SimJournal implements Journal {
 
         private void truncate(long seq) {
             truncatedSeq = Math.max(truncatedSeq, seq);
-            durable.entrySet().removeIf(at -> isSuperseded(at.getKey(), seq));
+            durableEntries.entrySet().removeIf(at -> isSuperseded(at.getKey(), seq));
         }
 
         private static boolean isSuperseded(EntryKey place, long seq) {
@@ -131,7 +131,7 @@ public final class SimJournal implements Journal {
     private record Append(Supplier<List<JournalEntry>> entries, Runnable onDurable, boolean mayBeLost) {}
 
     /** An append whose entries are being written. */
-    private record InFlight(List<JournalEntry> entries, Runnable onDurable) {}
+    private record InFlightAppend(List<JournalEntry> entries, Runnable onDurable) {}
 
     /** The fraction of entries that a faulty disk misdirects. */
     private static final double MISDIRECTED_SHARE = 0.2;
@@ -140,45 +140,45 @@ public final class SimJournal implements Journal {
     private final DiskHealth health;
     private final Consumer<Throwable> onFailure;
     private final EventQueue events;
-    private final Keyed keyedRandom;
-    private final long key;
-    private final long minMicros;
-    private final long maxMicros;
+    private final KeyedRandom keyedRandom;
+    private final long randomKey;
+    private final long writeLatencyMinMicros;
+    private final long writeLatencyMaxMicros;
     private List<Append> pendingAppends = new ArrayList<>();
-    private List<InFlight> inFlight = List.of();
+    private List<InFlightAppend> inFlightAppends = List.of();
 
     /**
      * The truncation points to apply after the pending appends and after the write in progress, respectively. This
      * preserves the order of appends and truncations.
      */
-    private long truncateNext;
+    private long pendingTruncationSeq;
 
-    private long truncateInFlight;
-    private boolean crashed;
+    private long inFlightTruncationSeq;
+    private boolean closed;
 
     /**
      * Opens a journal on {@code disk}.
      *
      * @param onFailure notified if a write fails
-     * @param key identifies the disk in keyed random decisions
+     * @param randomKey identifies the disk in keyed random decisions
      */
     public SimJournal(
             Disk disk,
             DiskHealth health,
             Consumer<Throwable> onFailure,
             EventQueue events,
-            Keyed keyedRandom,
-            long key,
-            long minMicros,
-            long maxMicros) {
+            KeyedRandom keyedRandom,
+            long randomKey,
+            long writeLatencyMinMicros,
+            long writeLatencyMaxMicros) {
         this.disk = disk;
         this.health = health;
         this.onFailure = onFailure;
         this.events = events;
         this.keyedRandom = keyedRandom;
-        this.key = key;
-        this.minMicros = minMicros;
-        this.maxMicros = maxMicros;
+        this.randomKey = randomKey;
+        this.writeLatencyMinMicros = writeLatencyMinMicros;
+        this.writeLatencyMaxMicros = writeLatencyMaxMicros;
     }
 
     @Override
@@ -188,39 +188,40 @@ public final class SimJournal implements Journal {
 
     @Override
     public void append(Supplier<List<JournalEntry>> entries, Runnable onDurable) {
-        if (crashed) {
+        if (closed) {
             return;
         }
         pendingAppends.add(new Append(entries, onDurable, false));
-        if (inFlight.isEmpty()) {
+        if (inFlightAppends.isEmpty()) {
             startWrite();
         }
     }
 
     /** The entries join the next write that a different append triggers, and are lost if the process crashes first. */
     @Override
-    public void appendReserved(List<JournalEntry> entries) {
-        if (!crashed) {
+    public void appendWithoutSync(List<JournalEntry> entries) {
+        if (!closed) {
             pendingAppends.add(new Append(() -> entries, () -> {}, true));
         }
     }
 
     private void startWrite() {
-        List<InFlight> group = new ArrayList<>(pendingAppends.size());
+        List<InFlightAppend> group = new ArrayList<>(pendingAppends.size());
         for (Append append : pendingAppends) {
-            group.add(new InFlight(append.entries.get(), append.onDurable));
+            group.add(new InFlightAppend(append.entries.get(), append.onDurable));
         }
         pendingAppends = new ArrayList<>();
-        inFlight = group;
-        truncateInFlight = Math.max(truncateInFlight, truncateNext);
-        truncateNext = 0;
+        inFlightAppends = group;
+        inFlightTruncationSeq = Math.max(inFlightTruncationSeq, pendingTruncationSeq);
+        pendingTruncationSeq = 0;
         long number = disk.writeCount++;
-        long micros = health.writeMicros(keyedRandom, key, number, minMicros, maxMicros);
-        events.after(micros, () -> onWritten(group));
+        long micros =
+                health.writeLatencyMicros(keyedRandom, randomKey, number, writeLatencyMinMicros, writeLatencyMaxMicros);
+        events.scheduleAfter(micros, () -> onWritten(group));
     }
 
-    private void onWritten(List<InFlight> group) {
-        if (crashed) {
+    private void onWritten(List<InFlightAppend> group) {
+        if (closed) {
             return;
         }
         if (health.isFailing()) {
@@ -228,33 +229,33 @@ public final class SimJournal implements Journal {
             onFailure.accept(new StorageFailure("the disk reports an error of a synchronous write of the journal"));
             return;
         }
-        for (InFlight append : group) {
+        for (InFlightAppend append : group) {
             append.entries.forEach(this::put);
         }
-        if (truncateInFlight > 0) {
-            disk.truncate(truncateInFlight);
-            truncateInFlight = 0;
+        if (inFlightTruncationSeq > 0) {
+            disk.truncate(inFlightTruncationSeq);
+            inFlightTruncationSeq = 0;
         }
-        for (InFlight append : group) {
+        for (InFlightAppend append : group) {
             append.onDurable.run();
         }
-        inFlight = List.of();
-        if (!crashed && pendingAppends.stream().anyMatch(append -> !append.mayBeLost)) {
+        inFlightAppends = List.of();
+        if (!closed && pendingAppends.stream().anyMatch(append -> !append.mayBeLost)) {
             startWrite();
         }
     }
 
     /** Writes all appended entries for a graceful shutdown, without running their callbacks. */
-    public void flush() {
-        if (crashed) {
+    public void flushAndClose() {
+        if (closed) {
             return;
         }
-        crashed = true;
-        inFlight.forEach(append -> append.entries.forEach(this::put));
+        closed = true;
+        inFlightAppends.forEach(append -> append.entries.forEach(this::put));
         pendingAppends.forEach(append -> append.entries.get().forEach(this::put));
-        inFlight = List.of();
+        inFlightAppends = List.of();
         pendingAppends.clear();
-        long superfluous = Math.max(truncateInFlight, truncateNext);
+        long superfluous = Math.max(inFlightTruncationSeq, pendingTruncationSeq);
         if (superfluous > 0) {
             disk.truncate(superfluous);
         }
@@ -262,15 +263,16 @@ public final class SimJournal implements Journal {
 
     /** Simulates a crash. Pending appends are lost, and any prefix of the write in progress may survive. */
     public void crash() {
-        crashed = true;
-        if (!inFlight.isEmpty()) {
-            long kept = keyedRandom.between(DecisionKind.TORN_WRITE, key, disk.writeCount, 0, inFlight.size());
-            for (int i = 0; i < kept; i++) {
-                inFlight.get(i).entries.forEach(this::put);
+        closed = true;
+        if (!inFlightAppends.isEmpty()) {
+            long survivingCount = keyedRandom.randomBetween(
+                    RandomDecisionKind.TORN_WRITE, randomKey, disk.writeCount, 0, inFlightAppends.size());
+            for (int i = 0; i < survivingCount; i++) {
+                inFlightAppends.get(i).entries.forEach(this::put);
             }
         }
         pendingAppends.clear();
-        inFlight = List.of();
+        inFlightAppends = List.of();
     }
 
     private void put(JournalEntry entry) {
@@ -278,9 +280,9 @@ public final class SimJournal implements Journal {
         if (entry.kind() == JournalEntry.Kind.RESERVED) {
             disk.reservation = Reservation.decode(entry.content());
         }
-        double share = disk.misdirects ? MISDIRECTED_SHARE : 0;
-        if (keyedRandom.shouldFire(DecisionKind.MISDIRECT, share, key, number, events.now())) {
-            disk.putMisdirected(entry, keyedRandom.randomBits(DecisionKind.MISDIRECT, key, ~number));
+        double share = disk.misdirectsWrites ? MISDIRECTED_SHARE : 0;
+        if (keyedRandom.shouldInjectFault(RandomDecisionKind.MISDIRECT, share, randomKey, number, events.now())) {
+            disk.putMisdirected(entry, keyedRandom.randomBits(RandomDecisionKind.MISDIRECT, randomKey, ~number));
         } else {
             disk.put(entry);
         }
@@ -289,14 +291,14 @@ public final class SimJournal implements Journal {
     @Override
     public void truncate(long seq) {
         if (pendingAppends.isEmpty()) {
-            truncateInFlight = Math.max(truncateInFlight, seq);
+            inFlightTruncationSeq = Math.max(inFlightTruncationSeq, seq);
         } else {
-            truncateNext = Math.max(truncateNext, seq);
+            pendingTruncationSeq = Math.max(pendingTruncationSeq, seq);
         }
     }
 
     @Override
     public void close() {
-        crashed = true;
+        closed = true;
     }
 }

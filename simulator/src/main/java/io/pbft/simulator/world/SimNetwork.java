@@ -47,7 +47,7 @@ public final class SimNetwork {
         void deliver(InFlightMessage parcel);
 
         /** Verifies and then discards a message that was corrupted in transit. */
-        void deliverCorrupted(InFlightMessage parcel);
+        void verifyCorrupted(InFlightMessage parcel);
 
         boolean faulty();
 
@@ -65,10 +65,10 @@ public final class SimNetwork {
     }
 
     private final EventQueue events;
-    private final Keyed keyedRandom;
+    private final KeyedRandom keyedRandom;
     private final Trace trace;
     private final SimOptions.Net options;
-    private final boolean codec;
+    private final boolean useWireCodec;
     private final double bitFlipRate;
     private final List<Endpoint> endpoints = new ArrayList<>();
 
@@ -76,29 +76,29 @@ public final class SimNetwork {
     private final Map<NodeId, List<Integer>> endpointsByNode = new HashMap<>();
 
     /** The message and byte counts by type. */
-    private final Map<MessageType, long[]> counts = new EnumMap<>(MessageType.class);
+    private final Map<MessageType, long[]> trafficByType = new EnumMap<>(MessageType.class);
 
     private final OccurrenceCounter occurrences = new OccurrenceCounter();
-    private long[] lastArrival = new long[0];
+    private long[] lastArrivalByLink = new long[0];
     private long sentCount;
     private @Nullable InFlightMessage lastMessage;
 
-    public SimNetwork(EventQueue events, Keyed keyedRandom, Trace trace, SimOptions options) {
+    public SimNetwork(EventQueue events, KeyedRandom keyedRandom, Trace trace, SimOptions options) {
         this.events = events;
         this.keyedRandom = keyedRandom;
         this.trace = trace;
         this.options = options.net();
-        this.codec = options.codec();
+        this.useWireCodec = options.useWireCodec();
         this.bitFlipRate = options.bitFlipRate();
     }
 
     /** Adds an endpoint and returns the number that identifies it as a sender. */
-    public int add(Endpoint endpoint) {
+    public int addEndpoint(Endpoint endpoint) {
         endpoints.add(endpoint);
         endpointsByNode
                 .computeIfAbsent(endpoint.node(), node -> new ArrayList<>())
                 .add(endpoints.size() - 1);
-        lastArrival = new long[endpoints.size() * endpoints.size()];
+        lastArrivalByLink = new long[endpoints.size() * endpoints.size()];
         return endpoints.size() - 1;
     }
 
@@ -107,20 +107,20 @@ public final class SimNetwork {
         return sentCount;
     }
 
-    /** Returns the traffic by message type. Bytes are counted only with the {@code codec} option. */
+    /** Returns the traffic by message type. Bytes are counted only with the {@code useWireCodec} option. */
     public SortedMap<MessageType, Traffic> traffic() {
         SortedMap<MessageType, Traffic> traffic = new TreeMap<>();
-        counts.forEach((type, count) -> traffic.put(type, new Traffic(count[0], count[1])));
+        trafficByType.forEach((type, count) -> traffic.put(type, new Traffic(count[0], count[1])));
         return traffic;
     }
 
-    private long[] count(MessageType type) {
-        return counts.computeIfAbsent(type, first -> new long[2]);
+    private long[] trafficCounters(MessageType type) {
+        return trafficByType.computeIfAbsent(type, first -> new long[2]);
     }
 
     /** Sends a message to every endpoint of {@code to}, with an additional delay of {@code extraMicros}. */
     public void send(int from, NodeId to, Message message, long extraMicros) {
-        InFlightMessage parcel = wrap(from, message);
+        InFlightMessage parcel = toInFlightMessage(from, message);
         for (int place : endpointsByNode.getOrDefault(to, List.of())) {
             if (place != from && endpoints.get(place).isReachableFrom(from, events.now())) {
                 send(from, place, parcel, extraMicros);
@@ -129,11 +129,11 @@ public final class SimNetwork {
     }
 
     /** Reuses one parcel for all receivers of a broadcast, so that the message is hashed and verified only once. */
-    private InFlightMessage wrap(int from, Message message) {
+    private InFlightMessage toInFlightMessage(int from, Message message) {
         NodeId sender = endpoints.get(from).node();
         InFlightMessage last = lastMessage;
         if (last == null || last.message() != message || !last.from().equals(sender)) {
-            last = new InFlightMessage(sender, message, MessageKey.of(message));
+            last = new InFlightMessage(sender, message, MessageHash.of(message));
             lastMessage = last;
         }
         return last;
@@ -141,63 +141,75 @@ public final class SimNetwork {
 
     private void send(int from, int to, InFlightMessage parcel, long extraMicros) {
         Message message = parcel.message();
-        long contentKey = parcel.key();
+        long contentKey = parcel.contentHash();
         long id = ++sentCount;
-        count(message.type())[0]++;
+        trafficCounters(message.type())[0]++;
         String fromName = endpoints.get(from).name();
         String toName = endpoints.get(to).name();
-        long key = Mix.mix(contentKey, (long) from << 32 | to);
+        long key = SplitMix64.mix(contentKey, (long) from << 32 | to);
         long occurrence = occurrences.getAndIncrement(key);
         long now = events.now();
-        trace.message("send", fromName, toName, contentKey, id, message);
+        trace.recordMessage("send", fromName, toName, contentKey, id, message);
         if (isCut(endpoints.get(from).node(), endpoints.get(to).node(), now)) {
-            trace.message("cut", fromName, toName, contentKey, id, message);
+            trace.recordMessage("cut", fromName, toName, contentKey, id, message);
             return;
         }
         boolean stable = now >= options.gstMicros();
-        if (!stable && keyedRandom.shouldFire(DecisionKind.DROP, dropRateOf(message.type()), key, occurrence, now)) {
-            trace.message("drop", fromName, toName, contentKey, id, message);
+        if (!stable
+                && keyedRandom.shouldInjectFault(
+                        RandomDecisionKind.DROP, dropRateOf(message.type()), key, occurrence, now)) {
+            trace.recordMessage("drop", fromName, toName, contentKey, id, message);
             return;
         }
-        long latency = latency(from, to, key, occurrence);
-        if (!stable && keyedRandom.shouldFire(DecisionKind.TAIL, options.tailRate(), key, occurrence, now)) {
-            latency *= keyedRandom.between(DecisionKind.TAIL, key, ~occurrence, 2, TAIL_FACTOR_MAX);
+        long latency = latencyMicros(from, to, key, occurrence);
+        if (!stable
+                && keyedRandom.shouldInjectFault(
+                        RandomDecisionKind.TAIL, options.tailLatencyRate(), key, occurrence, now)) {
+            latency *= keyedRandom.randomBetween(RandomDecisionKind.TAIL, key, ~occurrence, 2, TAIL_FACTOR_MAX);
         }
         long arrival = now + extraMicros + latency;
         int link = from * endpoints.size() + to;
-        if (!stable && keyedRandom.shouldFire(DecisionKind.REORDER, options.reorderRate(), key, occurrence, now)) {
-            arrival += latency * keyedRandom.between(DecisionKind.REORDER, key, ~occurrence, 0, REORDER_FACTOR_MAX);
+        if (!stable
+                && keyedRandom.shouldInjectFault(
+                        RandomDecisionKind.REORDER, options.reorderRate(), key, occurrence, now)) {
+            arrival += latency
+                    * keyedRandom.randomBetween(RandomDecisionKind.REORDER, key, ~occurrence, 0, REORDER_FACTOR_MAX);
         } else if (extraMicros == 0) {
-            arrival = Math.max(arrival, lastArrival[link]);
-            lastArrival[link] = arrival;
+            arrival = Math.max(arrival, lastArrivalByLink[link]);
+            lastArrivalByLink[link] = arrival;
         }
-        schedule(from, to, parcel, id, key, occurrence, arrival);
-        if (!stable && keyedRandom.shouldFire(DecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence, now)) {
+        scheduleArrival(from, to, parcel, id, key, occurrence, arrival);
+        if (!stable
+                && keyedRandom.shouldInjectFault(
+                        RandomDecisionKind.DUPLICATE, options.duplicateRate(), key, occurrence, now)) {
             long again = arrival
-                    + latency * keyedRandom.between(DecisionKind.DUPLICATE, key, ~occurrence, 0, REORDER_FACTOR_MAX);
-            schedule(from, to, parcel, id, key, ~occurrence, again);
+                    + latency
+                            * keyedRandom.randomBetween(
+                                    RandomDecisionKind.DUPLICATE, key, ~occurrence, 0, REORDER_FACTOR_MAX);
+            scheduleArrival(from, to, parcel, id, key, ~occurrence, again);
         }
     }
 
     private double dropRateOf(MessageType type) {
-        return options.dropTypes().isEmpty()
+        return options.dropRateByType().isEmpty()
                 ? options.dropRate()
-                : Math.max(options.dropRate(), options.dropTypes().getOrDefault(type, 0.0));
+                : Math.max(options.dropRate(), options.dropRateByType().getOrDefault(type, 0.0));
     }
 
-    private void schedule(int from, int to, InFlightMessage parcel, long id, long key, long occurrence, long arrival) {
-        if (!codec) {
-            events.at(arrival, () -> arrive(from, to, id, parcel));
+    private void scheduleArrival(
+            int from, int to, InFlightMessage parcel, long id, long key, long occurrence, long arrival) {
+        if (!useWireCodec) {
+            events.scheduleAt(arrival, () -> arrive(from, to, id, parcel));
             return;
         }
         byte[] frame = Codec.encode(parcel.message());
-        count(parcel.message().type())[1] += frame.length;
-        if (keyedRandom.shouldFire(DecisionKind.FLIP, bitFlipRate, key, occurrence, events.now())) {
-            long bits = keyedRandom.randomBits(DecisionKind.FLIP, key, occurrence ^ Long.MIN_VALUE);
+        trafficCounters(parcel.message().type())[1] += frame.length;
+        if (keyedRandom.shouldInjectFault(RandomDecisionKind.FLIP, bitFlipRate, key, occurrence, events.now())) {
+            long bits = keyedRandom.randomBits(RandomDecisionKind.FLIP, key, occurrence ^ Long.MIN_VALUE);
             frame[(int) Long.remainderUnsigned(bits, frame.length)] ^= (byte) (1 << (bits >>> 61));
-            events.at(arrival, () -> arriveCorrupted(from, to, id, frame, parcel));
+            events.scheduleAt(arrival, () -> arriveCorrupted(from, to, id, frame, parcel));
         } else {
-            events.at(arrival, () -> arriveEncoded(from, to, id, frame, parcel));
+            events.scheduleAt(arrival, () -> arriveEncoded(from, to, id, frame, parcel));
         }
     }
 
@@ -209,23 +221,24 @@ public final class SimNetwork {
             if (!endpoints.get(from).faulty()) {
                 throw new IllegalStateException("a correct node sent an undecodable message: " + original.message(), e);
             }
-            trace.message(
+            trace.recordMessage(
                     "malformed",
                     endpoints.get(from).name(),
                     endpoints.get(to).name(),
-                    original.key(),
+                    original.contentHash(),
                     id,
                     original.message());
             return;
         }
-        arrive(from, to, id, new InFlightMessage(original.from(), message, original.key()));
+        arrive(from, to, id, new InFlightMessage(original.from(), message, original.contentHash()));
     }
 
     private void arrive(int from, int to, long id, InFlightMessage parcel) {
         Endpoint sender = endpoints.get(from);
         Endpoint receiver = endpoints.get(to);
         boolean cut = isCut(sender.node(), receiver.node(), events.now()) || !areConnected(sender, receiver);
-        trace.message(cut ? "cut" : "deliver", sender.name(), receiver.name(), parcel.key(), id, parcel.message());
+        trace.recordMessage(
+                cut ? "cut" : "deliver", sender.name(), receiver.name(), parcel.contentHash(), id, parcel.message());
         if (!cut) {
             receiver.deliver(parcel);
         }
@@ -239,18 +252,18 @@ public final class SimNetwork {
     private void arriveCorrupted(int from, int to, long id, byte[] frame, InFlightMessage original) {
         Endpoint sender = endpoints.get(from);
         Endpoint receiver = endpoints.get(to);
-        trace.message("spoilt", sender.name(), receiver.name(), original.key(), id, original.message());
+        trace.recordMessage("spoilt", sender.name(), receiver.name(), original.contentHash(), id, original.message());
         Message message;
         try {
             message = Codec.decode(frame);
         } catch (MalformedMessage e) {
             return;
         }
-        InFlightMessage spoilt = new InFlightMessage(original.from(), message, MessageKey.of(message));
+        InFlightMessage corrupted = new InFlightMessage(original.from(), message, MessageHash.of(message));
         if (sender.faulty()) {
-            receiver.deliver(spoilt);
+            receiver.deliver(corrupted);
         } else {
-            receiver.deliverCorrupted(spoilt);
+            receiver.verifyCorrupted(corrupted);
         }
     }
 
@@ -273,7 +286,7 @@ public final class SimNetwork {
                 return true;
             }
         }
-        for (LinkCut cut : options.cuts()) {
+        for (LinkCut cut : options.linkCuts()) {
             if (cut.separates(from.index(), to.index(), now)) {
                 return true;
             }
@@ -281,9 +294,9 @@ public final class SimNetwork {
         return false;
     }
 
-    private long latency(int from, int to, long key, long occurrence) {
-        long jitter = keyedRandom.between(
-                DecisionKind.LATENCY, key, occurrence, options.latencyMinMicros(), options.latencyMaxMicros());
+    private long latencyMicros(int from, int to, long key, long occurrence) {
+        long jitter = keyedRandom.randomBetween(
+                RandomDecisionKind.LATENCY, key, occurrence, options.latencyMinMicros(), options.latencyMaxMicros());
         if (options.topology() == Topology.LAN) {
             return jitter;
         }

@@ -34,16 +34,16 @@ public final class Trace {
     }
 
     /** Records a message event such as send, deliver or drop. {@code id} links the event to its send. */
-    public void message(String what, String from, String to, long key, long id, Message message) {
-        addToHash(what, key, Mix.mix(hashOf(from), hashOf(to)));
+    public void recordMessage(String label, String from, String to, long key, long id, Message message) {
+        addToHash(label, key, SplitMix64.mix(hashOf(from), hashOf(to)));
         if (text.isPresent()) {
-            StringBuilder out = startLine(what);
+            StringBuilder out = startLine(label);
             out.append(",\"from\":\"")
                     .append(from)
                     .append("\",\"to\":\"")
                     .append(to)
                     .append("\",");
-            MessageFormatter.fields(message, out);
+            MessageFormatter.appendFields(message, out);
             out.append(",\"key\":\"")
                     .append(Long.toHexString(key))
                     .append("\",\"id\":")
@@ -53,8 +53,8 @@ public final class Trace {
     }
 
     /** Records a message that a Byzantine node is about to send, and the correct message that it replaces. */
-    public void forgery(String node, NodeId to, long key, String behaviour, Optional<Message> instead) {
-        addToHash("lie", Mix.mix(key, to.index(), hashOf(behaviour)), hashOf(node));
+    public void recordForgery(String node, NodeId to, long key, String behaviour, Optional<Message> instead) {
+        addToHash("lie", SplitMix64.mix(key, to.index(), hashOf(behaviour)), hashOf(node));
         if (text.isPresent()) {
             StringBuilder out = startLine("lie");
             out.append(",\"at\":\"").append(node).append("\",\"a\":").append(key);
@@ -63,7 +63,7 @@ public final class Trace {
             out.append("\",\"key\":\"").append(Long.toHexString(key)).append('"');
             instead.ifPresent(honest -> {
                 out.append(",\"instead\":{");
-                MessageFormatter.fields(honest, out);
+                MessageFormatter.appendFields(honest, out);
                 out.append('}');
             });
             out.append("}\n");
@@ -71,10 +71,10 @@ public final class Trace {
     }
 
     /** Records an event at a node. */
-    public void event(String what, String node, long first, long second, String detail) {
-        addToHash(what, Mix.mix(first, second, hashOf(detail)), hashOf(node));
+    public void recordEvent(String label, String node, long first, long second, String detail) {
+        addToHash(label, SplitMix64.mix(first, second, hashOf(detail)), hashOf(node));
         if (text.isPresent()) {
-            write(what, node, first, second, detail);
+            appendEventLine(label, node, first, second, detail);
         }
     }
 
@@ -82,14 +82,14 @@ public final class Trace {
      * Records derived information about a node's state for readers. Remarks appear only in the text, so they cost
      * campaigns nothing and do not affect the hash.
      */
-    public void annotate(String what, String node, long first, long second, String detail) {
+    public void annotate(String label, String node, long first, long second, String detail) {
         if (text.isPresent()) {
-            write(what, node, first, second, detail);
+            appendEventLine(label, node, first, second, detail);
         }
     }
 
-    private void write(String what, String node, long first, long second, String detail) {
-        StringBuilder out = startLine(what);
+    private void appendEventLine(String label, String node, long first, long second, String detail) {
+        StringBuilder out = startLine(label);
         out.append(",\"at\":\"")
                 .append(node)
                 .append("\",\"a\":")
@@ -101,16 +101,16 @@ public final class Trace {
         out.append("\"}\n");
     }
 
-    private void addToHash(String what, long first, long second) {
-        hash = Mix.mix(hash ^ clock.now(), hashOf(what), first, second);
+    private void addToHash(String label, long first, long second) {
+        hash = SplitMix64.mix(hash ^ clock.now(), hashOf(label), first, second);
     }
 
-    private StringBuilder startLine(String what) {
+    private StringBuilder startLine(String label) {
         return text.orElseThrow()
                 .append("{\"t\":")
                 .append(clock.now())
                 .append(",\"e\":\"")
-                .append(what)
+                .append(label)
                 .append('"');
     }
 

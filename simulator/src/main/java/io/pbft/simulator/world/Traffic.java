@@ -3,7 +3,7 @@ package io.pbft.simulator.world;
 /**
  * The traffic of one message type.
  *
- * @param messages the number of messages, counted once per receiver
+ * @param messageCount the number of messages, counted once per receiver
  * @param bytes their encoded size without transport overhead, or 0 if messages were not encoded
  */
-public record Traffic(long messages, long bytes) {}
+public record Traffic(long messageCount, long bytes) {}

@@ -29,7 +29,7 @@ class BehavioursTest {
 
     private static void safe(SimResult result) {
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isNotEqualTo(SimResult.Verdict.SAFETY);
     }
 
@@ -80,7 +80,7 @@ class BehavioursTest {
             SimResult result = run("--seed " + seed + " --rotate-client 1@100 --byzantine 0=own-keys");
             assertThat(count(result, "\"e\":\"lie\"", "own-keys")).isPositive();
             assertThat(result.verdict())
-                    .as("%s: %s", result.command(), result.violations())
+                    .as("%s: %s", result.reproduceCommand(), result.violations())
                     .isEqualTo(SimResult.Verdict.OK);
         }
     }
@@ -106,7 +106,7 @@ class BehavioursTest {
         SimResult result = run("--seed 3 --ops 48 --clients 4 --byzantine 0=replay");
         assertThat(count(result, "\"e\":\"lie\"", "\"at\":\"r0\"", "PROPOSAL", "\"detail\":\"replay\""))
                 .isPositive();
-        assertThat(result.probes()).containsKey("rejected DUPLICATE_REQUEST");
+        assertThat(result.probeHits()).containsKey("rejected DUPLICATE_REQUEST");
         assertThat(result.replyCount()).isEqualTo(48);
         safe(result);
     }
@@ -133,7 +133,7 @@ class BehavioursTest {
     @Test
     void floodContainsInvalidFields() {
         SimResult result = run("--seed 3 --ops 24 --byzantine 0=flood");
-        assertThat(result.probes()).containsKey("rejected BAD_FIELD");
+        assertThat(result.probeHits()).containsKey("rejected BAD_FIELD");
         safe(result);
         safe(run("--seed 3 --ops 24 --codec --byzantine 0=flood"));
     }

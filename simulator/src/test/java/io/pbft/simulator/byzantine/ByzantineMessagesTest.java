@@ -102,7 +102,7 @@ class ByzantineMessagesTest {
                 .anyMatch(lie -> text(lie.sent(), "m").equals("REPLY") && number(lie.sent(), "by") != 0)
                 .anyMatch(lie ->
                         text(lie.sent(), "m").equals("PROPOSAL") && same(lie, "requests") && !same(lie, "digest"));
-        assertThat(traced.result().probes()).containsKey("rejected BAD_SIGNATURE");
+        assertThat(traced.result().probeHits()).containsKey("rejected BAD_SIGNATURE");
     }
 
     @Test
@@ -170,7 +170,7 @@ class ByzantineMessagesTest {
         assertThat(result.replyCount()).isEqualTo(48);
         assertThat(result.highestView()).isZero();
         assertThat(traced.forgeries("r1", behaviour)).isNotEmpty();
-        assertThat(result.probes().keySet())
+        assertThat(result.probeHits().keySet())
                 .noneMatch(probe -> probe.startsWith("failed ")
                         || probe.startsWith("answered ")
                         || probe.startsWith("session ended"));
@@ -259,7 +259,7 @@ class ByzantineMessagesTest {
         Set<String> types = new TreeSet<>();
         traced.forgeries("r1", "flood-clients").forEach(lie -> types.add(text(lie.sent(), "m")));
         assertThat(types).containsExactly("COMMIT", "READ_REPLY", "REPLY", "STATUS");
-        assertThat(traced.result().probes()).containsKeys("rejected BAD_SIGNATURE", "rejected BAD_PATH");
+        assertThat(traced.result().probeHits()).containsKeys("rejected BAD_SIGNATURE", "rejected BAD_PATH");
     }
 
     @Test
@@ -368,7 +368,7 @@ class ByzantineMessagesTest {
                 .isNotEmpty()
                 .allMatch(lie -> text(lie.sent(), "m").equals("NEW_VIEW"));
         assertThat(traced.events(
-                        "note", line -> text(line, "detail").contains("does not follow from its VIEW-CHANGEs")))
+                        "note", line -> text(line, "detail").contains("does not match its VIEW-CHANGE messages")))
                 .isNotEmpty();
     }
 

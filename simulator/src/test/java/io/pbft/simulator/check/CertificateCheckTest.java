@@ -35,7 +35,7 @@ class CertificateCheckTest {
     private static final Digest A = Digest.of(Bytes.utf8("a"));
     private static final Digest STATE = Digest.of(Bytes.utf8("state"));
 
-    private final Findings findings = new Findings(() -> 0);
+    private final ViolationCollector findings = new ViolationCollector(() -> 0);
     private final CertificateCheck certificates = new CertificateCheck(
             findings, 4, 8, statement -> statement.signature().equals(GOOD));
 

@@ -35,10 +35,10 @@ class CheckersTest {
     private static final Digest B = Digest.of(Bytes.utf8("b"));
 
     private long now;
-    private final Findings findings = new Findings(() -> now);
+    private final ViolationCollector findings = new ViolationCollector(() -> now);
     private final OrderCheck order = new OrderCheck(findings, client -> client < 2);
     private final CheckpointCheck checkpoints = new CheckpointCheck(findings);
-    private final History history = new History(findings);
+    private final ClientHistory history = new ClientHistory(findings);
     private final List<String> named = new ArrayList<>();
     private boolean durable = true;
     private final PromiseCheck promises = new PromiseCheck(findings, (replica, kind, seq, view) -> durable);
@@ -67,7 +67,9 @@ class CheckersTest {
     }
 
     private void found(Check check) {
-        assertThat(findings.violations()).extracting(Findings.Violation::check).containsExactly(check);
+        assertThat(findings.violations())
+                .extracting(ViolationCollector.Violation::check)
+                .containsExactly(check);
     }
 
     private void issue(int client, Call... calls) {
@@ -121,10 +123,10 @@ class CheckersTest {
                 store.state().put(Bytes.utf8("k"), Bytes.utf8("x"));
             }
             CheckpointCheck claimed = new CheckpointCheck(findings);
-            store.checkpoint(
+            store.takeCheckpoint(
                     1, Map.of(Bytes.utf8("T"), Optional.of(Bytes.utf8("7"))), root -> claimed.onCheckpoint(2, 1, root));
             assertThat(findings.isEmpty()).isTrue();
-            log.finish(List.of(batch(1, 0, x)), claimed, seq -> true);
+            log.replayAndCompare(List.of(batch(1, 0, x)), claimed, seq -> true);
         }
         found(Check.CHECKPOINTS);
     }
@@ -278,7 +280,7 @@ class CheckersTest {
         history.onInvoked(1, read, true, 6);
         now = 7;
         answer(read, "-", 0, 1);
-        history.replay(List.of(batch(1, 0, write)));
+        history.checkByReplay(List.of(batch(1, 0, write)));
         found(Check.REPLAY);
     }
 
@@ -293,7 +295,7 @@ class CheckersTest {
         }
         now = 5;
         answer(write, "-", 1, 1);
-        history.replay(List.of(batch(1, 0, write)));
+        history.checkByReplay(List.of(batch(1, 0, write)));
         assertThat(history.checkLinearizable()).isTrue();
         assertThat(findings.violations()).isEmpty();
     }
@@ -303,7 +305,7 @@ class CheckersTest {
         Call write = put(0, "k", "x");
         history.onInvoked(0, write, false, 0);
         answer(write, "incorrect", 1, 1);
-        history.replay(List.of(batch(1, 0, write)));
+        history.checkByReplay(List.of(batch(1, 0, write)));
         found(Check.REPLAY);
     }
 
@@ -316,7 +318,7 @@ class CheckersTest {
         now = 5;
         history.onInvoked(1, second, false, 5);
         answer(second, "-", 1, 2);
-        history.replay(List.of(batch(1, 1, second), batch(2, 0, first)));
+        history.checkByReplay(List.of(batch(1, 1, second), batch(2, 0, first)));
         found(Check.REPLAY);
     }
 
@@ -325,7 +327,7 @@ class CheckersTest {
         Call write = put(0, "k", "x");
         history.onInvoked(0, write, false, 0);
         answer(write, "-", 1, 1);
-        history.replay(List.of(batch(1, 0)));
+        history.checkByReplay(List.of(batch(1, 0)));
         found(Check.DURABILITY);
     }
 

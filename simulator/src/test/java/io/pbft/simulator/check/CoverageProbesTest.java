@@ -77,7 +77,7 @@ class CoverageProbesTest {
         leave(2);
         assertThat(hits).isEmpty();
         leave(3);
-        assertThat(hits).containsExactly(CoverageProbes.TWO_VIEW_CHANGES);
+        assertThat(hits).containsExactly(CoverageProbes.CONSECUTIVE_VIEW_CHANGES);
         leave(6);
         assertThat(hits).contains(CoverageProbes.VIEWS_SKIPPED);
         enter(7, List.of());
@@ -91,9 +91,9 @@ class CoverageProbesTest {
         enter(6, List.of(viewChange(6, 0, 0, prepared(4, A)), viewChange(6, 1, 0, prepared(5, A))), A);
         assertThat(hits).isEmpty();
         enter(6, List.of(viewChange(6, 0, 0, prepared(4, A)), viewChange(6, 1, 8, prepared(5, B))), B);
-        assertThat(hits).containsExactly(CoverageProbes.COMPETING_PREPARED, CoverageProbes.TWO_CHECKPOINTS);
+        assertThat(hits).containsExactly(CoverageProbes.COMPETING_PREPARED, CoverageProbes.NEW_VIEW_MIXED_CHECKPOINTS);
         enter(6, List.of(), Batch.NULL.digest());
-        assertThat(hits).contains(CoverageProbes.NULL_SLOT);
+        assertThat(hits).contains(CoverageProbes.NEW_VIEW_WITH_NULL_REQUEST);
     }
 
     @Test
@@ -104,7 +104,7 @@ class CoverageProbesTest {
         assertThat(hits).isEmpty();
         agree(2, B);
         install();
-        assertThat(hits).containsExactly(CoverageProbes.SECOND_AGREEMENT, CoverageProbes.TRANSFER_RETARGETED);
+        assertThat(hits).containsExactly(CoverageProbes.SECOND_BATCH_IN_LATER_VIEW, CoverageProbes.TRANSFER_RETARGETED);
         leave(1);
         install();
         assertThat(hits).contains(CoverageProbes.TRANSFER_IN_VIEW_CHANGE);
@@ -119,7 +119,7 @@ class CoverageProbesTest {
         agree(0, B);
         assertThat(hits).contains(CoverageProbes.CONFLICTING_PREPARES);
         probes.onEffect(1, new Effect.Send(NodeId.replica(2), signed(new PrePrepare(0, 9, A, 0))));
-        assertThat(hits).contains(CoverageProbes.PROPOSAL_SHARED);
+        assertThat(hits).contains(CoverageProbes.PRE_PREPARE_FORWARDED);
     }
 
     @Test
@@ -127,6 +127,6 @@ class CoverageProbesTest {
         probes.onCheckpoint(new Effect.Execute(8, 1, A, List.of(), ResultBudget.UNBOUNDED));
         assertThat(hits).isEmpty();
         probes.onCheckpoint(new Effect.Execute(16, 1, Batch.NULL.digest(), List.of(), ResultBudget.UNBOUNDED));
-        assertThat(hits).containsExactly(CoverageProbes.NULL_CHECKPOINT);
+        assertThat(hits).containsExactly(CoverageProbes.CHECKPOINT_AT_NULL_REQUEST);
     }
 }

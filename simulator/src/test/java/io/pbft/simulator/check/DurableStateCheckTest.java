@@ -38,7 +38,7 @@ class DurableStateCheckTest {
     private static final CheckpointCertificate EIGHT =
             new CheckpointCertificate(8, A, List.of(signed(new Checkpoint(8, A, 0))));
 
-    private final Findings findings = new Findings(() -> 0);
+    private final ViolationCollector findings = new ViolationCollector(() -> 0);
     private final DurableStateCheck bonds = new DurableStateCheck(findings);
 
     private static <S extends Statement> Signed<S> signed(S statement) {
@@ -110,7 +110,9 @@ class DurableStateCheckTest {
     }
 
     private void found() {
-        assertThat(findings.violations()).extracting(Findings.Violation::check).containsExactly(Check.PROMISES);
+        assertThat(findings.violations())
+                .extracting(ViolationCollector.Violation::check)
+                .containsExactly(Check.PROMISES);
     }
 
     /** Starts view 2 at checkpoint 8, carrying over A at sequence number 9. */

@@ -20,13 +20,13 @@ class EvidenceCheckTest {
     private static SimResult run(String line) {
         SimResult result = Simulation.run(SimOptions.parse(List.of(line.split(" "))), false);
         assertThat(result.verdict())
-                .as("%s: %s", result.command(), result.violations())
+                .as("%s: %s", result.reproduceCommand(), result.violations())
                 .isEqualTo(SimResult.Verdict.OK);
         return result;
     }
 
     private static boolean hit(SimResult result, String probe) {
-        return result.probes().getOrDefault(probe, 0L) > 0;
+        return result.probeHits().getOrDefault(probe, 0L) > 0;
     }
 
     @ParameterizedTest
@@ -39,11 +39,11 @@ class EvidenceCheckTest {
                     run("--seed " + seed + " --replicas " + n + " --ops 24 --latency 1..2 --byzantine " + liars);
             if (hit(result, CoverageProbes.CONFLICTING_PREPARES)) {
                 splits++;
-                assertThat(hit(result, CoverageProbes.PROPOSAL_SHARED))
-                        .as(result.command())
+                assertThat(hit(result, CoverageProbes.PRE_PREPARE_FORWARDED))
+                        .as(result.reproduceCommand())
                         .isTrue();
                 assertThat(hit(result, CoverageProbes.EVIDENCE_STORED))
-                        .as(result.command())
+                        .as(result.reproduceCommand())
                         .isTrue();
             }
         }
@@ -87,7 +87,7 @@ class EvidenceCheckTest {
                     + " --crash " + first + "@" + (20 + seed % 150) + " --restart " + first + "@400"
                     + " --crash " + second + "@" + (500 + seed % 300) + " --restart " + second + "@1200");
             assertThat(hit(result, CoverageProbes.EVIDENCE_STORED))
-                    .as(result.command())
+                    .as(result.reproduceCommand())
                     .isFalse();
         }
     }

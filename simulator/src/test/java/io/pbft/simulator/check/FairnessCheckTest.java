@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class FairnessCheckTest {
     private static final Signature NONE = Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE);
 
-    private final Findings findings = new Findings(() -> 0);
+    private final ViolationCollector findings = new ViolationCollector(() -> 0);
     private final List<Signed<Request>> requests = new ArrayList<>();
 
     private void add(int client, int count) {
@@ -32,14 +32,14 @@ class FairnessCheckTest {
 
     @Test
     void singleClientMayFillABatch() {
-        add(1, 100 * FairnessCheck.REQUESTS_MAX);
+        add(1, 100 * FairnessCheck.REQUESTS_PER_CLIENT_MAX);
         assertThat(isFair()).isTrue();
     }
 
     @Test
     void sharedBatchLimitsRequestsPerClient() {
-        add(1, FairnessCheck.REQUESTS_MAX);
-        add(2, FairnessCheck.REQUESTS_MAX);
+        add(1, FairnessCheck.REQUESTS_PER_CLIENT_MAX);
+        add(2, FairnessCheck.REQUESTS_PER_CLIENT_MAX);
         assertThat(isFair()).isTrue();
         add(2, 1);
         assertThat(isFair()).isFalse();

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the lost-disk checker with hand-written votes. */
 class LostDiskCheckTest {
-    private final Findings findings = new Findings(() -> 0, violation -> {});
+    private final ViolationCollector findings = new ViolationCollector(() -> 0, violation -> {});
     private final LostDiskCheck lostDisks = new LostDiskCheck(findings);
 
     private static Message commit(int replica, long seq) {

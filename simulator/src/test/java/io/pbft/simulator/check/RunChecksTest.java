@@ -21,7 +21,7 @@ import io.pbft.simulator.workload.BuiltInApplication;
 import io.pbft.simulator.workload.Call;
 import io.pbft.simulator.workload.Specification;
 import io.pbft.simulator.workload.WorkloadMachine;
-import io.pbft.simulator.world.Keyed;
+import io.pbft.simulator.world.KeyedRandom;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,8 +34,8 @@ class RunChecksTest {
         return SimOptions.parse(List.of(line.split(" ")));
     }
 
-    private static Checks checks(String line) {
-        return new Checks(new World(options(line), false), replica -> {
+    private static RunCheckers checks(String line) {
+        return new RunCheckers(new World(options(line), false), replica -> {
             throw new IllegalStateException("this test has no replicas");
         });
     }
@@ -59,53 +59,53 @@ class RunChecksTest {
                 Optional.empty());
     }
 
-    private static void found(Checks checks, Check check) {
+    private static void found(RunCheckers checks, Check check) {
         assertThat(checks.findings().violations())
-                .extracting(Findings.Violation::check)
+                .extracting(ViolationCollector.Violation::check)
                 .containsExactly(check);
     }
 
     @Test
     void memoryFindsALogBeyondItsWindow() {
-        Checks checks = checks("--seed 1");
-        checks.onReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window(), 0), 0);
+        RunCheckers checks = checks("--seed 1");
+        checks.onStatusReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window(), 0), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.onReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window() + 1, 0), 0);
+        checks.onStatusReport(1, report(0, 2 * SimOptions.DEFAULT_PARAMETERS.window() + 1, 0), 0);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void memoryFindsAQueueThatIsTooLong() {
-        Checks checks = checks("--seed 1 --clients 1");
+        RunCheckers checks = checks("--seed 1 --clients 1");
         int max = SimOptions.DEFAULT_PARAMETERS.sessionWindow() * SimOptions.DEFAULT_PARAMETERS.sessionsPerClient();
-        checks.onReport(1, report(0, 0, max), 0);
+        checks.onStatusReport(1, report(0, 0, max), 0);
         assertThat(checks.findings().isEmpty()).isTrue();
-        checks.onReport(1, report(0, 0, max + 1), 0);
+        checks.onStatusReport(1, report(0, 0, max + 1), 0);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void memoryFindsAJournalThatIsNeverTruncated() {
-        Checks checks = checks("--seed 1");
-        checks.onReport(1, report(0, 0, 0), 1_000_000);
+        RunCheckers checks = checks("--seed 1");
+        checks.onStatusReport(1, report(0, 0, 0), 1_000_000);
         found(checks, Check.MEMORY);
     }
 
     @Test
     void calmFindsAViewChangeWithoutACause() {
-        Checks quiet = checks("--seed 1");
-        quiet.onReport(1, report(1, 0, 0), 0);
-        quiet.finish(List.of(), 0);
+        RunCheckers quiet = checks("--seed 1");
+        quiet.onStatusReport(1, report(1, 0, 0), 0);
+        quiet.runFinalChecks(List.of(), 0);
         found(quiet, Check.CALM);
-        Checks crashed = checks("--seed 1 --crash 0@100");
-        crashed.onReport(1, report(1, 0, 0), 0);
-        crashed.finish(List.of(), 0);
+        RunCheckers crashed = checks("--seed 1 --crash 0@100");
+        crashed.onStatusReport(1, report(1, 0, 0), 0);
+        crashed.runFinalChecks(List.of(), 0);
         assertThat(crashed.findings().isEmpty()).isTrue();
     }
 
     @Test
     void validityFindsATimeThatNoCorrectClockShows() {
-        Checks checks = checks("--seed 1 --clock-skew 2=100");
+        RunCheckers checks = checks("--seed 1 --clock-skew 2=100");
         long latest = World.START_WALL_MILLIS + 100 + 1 + SimOptions.DEFAULT_PARAMETERS.clockSkewMillis();
         checks.onExecuted(1, new Effect.Execute(1, latest, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         assertThat(checks.findings().isEmpty()).isTrue();
@@ -115,7 +115,7 @@ class RunChecksTest {
 
     @Test
     void checkpointsFindsASkippedCheckpoint() {
-        Checks checks = checks("--seed 1");
+        RunCheckers checks = checks("--seed 1");
         long interval = SimOptions.DEFAULT_PARAMETERS.checkpointInterval();
         checks.onEffect(1, new Effect.Execute(interval, 1, Digest.ZERO, List.of(), ResultBudget.UNBOUNDED));
         checks.onEffect(1, new Effect.TakeSnapshot(interval, Map.of()));
@@ -131,7 +131,7 @@ class RunChecksTest {
 
     @Test
     void receiptsAreReported() {
-        Checks checks = checks("--seed 1");
+        RunCheckers checks = checks("--seed 1");
         checks.onBadReceipt(0, "unsigned");
         found(checks, Check.RECEIPTS);
     }
@@ -181,13 +181,13 @@ class RunChecksTest {
         private final BuiltInApplication generator;
         private final UnaryOperator<Bytes> planted;
 
-        FaultyApplication(Keyed keyed, double readShare, UnaryOperator<Bytes> planted) {
+        FaultyApplication(KeyedRandom keyed, double readShare, UnaryOperator<Bytes> planted) {
             this.generator = new BuiltInApplication(Workload.KV, readShare, keyed);
             this.planted = planted;
         }
 
         @Override
-        public StateMachine machine(String node, boolean correct) {
+        public StateMachine newMachine(String node, boolean correct) {
             StateMachine machine = new WorkloadMachine();
             return new StateMachine() {
                 @Override
@@ -203,8 +203,8 @@ class RunChecksTest {
         }
 
         @Override
-        public Call call(long number) {
-            return generator.call(number);
+        public Call generateCall(long number) {
+            return generator.generateCall(number);
         }
 
         @Override

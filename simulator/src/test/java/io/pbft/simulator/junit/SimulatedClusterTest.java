@@ -195,7 +195,7 @@ class SimulatedClusterTest {
                 "1ms",
                 "--parameters",
                 "resultBytesMax=2048")));
-        assertThat(result.probes().getOrDefault("answered RESULTS_FULL", 0L)).isPositive();
+        assertThat(result.probeHits().getOrDefault("answered RESULTS_FULL", 0L)).isPositive();
         assertThat(result.violations()).isEmpty();
     }
 

@@ -13,9 +13,9 @@ class LinearizabilityTest {
     private static final long STEPS = 1_000_000;
 
     /** A register. An empty input reads it and a number writes it. */
-    private static final Model<Integer, Optional<Integer>, Integer> REGISTER = new Model<>() {
+    private static final SequentialModel<Integer, Optional<Integer>, Integer> REGISTER = new SequentialModel<>() {
         @Override
-        public Integer initial() {
+        public Integer initialState() {
             return 0;
         }
 

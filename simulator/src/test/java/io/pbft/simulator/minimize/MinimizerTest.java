@@ -26,20 +26,20 @@ class MinimizerTest {
     @Test
     void removesIrrelevantOptions() {
         SimResult failing = run(BUSY);
-        assertThat(failing.verdict()).as("%s", failing.command()).isEqualTo(SimResult.Verdict.SAFETY);
-        List<Minimized> steps = new ArrayList<>();
-        Minimized found = Minimizer.minimize(failing, steps::add);
+        assertThat(failing.verdict()).as("%s", failing.reproduceCommand()).isEqualTo(SimResult.Verdict.SAFETY);
+        List<MinimizedRun> steps = new ArrayList<>();
+        MinimizedRun found = Minimizer.minimize(failing, steps::add);
 
         SimOptions small = found.options();
-        assertThat(found.exhausted()).isFalse();
-        assertThat(found.runs()).isLessThanOrEqualTo(Minimizer.RUNS_MAX);
+        assertThat(found.runLimitReached()).isFalse();
+        assertThat(found.runCount()).isLessThanOrEqualTo(Minimizer.RUNS_MAX);
         assertThat(steps).isNotEmpty();
         assertThat(steps.get(steps.size() - 1).options()).isEqualTo(small);
-        assertThat(small.ops()).isLessThan(failing.options().ops());
-        assertThat(small.codec()).isFalse();
+        assertThat(small.operationCount()).isLessThan(failing.options().operationCount());
+        assertThat(small.useWireCodec()).isFalse();
         assertThat(small.parameters()).isEqualTo(SimOptions.DEFAULT_PARAMETERS);
         assertThat(small.clocks().skewMillis()).isEmpty();
-        assertThat(small.byzantine()).isNotEmpty();
+        assertThat(small.byzantineReplicas()).isNotEmpty();
         assertThat(found.result().firedFaults().size())
                 .isLessThan(failing.firedFaults().size() / 2);
 
@@ -47,32 +47,32 @@ class MinimizerTest {
         SimResult again = run(small.toCommandLine().replace("'", ""));
         assertThat(again.traceHash()).isEqualTo(found.result().traceHash());
         assertThat(again.violations()).isEqualTo(found.result().violations());
-        assertThat(Minimizer.failedCheck(again)).contains(found.check());
+        assertThat(Minimizer.failedCheck(again)).contains(found.failedCheck());
     }
 
     @Test
     void searchIsDeterministic() {
         SimResult failing = run(BUSY);
-        Minimized first = Minimizer.minimize(failing, 20, options -> Simulation.run(options, false), step -> {});
-        Minimized second = Minimizer.minimize(failing, 20, options -> Simulation.run(options, false), step -> {});
+        MinimizedRun first = Minimizer.minimize(failing, 20, options -> Simulation.run(options, false), step -> {});
+        MinimizedRun second = Minimizer.minimize(failing, 20, options -> Simulation.run(options, false), step -> {});
         assertThat(first.options()).isEqualTo(second.options());
-        assertThat(first.exhausted()).isTrue();
-        assertThat(first.runs()).isEqualTo(20);
+        assertThat(first.runLimitReached()).isTrue();
+        assertThat(first.runCount()).isEqualTo(20);
     }
 
     @Test
     void noSingleRemainingPartIsRemovable() {
-        Minimized found = Minimizer.minimize(run(BUSY), step -> {});
+        MinimizedRun found = Minimizer.minimize(run(BUSY), step -> {});
         Scenario small = Scenario.of(found.options());
         for (int i = 0; i < small.parts().size(); i++) {
-            List<Scenario.Part> parts = new ArrayList<>(small.parts());
-            Scenario.Part part = parts.remove(i);
+            List<Scenario.OptionPart> parts = new ArrayList<>(small.parts());
+            Scenario.OptionPart part = parts.remove(i);
             if (!List.of("--seed", "--replicas", "--clients", "--ops", "--gst", "--only")
                     .contains(part.option())) {
-                SimResult without = Simulation.run(new Scenario(parts).options(), false);
+                SimResult without = Simulation.run(new Scenario(parts).toSimOptions(), false);
                 assertThat(without.violations())
                         .as("without %s", part)
-                        .noneMatch(violation -> violation.check() == found.check());
+                        .noneMatch(violation -> violation.check() == found.failedCheck());
             }
         }
     }
@@ -83,7 +83,7 @@ class MinimizerTest {
         assertThat(failing.verdict()).isEqualTo(SimResult.Verdict.OK);
         // Pretend that every run with a node fault violates liveness.
         SimResult stuck = withLiveness(failing);
-        Minimized found = Minimizer.minimize(
+        MinimizedRun found = Minimizer.minimize(
                 stuck,
                 100,
                 options -> {
@@ -91,9 +91,9 @@ class MinimizerTest {
                     return options.faults().isEmpty() ? result : withLiveness(result);
                 },
                 step -> {});
-        assertThat(found.check()).isEqualTo(Check.LIVENESS);
+        assertThat(found.failedCheck()).isEqualTo(Check.LIVENESS);
         assertThat(found.options().faults()).hasSize(1);
-        assertThat(found.options().ops()).isEqualTo(1);
+        assertThat(found.options().operationCount()).isEqualTo(1);
         assertThat(found.options().clients()).isEqualTo(1);
     }
 
@@ -101,20 +101,20 @@ class MinimizerTest {
         return new SimResult(
                 r.options(),
                 SimResult.Verdict.LIVENESS,
-                List.of(new io.pbft.simulator.check.Findings.Violation(Check.LIVENESS, 1, "planted")),
-                r.committed(),
+                List.of(new io.pbft.simulator.check.ViolationCollector.Violation(Check.LIVENESS, 1, "planted")),
+                r.executedOperations(),
                 r.replyCount(),
                 r.highestView(),
                 r.virtualMillis(),
                 r.wallMillis(),
-                r.messages(),
+                r.messageCount(),
                 r.traffic(),
                 r.latenciesMicros(),
-                r.events(),
+                r.eventCount(),
                 r.traceHash(),
-                r.searchCompleted(),
+                r.linearizabilityDecided(),
                 r.tooManyFaulty(),
-                r.probes(),
+                r.probeHits(),
                 r.firedFaults(),
                 r.trace());
     }
@@ -132,7 +132,7 @@ class MinimizerTest {
         for (long seed = 0; seed < 200; seed++) {
             SimOptions drawn =
                     io.pbft.simulator.CampaignOptions.parse(List.of()).optionsForSeed(seed);
-            assertThat(Scenario.of(drawn).options()).isEqualTo(drawn);
+            assertThat(Scenario.of(drawn).toSimOptions()).isEqualTo(drawn);
         }
     }
 }

@@ -12,11 +12,11 @@ class EraModelsTest {
 
     private final EraModels eras = new EraModels(4, 4, 8, "null", Set.of());
 
-    private static Step.Cross cross(int by, long base) {
-        return new Step.Cross(by, 1, VIEW, base, List.of(0, 1, 2, 4), 4, 8);
+    private static ModelStep.EnterEra cross(int by, long base) {
+        return new ModelStep.EnterEra(by, 1, VIEW, base, List.of(0, 1, 2, 4), 4, 8);
     }
 
-    private void allowed(Step step) {
+    private void allowed(ModelStep step) {
         assertThat(eras.apply(step)).as(step.toString()).isNull();
         assertThat(eras.violatedInvariant(step)).as(step.toString()).isNull();
     }
@@ -24,19 +24,19 @@ class EraModelsTest {
     /** Commits four batches, which the replicas in {@code vouching} execute and checkpoint. */
     private void comeToTheBorder(int... vouching) {
         for (long seq = 1; seq <= 4; seq++) {
-            allowed(new Step.Propose(0, 0, seq, "a"));
+            allowed(new ModelStep.Propose(0, 0, seq, "a"));
             for (int backup : new int[] {1, 2}) {
-                allowed(new Step.Prepare(backup, 0, seq, "a"));
+                allowed(new ModelStep.Prepare(backup, 0, seq, "a"));
             }
             for (int replica : new int[] {0, 1, 2}) {
-                allowed(new Step.Commit(replica, 0, seq, "a"));
+                allowed(new ModelStep.Commit(replica, 0, seq, "a"));
             }
             for (int replica : vouching) {
-                allowed(new Step.Execute(replica, seq, "a"));
+                allowed(new ModelStep.Execute(replica, seq, "a"));
             }
         }
         for (int replica : vouching) {
-            allowed(new Step.Vouch(replica, 4));
+            allowed(new ModelStep.SendCheckpoint(replica, 4));
         }
     }
 
@@ -51,18 +51,18 @@ class EraModelsTest {
         comeToTheBorder(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(1, 4));
-        allowed(new Step.Propose(0, VIEW, 5, "b"));
-        allowed(new Step.Prepare(1, VIEW, 5, "b"));
-        assertThat(eras.apply(new Step.Prepare(1, 0, 5, "b"))).contains("not in that view");
+        allowed(new ModelStep.Propose(0, VIEW, 5, "b"));
+        allowed(new ModelStep.Prepare(1, VIEW, 5, "b"));
+        assertThat(eras.apply(new ModelStep.Prepare(1, 0, 5, "b"))).contains("not in that view");
         // A lagging replica is still in the old era, which has no sequence numbers left.
-        assertThat(eras.apply(new Step.Prepare(2, 0, 5, "b"))).contains("the era ends at 4");
+        assertThat(eras.apply(new ModelStep.Prepare(2, 0, 5, "b"))).contains("the era ends at 4");
     }
 
     @Test
     void rejectsVotesBeyondTheBoundary() {
         comeToTheBorder(0, 1, 2);
-        allowed(new Step.Stabilize(0, 4));
-        allowed(new Step.Propose(0, 0, 5, "b"));
+        allowed(new ModelStep.Stabilize(0, 4));
+        allowed(new ModelStep.Propose(0, 0, 5, "b"));
         assertThat(eras.apply(cross(1, 4))).contains("has voted for 5");
     }
 
@@ -79,16 +79,16 @@ class EraModelsTest {
     void checkpointsAreAllowedOnlyAtIntervalsAndNullRequests() {
         for (long seq = 1; seq <= 2; seq++) {
             String batch = seq == 1 ? "a" : "null";
-            allowed(new Step.Propose(0, 0, seq, batch));
-            allowed(new Step.Prepare(1, 0, seq, batch));
-            allowed(new Step.Prepare(2, 0, seq, batch));
+            allowed(new ModelStep.Propose(0, 0, seq, batch));
+            allowed(new ModelStep.Prepare(1, 0, seq, batch));
+            allowed(new ModelStep.Prepare(2, 0, seq, batch));
             for (int replica = 0; replica < 3; replica++) {
-                allowed(new Step.Commit(replica, 0, seq, batch));
+                allowed(new ModelStep.Commit(replica, 0, seq, batch));
             }
-            allowed(new Step.Execute(1, seq, batch));
+            allowed(new ModelStep.Execute(1, seq, batch));
         }
-        assertThat(eras.apply(new Step.Vouch(1, 1))).contains("no checkpoint stands there");
-        allowed(new Step.Vouch(1, 2));
+        assertThat(eras.apply(new ModelStep.SendCheckpoint(1, 1))).contains("no checkpoint stands there");
+        allowed(new ModelStep.SendCheckpoint(1, 2));
     }
 
     @Test
@@ -96,10 +96,10 @@ class EraModelsTest {
         comeToTheBorder(0, 1, 2);
         allowed(cross(0, 4));
         allowed(cross(4, 4));
-        allowed(new Step.Restart(4, 0, 4, 0, 0, 4, 8, List.of()));
-        allowed(new Step.Propose(0, VIEW, 5, "b"));
-        assertThat(eras.apply(new Step.Prepare(4, VIEW, 5, "b"))).contains("lacks the state");
-        allowed(new Step.Install(4, 4));
-        allowed(new Step.Prepare(4, VIEW, 5, "b"));
+        allowed(new ModelStep.Restart(4, 0, 4, 0, 0, 4, 8, List.of()));
+        allowed(new ModelStep.Propose(0, VIEW, 5, "b"));
+        assertThat(eras.apply(new ModelStep.Prepare(4, VIEW, 5, "b"))).contains("lacks the state");
+        allowed(new ModelStep.Install(4, 4));
+        allowed(new ModelStep.Prepare(4, VIEW, 5, "b"));
     }
 }

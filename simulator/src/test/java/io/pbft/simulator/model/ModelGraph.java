@@ -67,7 +67,7 @@ final class ModelGraph {
                         if (model.violatedInvariant(step) != null) {
                             throw new AssertionError(step + ": " + model.violatedInvariant(step));
                         }
-                        Node after = new Node(model, node.restarts + (step instanceof Step.Restart ? 1 : 0));
+                        Node after = new Node(model, node.restarts + (step instanceof ModelStep.Restart ? 1 : 0));
                         if (known.add(after.content())) {
                             next.add(after);
                         }
@@ -79,7 +79,7 @@ final class ModelGraph {
         return new Size(known.size(), depth + (level.isEmpty() ? 0 : 1));
     }
 
-    private void steps(Node node, Consumer<Step> out) {
+    private void steps(Node node, Consumer<ModelStep> out) {
         for (int r = 0; r < quorum.replicas(); r++) {
             if (r != scope.byzantine) {
                 agree(node.model, r, out);
@@ -92,20 +92,20 @@ final class ModelGraph {
         }
     }
 
-    private void agree(ProtocolModel model, int r, Consumer<Step> out) {
+    private void agree(ProtocolModel model, int r, Consumer<ModelStep> out) {
         long view = model.replicaState(r).view();
         for (long seq = 1; seq <= scope.lastSeq; seq++) {
             Set<String> batches = new HashSet<>(scope.batches);
             for (String batch : batches) {
-                out.accept(new Step.Propose(r, view, seq, batch));
+                out.accept(new ModelStep.Propose(r, view, seq, batch));
             }
-            String carried = model.replicaState(r).carried(seq);
+            String carried = model.replicaState(r).reproposedBatch(seq);
             if (carried != null) {
                 batches.add(carried);
             }
             for (String batch : batches) {
-                out.accept(new Step.Prepare(r, view, seq, batch));
-                out.accept(new Step.Commit(r, view, seq, batch));
+                out.accept(new ModelStep.Prepare(r, view, seq, batch));
+                out.accept(new ModelStep.Commit(r, view, seq, batch));
             }
         }
     }
@@ -124,40 +124,40 @@ final class ModelGraph {
         return digests;
     }
 
-    private void keep(ProtocolModel model, int r, Consumer<Step> out) {
-        long next = model.replicaState(r).executed() + 1;
+    private void keep(ProtocolModel model, int r, Consumer<ModelStep> out) {
+        long next = model.replicaState(r).executedSeq() + 1;
         if (next <= scope.lastSeq) {
-            digests().forEach(batch -> out.accept(new Step.Execute(r, next, batch)));
+            digests().forEach(batch -> out.accept(new ModelStep.Execute(r, next, batch)));
         }
         for (long seq : checkpoints()) {
             if (seq > 0) {
-                out.accept(new Step.Vouch(r, seq));
+                out.accept(new ModelStep.SendCheckpoint(r, seq));
             }
-            out.accept(new Step.Stabilize(r, seq));
-            out.accept(new Step.Install(r, seq));
+            out.accept(new ModelStep.Stabilize(r, seq));
+            out.accept(new ModelStep.Install(r, seq));
         }
     }
 
-    private void change(ProtocolModel model, int r, Consumer<Step> out) {
+    private void change(ProtocolModel model, int r, Consumer<ModelStep> out) {
         ProtocolModel.ReplicaState standing = model.replicaState(r);
         for (long view = 0; view < scope.views; view++) {
-            out.accept(new Step.LeaveView(
-                    new Step.ViewChangeSummary(r, view, standing.stable(), model.shown(r, standing.stable()))));
+            out.accept(new ModelStep.LeaveView(new ModelStep.ViewChangeSummary(
+                    r, view, standing.stableSeq(), model.highestCertificates(r, standing.stableSeq()))));
             long begins = view;
             plans(model, view).forEach((plan, viewChanges) -> {
-                out.accept(new Step.EnterView(r, begins, viewChanges, plan));
-                out.accept(new Step.LeadView(r, begins, viewChanges, plan));
+                out.accept(new ModelStep.EnterView(r, begins, viewChanges, plan));
+                out.accept(new ModelStep.SendNewView(r, begins, viewChanges, plan));
             });
         }
     }
 
-    private void fail(ProtocolModel model, int r, Consumer<Step> out) {
+    private void fail(ProtocolModel model, int r, Consumer<ModelStep> out) {
         ProtocolModel.ReplicaState standing = model.replicaState(r);
         List<Long> own = new ArrayList<>();
         for (long seq = 1; seq <= scope.lastSeq; seq++) {
             SentMessages.SlotId place = new SentMessages.SlotId(standing.view(), seq);
             boolean proposed = quorum.primary(standing.view()) == r && model.sentMessages.proposals.containsKey(place);
-            if (proposed || model.sentMessages.prepares.of(r, place) != null) {
+            if (proposed || model.sentMessages.prepares.votedBatch(r, place) != null) {
                 own.add(seq);
             }
         }
@@ -171,21 +171,21 @@ final class ModelGraph {
         }
     }
 
-    private Step restart(int r, long executed, long stable, long view, long upTo, List<Long> kept) {
-        return new Step.Restart(r, executed, stable, view, upTo, scope.interval, scope.window, kept);
+    private ModelStep restart(int r, long executed, long stable, long view, long upTo, List<Long> kept) {
+        return new ModelStep.Restart(r, executed, stable, view, upTo, scope.interval, scope.window, kept);
     }
 
     /** Returns every plan that a quorum of VIEW-CHANGEs for {@code view} can produce, each with one such quorum. */
-    private Map<Step.ViewPlan, List<Step.ViewChangeSummary>> plans(ProtocolModel model, long view) {
-        Map<Step.ViewPlan, List<Step.ViewChangeSummary>> plans = new HashMap<>();
+    private Map<ModelStep.ViewPlan, List<ModelStep.ViewChangeSummary>> plans(ProtocolModel model, long view) {
+        Map<ModelStep.ViewPlan, List<ModelStep.ViewChangeSummary>> plans = new HashMap<>();
         for (int without = 0; without < quorum.replicas(); without++) {
-            List<List<Step.ViewChangeSummary>> all = List.of(List.of());
+            List<List<ModelStep.ViewChangeSummary>> all = List.of(List.of());
             for (int r = 0; r < quorum.replicas(); r++) {
                 if (r != without) {
                     all = product(all, changesOf(model, r, view));
                 }
             }
-            all.forEach(viewChanges -> plans.putIfAbsent(model.plan(viewChanges), viewChanges));
+            all.forEach(viewChanges -> plans.putIfAbsent(model.computeViewPlan(viewChanges), viewChanges));
         }
         return plans;
     }
@@ -202,32 +202,32 @@ final class ModelGraph {
         return longer;
     }
 
-    private List<Step.ViewChangeSummary> changesOf(ProtocolModel model, int r, long view) {
+    private List<ModelStep.ViewChangeSummary> changesOf(ProtocolModel model, int r, long view) {
         if (r != scope.byzantine) {
-            Step.ViewChangeSummary change = model.sentMessages.viewChange(r, view);
+            ModelStep.ViewChangeSummary change = model.sentMessages.viewChange(r, view);
             return change == null ? List.of() : List.of(change);
         }
-        List<Step.ViewChangeSummary> lies = new ArrayList<>();
+        List<ModelStep.ViewChangeSummary> lies = new ArrayList<>();
         for (long stable : checkpoints()) {
-            if (!model.sentMessages.isCertified(stable, quorum.quorum())) {
+            if (!model.sentMessages.isCheckpointCertified(stable, quorum.quorum())) {
                 continue;
             }
-            List<List<Step.Certificate>> shown = new ArrayList<>(List.of(List.of()));
+            List<List<ModelStep.Certificate>> shown = new ArrayList<>(List.of(List.of()));
             for (long seq = stable + 1; seq <= Math.min(scope.lastSeq, stable + scope.window); seq++) {
-                List<List<Step.Certificate>> without = List.copyOf(shown);
+                List<List<ModelStep.Certificate>> without = List.copyOf(shown);
                 shown.addAll(product(without, proven(model, seq, view)));
             }
-            shown.forEach(prepared -> lies.add(new Step.ViewChangeSummary(r, view, stable, prepared)));
+            shown.forEach(prepared -> lies.add(new ModelStep.ViewChangeSummary(r, view, stable, prepared)));
         }
         return lies;
     }
 
-    private List<Step.Certificate> proven(ProtocolModel model, long seq, long below) {
-        List<Step.Certificate> proven = new ArrayList<>();
+    private List<ModelStep.Certificate> proven(ProtocolModel model, long seq, long below) {
+        List<ModelStep.Certificate> proven = new ArrayList<>();
         for (long view = 0; view < below; view++) {
             for (String batch : digests()) {
                 if (model.sentMessages.prepared(new SentMessages.SlotId(view, seq), batch)) {
-                    proven.add(new Step.Certificate(seq, view, batch));
+                    proven.add(new ModelStep.Certificate(seq, view, batch));
                 }
             }
         }

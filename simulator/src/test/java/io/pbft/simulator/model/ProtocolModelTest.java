@@ -27,21 +27,22 @@ class ProtocolModelTest {
     }
 
     /** Returns the steps of four replicas for one batch. */
-    private static Map<Integer, List<Step>> oneBatch() {
-        Map<Integer, List<Step>> traces = new TreeMap<>();
+    private static Map<Integer, List<ModelStep>> oneBatch() {
+        Map<Integer, List<ModelStep>> traces = new TreeMap<>();
         for (int replica = 0; replica < 4; replica++) {
-            Step first = replica == 0 ? new Step.Propose(0, 0, 1, "a") : new Step.Prepare(replica, 0, 1, "a");
+            ModelStep first =
+                    replica == 0 ? new ModelStep.Propose(0, 0, 1, "a") : new ModelStep.Prepare(replica, 0, 1, "a");
             traces.put(
                     replica,
-                    new ArrayList<>(
-                            List.of(first, new Step.Commit(replica, 0, 1, "a"), new Step.Execute(replica, 1, "a"))));
+                    new ArrayList<>(List.of(
+                            first, new ModelStep.Commit(replica, 0, 1, "a"), new ModelStep.Execute(replica, 1, "a"))));
         }
         return traces;
     }
 
     @Test
     void tracesNeedNoCommonClock() {
-        TraceMerge.Result result = TraceMerge.check(eras(), oneBatch());
+        MergedTraceCheck.Result result = MergedTraceCheck.check(eras(), oneBatch());
         assertThat(result.rejected()).isEmpty();
         assertThat(result.isValid()).isTrue();
         assertThat(result.steps()).isEqualTo(12);
@@ -49,9 +50,9 @@ class ProtocolModelTest {
 
     @Test
     void reportsFirstInvalidStep() {
-        Map<Integer, List<Step>> traces = oneBatch();
-        traces.get(2).set(1, new Step.Commit(2, 0, 1, "b"));
-        TraceMerge.Result result = TraceMerge.check(eras(), traces);
+        Map<Integer, List<ModelStep>> traces = oneBatch();
+        traces.get(2).set(1, new ModelStep.Commit(2, 0, 1, "b"));
+        MergedTraceCheck.Result result = MergedTraceCheck.check(eras(), traces);
         assertThat(result.isValid()).isFalse();
         assertThat(result.rejected()).singleElement().satisfies(refused -> {
             assertThat(refused.index()).isEqualTo(1);
@@ -61,34 +62,34 @@ class ProtocolModelTest {
 
     @Test
     void rejectsStepsThatDependOnUnsentMessages() {
-        Map<Integer, List<Step>> traces = oneBatch();
+        Map<Integer, List<ModelStep>> traces = oneBatch();
         traces.get(1).clear();
         traces.get(3).clear();
-        assertThat(TraceMerge.check(eras(), traces).rejected())
-                .extracting(TraceMerge.RejectedStep::reason)
+        assertThat(MergedTraceCheck.check(eras(), traces).rejected())
+                .extracting(MergedTraceCheck.RejectedStep::reason)
                 .containsExactly("that has not prepared", "that has not prepared");
     }
 
     @Test
     void voteLostInACrashCannotBeContradicted() {
         ProtocolModel model = model(0);
-        assertThat(model.apply(new Step.Prepare(1, 0, 1, "a"))).isNull();
-        assertThat(model.apply(new Step.Restart(1, 0, 0, 0, 0, 4, 8, List.of())))
+        assertThat(model.apply(new ModelStep.Prepare(1, 0, 1, "a"))).isNull();
+        assertThat(model.apply(new ModelStep.Restart(1, 0, 0, 0, 0, 4, 8, List.of())))
                 .contains("has forgotten its vote at 1 in view 0, and nothing is reserved");
-        assertThat(model.apply(new Step.Restart(1, 0, 0, 0, 5, 4, 8, List.of())))
+        assertThat(model.apply(new ModelStep.Restart(1, 0, 0, 0, 5, 4, 8, List.of())))
                 .isNull();
-        assertThat(model.apply(new Step.Prepare(1, 0, 1, "b"))).contains("may have voted");
-        assertThat(model.apply(new Step.Prepare(1, 0, 6, "b"))).isNull();
+        assertThat(model.apply(new ModelStep.Prepare(1, 0, 1, "b"))).contains("may have voted");
+        assertThat(model.apply(new ModelStep.Prepare(1, 0, 6, "b"))).isNull();
     }
 
     @Test
     void traceFileRoundTrips(@TempDir Path folder) throws IOException {
         List<Path> files = new ArrayList<>();
-        for (Map.Entry<Integer, List<Step>> trace : oneBatch().entrySet()) {
+        for (Map.Entry<Integer, List<ModelStep>> trace : oneBatch().entrySet()) {
             Path file = folder.resolve("trace-" + trace.getKey() + ".jsonl");
             files.add(file);
             Config config = new Config(trace.getKey(), new Quorum(4), 1, ProtocolParameters.DEFAULT);
-            for (Step step : trace.getValue()) {
+            for (ModelStep step : trace.getValue()) {
                 // Each process of a replica appends to the same file.
                 try (TraceFile out = new TraceFile(file, config)) {
                     out.accept(step);

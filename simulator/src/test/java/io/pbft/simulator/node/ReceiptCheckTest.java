@@ -24,7 +24,7 @@ class ReceiptCheckTest {
     private static final Bytes RESULT = Bytes.utf8("-");
 
     private final World world = new World(SimOptions.defaults(), false);
-    private final Verifier verifier = world.verifierOf(NodeId.client(0));
+    private final Verifier verifier = world.clientVerifier(NodeId.client(0));
     private final Sealer first = world.takeSealer(NodeId.replica(0));
     private final Sealer second = world.takeSealer(NodeId.replica(1));
 
@@ -35,7 +35,7 @@ class ReceiptCheckTest {
 
     /** Returns a replica's attestation of a tree with a single leaf. */
     private static AgreedReply.Attestation word(Sealer sealer, int claimed, ReplyLeaf leaf) {
-        Digest root = MerkleTree.leafHash(Codec.leafBytes(leaf));
+        Digest root = MerkleTree.leafHash(Codec.encodeLeaf(leaf));
         return new AgreedReply.Attestation(
                 sealer.seal(new ReplyRoot(0, root, 1, claimed)).message(), 0, List.of());
     }

@@ -3,8 +3,8 @@ package io.pbft.simulator.planted;
 import io.pbft.simulator.SimOptions;
 import io.pbft.simulator.SimResult;
 import io.pbft.simulator.Simulation;
-import io.pbft.simulator.Swarm;
-import io.pbft.simulator.check.Findings;
+import io.pbft.simulator.SwarmGenerator;
+import io.pbft.simulator.check.ViolationCollector;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
@@ -45,9 +45,9 @@ public final class BugSearch implements LongFunction<String> {
 
     @Override
     public String apply(long seed) {
-        SimOptions options = exactly ? SimOptions.parse(withSeed(seed)) : Swarm.generateMoreThanF(seed, base);
+        SimOptions options = exactly ? SimOptions.parse(withSeed(seed)) : SwarmGenerator.generateMoreThanF(seed, base);
         // A bug's options add Byzantine replicas to the generated faults. Skip runs that then exceed f.
-        boolean tooMany = !base.byzantine().isEmpty()
+        boolean tooMany = !base.byzantineReplicas().isEmpty()
                 && options.faultyReplicas().size() > options.quorum().faulty();
         if (tooMany || !aim.matcher(options.toCommandLine()).find()) {
             return "";
@@ -56,7 +56,7 @@ public final class BugSearch implements LongFunction<String> {
         if (result.verdict() == SimResult.Verdict.OK) {
             return "";
         }
-        Findings.Violation first = result.violations().get(0);
+        ViolationCollector.Violation first = result.violations().get(0);
         return first.check().label() + ": " + first.text();
     }
 }

@@ -150,7 +150,7 @@ class BrowserTest {
         assertThat(oneSlot).isPositive().isLessThan(unfolded);
         assertThat(number(dom, "probe-no-slot")).isZero();
         assertThat(number(dom, "probe-no-prepare")).isLessThan(unfolded);
-        long executed = model.lines().stream()
+        long executed = model.eventLines().stream()
                 .filter(line -> line.contains("execute") && line.contains("r1"))
                 .count();
         assertThat(number(dom, "probe-lines")).isEqualTo((int) executed);
@@ -162,11 +162,11 @@ class BrowserTest {
     void urlFragmentSelectsTheRun() throws Exception {
         SimResult whole = HtmlReportTest.run(HtmlReportTest.UNSAFE);
         SimResult smallest = HtmlReportTest.run(HtmlReportTest.UNSAFE + " --ops 30");
-        assertThat(smallest.messages()).isNotEqualTo(whole.messages());
+        assertThat(smallest.messageCount()).isNotEqualTo(whole.messageCount());
         String page = HtmlReport.render(whole, smallest);
-        assertThat(number(dom(page), "messages")).isEqualTo((int) smallest.messages());
+        assertThat(number(dom(page), "messages")).isEqualTo((int) smallest.messageCount());
         String other = dom(page, "#whole");
-        assertThat(number(other, "messages")).isEqualTo((int) whole.messages());
+        assertThat(number(other, "messages")).isEqualTo((int) whole.messageCount());
         assertThat(other).doesNotContain("data-error").doesNotContain("This is the smallest run");
     }
 

@@ -35,7 +35,7 @@ class HtmlReportTest {
         SimResult result = run("--seed 3 --ops 12 --drop 0.05 --duplicate 0.1 --gst 200");
         String page = HtmlReport.render(result);
         JsonNode data = data(page);
-        assertThat(data.path("messages").size()).isEqualTo((int) result.messages());
+        assertThat(data.path("messages").size()).isEqualTo((int) result.messageCount());
         List<String> lines = result.trace().lines().toList();
         assertThat(data.path("events").size()).isEqualTo(lines.size());
         Map<String, Integer> fates = new TreeMap<>();
@@ -89,19 +89,19 @@ class HtmlReportTest {
                 plain.options(),
                 plain.verdict(),
                 plain.violations(),
-                plain.committed(),
+                plain.executedOperations(),
                 plain.replyCount(),
                 plain.highestView(),
                 plain.virtualMillis(),
                 plain.wallMillis(),
-                plain.messages(),
+                plain.messageCount(),
                 plain.traffic(),
                 plain.latenciesMicros(),
-                plain.events(),
+                plain.eventCount(),
                 plain.traceHash(),
-                plain.searchCompleted(),
+                plain.linearizabilityDecided(),
                 plain.tooManyFaulty(),
-                plain.probes(),
+                plain.probeHits(),
                 plain.firedFaults(),
                 plain.trace() + evil);
         String page = HtmlReport.render(spiked);
@@ -116,9 +116,12 @@ class HtmlReportTest {
         List<ReportModel.SentMessage> lies = model.messages().stream()
                 .filter(sent -> sent.behaviour.equals("equivocate"))
                 .toList();
-        assertThat(lies).isNotEmpty().allSatisfy(lie -> assertThat(lie.original).isPresent());
+        assertThat(lies)
+                .isNotEmpty()
+                .allSatisfy(lie -> assertThat(lie.honestContent).isPresent());
         assertThat(model.firstByzantineEvent()).hasValue(lies.get(0).sendEvent);
-        assertThat(model.lines().get(model.firstByzantineEvent().getAsInt())).contains("PROPOSAL", "LIE: equivocate");
+        assertThat(model.eventLines().get(model.firstByzantineEvent().getAsInt()))
+                .contains("PROPOSAL", "LIE: equivocate");
     }
 
     @Test
@@ -141,22 +144,22 @@ class HtmlReportTest {
     void expiredTimerBarEndsAtTheTimeout() {
         ReportModel model = ReportModel.of(run("--seed 5 --ops 24 --crash 0@100 --restart 0@900"));
         List<TimerBars.Bar> expired = model.timers().stream()
-                .filter(bar -> bar.end() == TimerBars.EndReason.EXPIRED)
+                .filter(bar -> bar.endReason() == TimerBars.EndReason.EXPIRED)
                 .toList();
         assertThat(expired).isNotEmpty().allSatisfy(bar -> {
-            long at = model.events().get(bar.to()).atMicros();
+            long at = model.events().get(bar.toEvent()).atMicros();
             assertThat(model.events())
                     .anyMatch(event -> event.atMicros() == at
-                            && event.lane() == bar.lane()
+                            && event.laneIndex() == bar.lane()
                             && event.detail().contains("TIMED_OUT"));
         });
         assertThat(model.timers())
-                .anyMatch(bar -> bar.end() == TimerBars.EndReason.RESTARTED)
-                .anyMatch(bar -> bar.end() == TimerBars.EndReason.STOPPED);
-        assertThat(model.timers()).allSatisfy(bar -> assertThat(bar.from()).isLessThanOrEqualTo(bar.to()));
+                .anyMatch(bar -> bar.endReason() == TimerBars.EndReason.RESTARTED)
+                .anyMatch(bar -> bar.endReason() == TimerBars.EndReason.STOPPED);
+        assertThat(model.timers()).allSatisfy(bar -> assertThat(bar.fromEvent()).isLessThanOrEqualTo(bar.toEvent()));
         assertThat(ReportModel.of(run("--seed 5 --ops 24")).timers())
                 .isNotEmpty()
-                .noneMatch(bar -> bar.end() == TimerBars.EndReason.EXPIRED);
+                .noneMatch(bar -> bar.endReason() == TimerBars.EndReason.EXPIRED);
     }
 
     @Test
@@ -164,8 +167,8 @@ class HtmlReportTest {
         ReportModel model = ReportModel.of(run("--seed 5 --ops 48 --parameters checkpointInterval=4,window=12"));
         int r0 = 3;
         List<Long> lowMarks = model.events().stream()
-                .filter(event -> event.kind().equals("marks") && event.lane() == r0)
-                .map(Event::first)
+                .filter(event -> event.kind().equals("marks") && event.laneIndex() == r0)
+                .map(TraceEvent::firstValue)
                 .distinct()
                 .toList();
         assertThat(lowMarks).hasSizeGreaterThan(2).isSorted().startsWith(0L, 4L);
@@ -196,7 +199,7 @@ class HtmlReportTest {
     @Test
     void everyCheckHasAnExplanation() {
         for (Check check : Check.values()) {
-            assertThat(HtmlReport.explain(check)).endsWith(".");
+            assertThat(HtmlReport.explainViolation(check)).endsWith(".");
         }
     }
 

@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.message.Batch;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.PrePrepare;
@@ -28,7 +28,7 @@ import io.pbft.replica.core.Recovered;
 import io.pbft.replica.core.ReplicaReport;
 import io.pbft.replica.core.engine.Replica;
 import io.pbft.simulator.SimOptions;
-import io.pbft.simulator.node.MemoryStores;
+import io.pbft.simulator.node.SimStateDisk;
 import io.pbft.simulator.node.World;
 import io.pbft.simulator.world.DiskHealth;
 import io.pbft.simulator.world.SimJournal;
@@ -89,8 +89,8 @@ final class TranscriptCluster {
     }
 
     private void settleDisks() {
-        while (world.events().nextTime() <= world.now()) {
-            world.events().step();
+        while (world.eventQueue().nextEventMicros() <= world.now()) {
+            world.eventQueue().runNextEvent();
         }
     }
 
@@ -221,7 +221,7 @@ final class TranscriptCluster {
         private final Config config;
         private final SimJournal.Disk disk = new SimJournal.Disk();
         private final DiskHealth health = new DiskHealth();
-        private final MemoryStores stores;
+        private final SimStateDisk stores;
         private final Effects effects = new Effects();
         private @Nullable SimJournal journal;
         private @Nullable Core core;
@@ -232,8 +232,8 @@ final class TranscriptCluster {
             this.byzantine = byzantine;
             this.sealer = world.takeSealer(NodeId.replica(index));
             this.config = new Config(index, options.quorum(), options.clients(), options.parameters());
-            this.stores = new MemoryStores(world, index);
-            disk.observe(entry -> appendLine(
+            this.stores = new SimStateDisk(world, index);
+            disk.setEntryObserver(entry -> appendLine(
                     "  r" + index + " disk " + entry.kind() + " view " + entry.view() + " seq " + entry.seq()));
         }
 
@@ -242,7 +242,7 @@ final class TranscriptCluster {
                 return;
             }
             SimJournal opened =
-                    new SimJournal(disk, health, this::onHalted, world.events(), world.keyedRandom(), index, 0, 0);
+                    new SimJournal(disk, health, this::onHalted, world.eventQueue(), world.keyedRandom(), index, 0, 0);
             var store = stores.open(health, this::onHalted);
             Recovered recovered =
                     JournalRecovery.recover(config, opened, store, world.verifier(), "r" + index, rejoining);
@@ -268,7 +268,7 @@ final class TranscriptCluster {
 
         void loseDisk() {
             crash();
-            disk.lose();
+            disk.wipe();
             stores.loseDisk();
         }
 
@@ -282,10 +282,10 @@ final class TranscriptCluster {
             if (driver == null) {
                 return;
             }
-            Verdict verdict = world.verifier().verify(letter.from, letter.message);
-            if (verdict instanceof Verdict.Accepted accepted) {
+            VerifierResult verdict = world.verifier().verify(letter.from, letter.message);
+            if (verdict instanceof VerifierResult.Accepted accepted) {
                 handle(new Input.Received(accepted.message()));
-            } else if (verdict instanceof Verdict.Rejected rejected) {
+            } else if (verdict instanceof VerifierResult.Rejected rejected) {
                 appendLine("  r" + index + " rejects: " + rejected.reason());
             }
         }

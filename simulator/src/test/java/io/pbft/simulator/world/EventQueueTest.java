@@ -20,12 +20,12 @@ class EventQueueTest {
         for (int i = 0; i < 5_000; i++) {
             Event event = new Event(random.nextInt(500), i);
             expected.add(event);
-            queue.at(event.time(), () -> {
+            queue.scheduleAt(event.time(), () -> {
                 assertThat(queue.now()).isEqualTo(event.time());
                 seen.add(event);
             });
         }
-        while (queue.step()) {}
+        while (queue.runNextEvent()) {}
         expected.sort(Comparator.comparingLong(Event::time));
         assertThat(seen).isEqualTo(expected);
         assertThat(queue.executedCount()).isEqualTo(5_000);
@@ -35,8 +35,8 @@ class EventQueueTest {
     void eventScheduledInThePastRunsNow() {
         EventQueue queue = new EventQueue();
         List<Long> times = new ArrayList<>();
-        queue.at(10, () -> queue.at(3, () -> times.add(queue.now())));
-        while (queue.step()) {}
+        queue.scheduleAt(10, () -> queue.scheduleAt(3, () -> times.add(queue.now())));
+        while (queue.runNextEvent()) {}
         assertThat(times).containsExactly(10L);
     }
 }

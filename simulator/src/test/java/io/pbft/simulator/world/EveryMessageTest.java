@@ -22,9 +22,9 @@ class EveryMessageTest {
     void hasAKeyAndALineInATrace(MessageType type) throws IOException {
         String hex = Files.readString(GOLDEN.resolve(type + ".hex")).replaceAll("\\s", "");
         Message message = Codec.decode(Bytes.fromHex(hex).toByteArray());
-        assertThat(MessageKey.of(message)).isNotZero();
+        assertThat(MessageHash.of(message)).isNotZero();
         StringBuilder line = new StringBuilder();
-        MessageFormatter.fields(message, line);
+        MessageFormatter.appendFields(message, line);
         assertThat(line).startsWith("\"m\":\"" + type + "\"");
     }
 }

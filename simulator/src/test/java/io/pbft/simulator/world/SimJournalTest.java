@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class SimJournalTest {
     private final EventQueue events = new EventQueue();
     private final FaultPlan plan = new FaultPlan();
-    private final Keyed keyed = new Keyed(7, plan);
+    private final KeyedRandom keyed = new KeyedRandom(7, plan);
     private final SimJournal.Disk disk = new SimJournal.Disk();
     private final DiskHealth health = new DiskHealth();
     private final List<Throwable> failures = new ArrayList<>();
@@ -33,7 +33,7 @@ class SimJournalTest {
     }
 
     private void run() {
-        while (events.step()) {
+        while (events.runNextEvent()) {
             // Run until the queue is empty.
         }
     }
@@ -84,7 +84,7 @@ class SimJournalTest {
         append(journal, 1);
         append(journal, 2);
         journal.truncate(1);
-        events.step();
+        events.runNextEvent();
         assertThat(durable).containsExactly(1L);
         assertThat(disk.entries()).containsExactly(prepare(1));
         run();
@@ -110,7 +110,7 @@ class SimJournalTest {
         SimJournal journal = open();
         LongStream.rangeClosed(1, 3).forEach(seq -> append(journal, seq));
         run();
-        disk.misdirect();
+        disk.misdirectFutureWrites();
         LongStream.rangeClosed(4, 30).forEach(seq -> append(journal, seq));
         run();
         List<JournalEntry> misplaced = disk.entries().stream()
@@ -119,6 +119,6 @@ class SimJournalTest {
         assertThat(misplaced).isNotEmpty();
         assertThat(disk.entries()).hasSizeLessThan(30);
         assertThat(durable).hasSize(30);
-        assertThat(plan.fired()).allMatch(decision -> decision.kind() == DecisionKind.MISDIRECT);
+        assertThat(plan.fired()).allMatch(decision -> decision.kind() == RandomDecisionKind.MISDIRECT);
     }
 }

@@ -17,7 +17,7 @@ public interface Driver extends AutoCloseable {
 
     /** Writes the worker's own key. */
     default CompletableFuture<?> put(int worker, Bytes value) {
-        return put(worker, key(worker), value);
+        return put(worker, workerKey(worker), value);
     }
 
     /** Writes a key for the first time. */
@@ -26,7 +26,7 @@ public interface Driver extends AutoCloseable {
     }
 
     /** Reads a key in the given mode. */
-    default CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
+    default CompletableFuture<?> read(int worker, Bytes key, ReadConsistency mode) {
         throw new UnsupportedOperationException("This driver does not support reads");
     }
 
@@ -36,7 +36,7 @@ public interface Driver extends AutoCloseable {
     }
 
     /** Whether a read bypasses consensus or is ordered like a write. */
-    enum Mode {
+    enum ReadConsistency {
         FAST,
         ORDERED
     }
@@ -44,7 +44,7 @@ public interface Driver extends AutoCloseable {
     @Override
     void close() throws IOException;
 
-    static Bytes key(int worker) {
+    static Bytes workerKey(int worker) {
         return Bytes.utf8("bench/" + worker);
     }
 }

@@ -3,12 +3,12 @@ package io.pbft.benchmarks;
 import io.pbft.benchmarks.attack.AttackCommand;
 import io.pbft.benchmarks.attack.RogueCommand;
 import io.pbft.benchmarks.attack.TrialReplicaCommand;
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.CompareCommand;
 import io.pbft.benchmarks.compare.LoadCommand;
 import io.pbft.benchmarks.compare.RecoveryCommand;
 import io.pbft.benchmarks.compare.ServeCommand;
-import io.pbft.benchmarks.compare.SessionsCommand;
+import io.pbft.benchmarks.compare.SessionMemoryCommand;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.micro.MicroCommand;
 import io.pbft.benchmarks.profile.ProfileCommand;
 import java.util.Objects;
@@ -30,13 +30,13 @@ import picocli.CommandLine.Command;
             ServeCommand.class,
             TrialReplicaCommand.class,
             RogueCommand.class,
-            SessionsCommand.class
+            SessionMemoryCommand.class
         })
 public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
-        Child.killAllOnExit();
+        Subprocess.killAllOnExit();
         System.exit(commandLine().execute(args));
     }
 

@@ -155,8 +155,8 @@ class MixedVersionsTest {
             servers.get(0).close();
             count(kv, 20);
             servers.set(0, start(cluster, 0));
-            ProtocolUpgradeWatcher.prepare(ReplicaFolder.of(directory, 0), next);
-            ProtocolUpgradeWatcher.prepare(ReplicaFolder.of(directory, 1), next);
+            ProtocolUpgradeWatcher.prepareUpgrade(ReplicaFolder.of(directory, 0), next);
+            ProtocolUpgradeWatcher.prepareUpgrade(ReplicaFolder.of(directory, 1), next);
             count(kv, 40);
         }
         ReleasedVerifier released = new ReleasedVerifier(cluster);

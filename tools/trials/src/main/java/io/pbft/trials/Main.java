@@ -1,6 +1,6 @@
 package io.pbft.trials;
 
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.trials.containers.ContainersCommand;
 import io.pbft.trials.etcd.EtcdCommand;
 import io.pbft.trials.guest.GuestsCommand;
@@ -8,7 +8,7 @@ import io.pbft.trials.guestcpu.GuestCpuCommand;
 import io.pbft.trials.kafka.KafkaCommand;
 import io.pbft.trials.kernel.LocalGuestCommand;
 import io.pbft.trials.kernel.SystemCallsCommand;
-import io.pbft.trials.proactive.ProactiveCommand;
+import io.pbft.trials.proactive.ProactiveRecoveryCommand;
 import io.pbft.trials.zookeeper.SuiteCommand;
 import io.pbft.trials.zookeeper.WatchesCommand;
 import io.pbft.trials.zookeeper.ZookeeperCommand;
@@ -28,7 +28,7 @@ import picocli.CommandLine.Command;
             KafkaCommand.class,
             LocalGuestCommand.class,
             SystemCallsCommand.class,
-            ProactiveCommand.class,
+            ProactiveRecoveryCommand.class,
             SuiteCommand.class,
             WatchesCommand.class,
             ZookeeperCommand.class
@@ -37,7 +37,7 @@ public final class Main {
     private Main() {}
 
     public static void main(String[] args) {
-        Child.killAllOnExit();
+        Subprocess.killAllOnExit();
         System.exit(new CommandLine(new Main())
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .execute(args));

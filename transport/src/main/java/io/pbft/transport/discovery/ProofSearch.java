@@ -26,20 +26,20 @@ public record ProofSearch(NodeId self, Bytes privateKey, Bytes greeting, long aw
     /** Receives each verified proof once, in order. The search itself retains none. */
     public interface Listener {
         /** Returns whether the search should continue. */
-        boolean onProven(List<Link> links);
+        boolean onProven(List<Link> proofs);
     }
 
     /** Returns the newest configuration that {@code replicas} prove, or {@code known} if they prove no later era. */
     public ClusterConfig run(ClusterConfig known, List<ReplicaInfo> replicas, Listener listener) {
-        ProvenChain chain = new ProvenChain(known, listener, System::nanoTime);
-        List<ProofSource> sources = new ArrayList<>();
+        ProofSearchProgress chain = new ProofSearchProgress(known, listener, System::nanoTime);
+        List<ProofFetcher> sources = new ArrayList<>();
         try (TransportThreads threads = new TransportThreads("pbft-discovery", 1)) {
             try {
-                replicas.forEach(replica -> sources.add(new ProofSource(this, known, replica, chain, threads)));
-                sources.forEach(ProofSource::start);
+                replicas.forEach(replica -> sources.add(new ProofFetcher(this, known, replica, chain, threads)));
+                sources.forEach(ProofFetcher::start);
                 return chain.await(sources.size(), timeout);
             } finally {
-                sources.forEach(ProofSource::close);
+                sources.forEach(ProofFetcher::close);
             }
         }
     }

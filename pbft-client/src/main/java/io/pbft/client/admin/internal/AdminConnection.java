@@ -54,7 +54,7 @@ public class AdminConnection implements AutoCloseable {
 
     private final ClusterConfig cluster;
     private final List<Signer> signers = new ArrayList<>();
-    private final ClientConfig identity;
+    private final ClientConfig clientConfig;
     private final PbftClient client;
 
     /** @param privateKeys the keys that sign each change; the first also authenticates the connection */
@@ -81,11 +81,11 @@ public class AdminConnection implements AutoCloseable {
             signers.add(signer);
         }
         int id = Administrators.FIRST_ID + known.indexOf(signers.get(0).publicKey());
-        this.cluster = EraDiscovery.refresh(cluster, id, privateKeys.get(0));
-        this.identity = ClientConfig.of(this.cluster, id, privateKeys.get(0))
+        this.cluster = EraDiscovery.withCurrentReplicas(cluster, id, privateKeys.get(0));
+        this.clientConfig = ClientConfig.of(this.cluster, id, privateKeys.get(0))
                 .withDeadline(timeout)
                 .withCloseTimeout(CLOSE_TIMEOUT);
-        this.client = PbftClient.connect(identity);
+        this.client = PbftClient.connect(clientConfig);
     }
 
     /** Returns the configuration that this connection was opened with. */
@@ -93,12 +93,12 @@ public class AdminConnection implements AutoCloseable {
         return cluster;
     }
 
-    protected ClientConfig identity() {
-        return identity;
+    protected ClientConfig clientConfig() {
+        return clientConfig;
     }
 
     /** Returns the text that is appended to an error message. */
-    protected String advice(Advice advice) {
+    protected String adviceText(ErrorAdvice advice) {
         return advice.text();
     }
 
@@ -119,7 +119,7 @@ public class AdminConnection implements AutoCloseable {
         if (!type.isInstance(result)) {
             throw new AdminException(
                     Reason.REJECTED,
-                    "administrators are not active in this cluster yet" + advice(Advice.UPGRADE_UNFINISHED));
+                    "administrators are not active in this cluster yet" + adviceText(ErrorAdvice.UPGRADE_UNFINISHED));
         }
         return type.cast(result);
     }
@@ -127,17 +127,17 @@ public class AdminConnection implements AutoCloseable {
     private AdminException noReplyException(PbftException cause) {
         return new AdminException(
                 Reason.OUTCOME_UNKNOWN,
-                "too few replicas sent matching replies: " + cause.getMessage() + advice(Advice.NO_REPLY),
+                "too few replicas sent matching replies: " + cause.getMessage() + adviceText(ErrorAdvice.NO_REPLY),
                 cause);
     }
 
     /** Reads the current registry. */
-    public RegistrySnapshot configuration() {
-        return readPages(AdminOperation.ListRegistrations::new);
+    public RegistrySnapshot readRegistry() {
+        return readRegistryPages(AdminOperation.ListRegistrations::new);
     }
 
     /** Returns a registry with only the administrators of the local configuration, which may be outdated. */
-    RegistrySnapshot localAdministrators() {
+    RegistrySnapshot localAdminRegistry() {
         List<Registration> registered = new ArrayList<>();
         for (PublicKey key : cluster.administrators().keys()) {
             registered.add(new Registration(Administrators.FIRST_ID + registered.size(), key, "", Rights.ALL, true, 1));
@@ -146,11 +146,11 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Reads an earlier registry. The result has no entries if that number never existed. */
-    public RegistrySnapshot configuration(long number) {
-        return readPages(from -> new AdminOperation.ListRegistrationsAt(number, from));
+    public RegistrySnapshot readRegistry(long number) {
+        return readRegistryPages(from -> new AdminOperation.ListRegistrationsAt(number, from));
     }
 
-    private RegistrySnapshot readPages(IntFunction<AdminOperation> query) {
+    private RegistrySnapshot readRegistryPages(IntFunction<AdminOperation> query) {
         List<Registration> registered = new ArrayList<>();
         AdminResult.RegistrationPage page;
         do {
@@ -163,16 +163,16 @@ public class AdminConnection implements AutoCloseable {
         return new RegistrySnapshot(page.configuration(), page.requiredApprovals(), registered);
     }
 
-    /** Returns the signed change that created a configuration, as a {@code ReadProof} or a {@code PlanProof}. */
-    public AdminResult proof(long number) {
-        return call(new AdminOperation.ReadProof(number), AdminResult.class);
+    /** Returns the signed change that created a configuration, as a {@code ReadChangeProof} or a {@code PlanProof}. */
+    public AdminResult readChangeProof(long number) {
+        return call(new AdminOperation.ReadChangeProof(number), AdminResult.class);
     }
 
     /** Returns the plans that were signed for the given era, oldest first. That era must be the next one. */
-    List<Plan> plansFor(long era) {
+    List<Plan> plansForEra(long era) {
         List<Plan> plans = new ArrayList<>();
-        for (long number = configuration().number(); number > 1; number--) {
-            if (proof(number) instanceof AdminResult.PlanProof proof) {
+        for (long number = readRegistry().configurationNumber(); number > 1; number--) {
+            if (readChangeProof(number) instanceof AdminResult.PlanProof proof) {
                 if (proof.plan().plan().era() < era) {
                     break;
                 }
@@ -192,7 +192,7 @@ public class AdminConnection implements AutoCloseable {
             }
         }
         try {
-            return readEraStatus(client, ReadMode.FAST, identity.deadline());
+            return readEraStatusUnordered(client, ReadMode.FAST, clientConfig.deadline());
         } catch (RejectedException | ClosedException e) {
             throw e;
         } catch (PbftException e) {
@@ -201,19 +201,19 @@ public class AdminConnection implements AutoCloseable {
     }
 
     /** Reads the active era without ordering the request. Replicas do not store the answer, so it may be of any size. */
-    protected static AdminResult.EraStatus readEraStatus(PbftClient reader, ReadMode mode, Duration timeout) {
+    protected static AdminResult.EraStatus readEraStatusUnordered(PbftClient reader, ReadMode mode, Duration timeout) {
         Bytes query = new AdminOperation.ReadEraStatus().encode();
-        Bytes answer;
+        Bytes response;
         try {
-            answer = PbftClient.await(reader.read(query, mode, timeout)).result();
+            response = PbftClient.await(reader.read(query, mode, timeout)).result();
         } catch (RejectedException e) {
             if (!isResultTooLarge(e)) {
                 throw e;
             }
             // A client orders a read while it is still connecting or learning of a new era. It has now done both.
-            answer = PbftClient.await(reader.read(query, mode, timeout)).result();
+            response = PbftClient.await(reader.read(query, mode, timeout)).result();
         }
-        return (AdminResult.EraStatus) AdminResult.decode(answer);
+        return (AdminResult.EraStatus) AdminResult.decode(response);
     }
 
     /** Returns whether the replicas rejected a request because its result exceeds the budget set by {@code resultBytesMax}. */
@@ -226,9 +226,9 @@ public class AdminConnection implements AutoCloseable {
      * Reads a recently active era, or returns empty if too few replicas agree. The read is not ordered, because a new era may
      * be unable to order requests until one of its new replicas has started.
      */
-    protected Optional<AdminResult.EraStatus> recentEraStatus() {
+    protected Optional<AdminResult.EraStatus> tryStaleEraStatus() {
         try {
-            return Optional.of(readEraStatus(client, ReadMode.STALE, POLL_TIMEOUT));
+            return Optional.of(readEraStatusUnordered(client, ReadMode.STALE, POLL_TIMEOUT));
         } catch (ClosedException e) {
             throw e;
         } catch (PbftException e) {
@@ -240,11 +240,11 @@ public class AdminConnection implements AutoCloseable {
      * Returns the members and parameters of an era. The local configuration takes precedence if it describes that era, because
      * operators can edit its addresses and timeouts without a reconfiguration.
      */
-    public ClusterConfig activeConfig(AdminResult.EraStatus standing) {
-        if (cluster.era().number() == standing.number()) {
+    public ClusterConfig activeConfig(AdminResult.EraStatus status) {
+        if (cluster.era().number() == status.number()) {
             return cluster;
         }
-        return standing.plan()
+        return status.plan()
                 .map(Plan.Approved::plan)
                 .map(plan -> new ClusterConfig(
                         cluster.clusterId(),
@@ -253,23 +253,23 @@ public class AdminConnection implements AutoCloseable {
                         plan.parameters(),
                         cluster.administrators(),
                         new Era(
-                                standing.number(),
-                                standing.id(),
-                                new CheckpointCertificate(standing.baseSeq(), standing.baseRoot(), List.of()),
+                                status.number(),
+                                status.id(),
+                                new CheckpointCertificate(status.baseSeq(), status.baseRoot(), List.of()),
                                 plan.members(),
-                                standing.firstPrimary(),
+                                status.firstPrimary(),
                                 plan.recovery())))
                 .orElse(cluster);
     }
 
     /** Returns what {@code cluster.json} would contain if it were updated now. */
-    public ClusterConfig updatedConfig() {
-        return config(configuration(), eraStatus());
+    public ClusterConfig readCurrentConfig() {
+        return buildConfig(readRegistry(), eraStatus());
     }
 
     /** Combines a registry and an era into the content of {@code cluster.json}. */
-    public ClusterConfig config(RegistrySnapshot registry, AdminResult.EraStatus standing) {
-        ClusterConfig active = activeConfig(standing);
+    public ClusterConfig buildConfig(RegistrySnapshot registry, AdminResult.EraStatus status) {
+        ClusterConfig active = activeConfig(status);
         return new ClusterConfig(
                 active.clusterId(),
                 active.replicas(),
@@ -280,13 +280,13 @@ public class AdminConnection implements AutoCloseable {
                 new Administrators(
                         registry.requiredSignatures(),
                         registry.administratorKeys(),
-                        Math.toIntExact(registry.number())),
+                        Math.toIntExact(registry.configurationNumber())),
                 active.era());
     }
 
     /** Queries every member directly, and returns the replies by replica ID. Unreachable replicas have no entry. */
     Map<Integer, ReplicaSummary> replicaSummaries(ClusterConfig active) {
-        return StatusProbe.queryAll(active, identity);
+        return StatusProbe.queryAll(active, clientConfig);
     }
 
     /** Returns the IDs of the members that currently serve requests. */
@@ -313,7 +313,8 @@ public class AdminConnection implements AutoCloseable {
     /** Submits a plan that waits until its new replicas have the state, and returns the new configuration number. */
     long submitPendingPlan(Plan plan, RegistrySnapshot registry) {
         return submit(
-                new AdminOperation.AwaitLearners(plan.approveWaiting(cluster.clusterId(), signers)), () -> registry);
+                new AdminOperation.StagePlanForLearners(plan.approveAsPending(cluster.clusterId(), signers)),
+                () -> registry);
     }
 
     /** Submits a service change, and returns the version that is active afterwards. */
@@ -332,16 +333,16 @@ public class AdminConnection implements AutoCloseable {
     }
 
     private long submit(AdminOperation operation) {
-        return submit(operation, this::configuration);
+        return submit(operation, this::readRegistry);
     }
 
     /** @param registry is only needed to explain a rejection */
     private long submit(AdminOperation operation, Supplier<RegistrySnapshot> registry) {
-        AdminResult.ChangeResult made = call(operation, AdminResult.ChangeResult.class);
-        if (made.verdict() != Verdict.DONE) {
-            throw rejectionException(made.verdict(), registry.get());
+        AdminResult.ChangeResult changeResult = call(operation, AdminResult.ChangeResult.class);
+        if (changeResult.verdict() != Verdict.DONE) {
+            throw rejectionException(changeResult.verdict(), registry.get());
         }
-        return made.number();
+        return changeResult.number();
     }
 
     /** Returns the expiry time for a change that is signed now. */
@@ -364,10 +365,10 @@ public class AdminConnection implements AutoCloseable {
         } catch (IllegalArgumentException e) {
             throw new AdminException(Reason.INVALID_REQUEST, "not a valid Ed25519 public key: " + e.getMessage(), e);
         }
-        AdminResult.EraStatus standing = eraStatus();
+        AdminResult.EraStatus status = eraStatus();
         Stream<PublicKey> replicaKeys = Stream.concat(
-                        activeConfig(standing).replicas().stream(),
-                        standing.waitingPlan().stream().flatMap(pending -> pending.plan().replicas().stream()))
+                        activeConfig(status).replicas().stream(),
+                        status.waitingPlan().stream().flatMap(pending -> pending.plan().replicas().stream()))
                 .map(ReplicaInfo::publicKey);
         if (Stream.concat(replicaKeys, registry.registrations().stream().map(Registration::key))
                 .anyMatch(key::equals)) {
@@ -382,7 +383,7 @@ public class AdminConnection implements AutoCloseable {
             case OUTDATED ->
                 new AdminException(
                         Reason.CONFLICT,
-                        "the change conflicts with a concurrent change" + advice(Advice.CONCURRENT_CHANGE));
+                        "the change conflicts with a concurrent change" + adviceText(ErrorAdvice.CONCURRENT_CHANGE));
             case TOO_LATE ->
                 new AdminException(
                         Reason.REJECTED,
@@ -392,14 +393,15 @@ public class AdminConnection implements AutoCloseable {
                 new AdminException(
                         Reason.NOT_ENOUGH_SIGNATURES,
                         "the change needs the signatures of " + registry.requiredSignatures()
-                                + " administrators, but has " + signers.size() + advice(Advice.MISSING_SIGNATURES));
+                                + " administrators, but has " + signers.size()
+                                + adviceText(ErrorAdvice.MISSING_SIGNATURES));
             case KEY_IN_USE ->
                 new AdminException(Reason.KEY_IN_USE, "the key is already in use by another client or a replica");
             case NOT_POSSIBLE ->
                 new AdminException(
                         Reason.REJECTED,
                         "the change is not possible, because its target does not exist or the client limit is reached");
-            case BORDER_AHEAD ->
+            case BOUNDARY_PENDING ->
                 new AdminException(
                         Reason.CONFLICT, "another reconfiguration is in progress. Wait for it to finish and retry");
             case TOO_FEW_STAY ->

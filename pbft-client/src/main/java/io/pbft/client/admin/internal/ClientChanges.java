@@ -19,15 +19,15 @@ public final class ClientChanges {
 
     private final AdminConnection connection;
 
-    /** @param configuration the number of the configuration that last changed the client */
-    public record Result(int id, long configuration, boolean changed) {}
+    /** @param configurationNumber the number of the configuration that last changed the client */
+    public record Result(int id, long configurationNumber, boolean changed) {}
 
     public ClientChanges(AdminConnection connection) {
         this.connection = connection;
     }
 
     /** Checks that a client can be added to this registry, and returns the ID that it would get. */
-    public int nextId(RegistrySnapshot registry) {
+    public int checkedNextId(RegistrySnapshot registry) {
         connection.requireSignatures(registry);
         int id = registry.clients().size();
         if (id >= Limits.CLIENTS_MAX) {
@@ -37,7 +37,7 @@ public final class ClientChanges {
     }
 
     public Result add(PublicKey key, String name, Rights rights) {
-        connection.requireUnusedKey(key, connection.configuration());
+        connection.requireUnusedKey(key, connection.readRegistry());
         return add(id -> key, id -> {}, name, rights);
     }
 
@@ -53,23 +53,23 @@ public final class ClientChanges {
                     Reason.INVALID_REQUEST, "a client's name has at most " + Registration.NAME_BYTES_MAX + " bytes");
         }
         for (int attempt = 0; attempt < ADD_ATTEMPTS_MAX; attempt++) {
-            RegistrySnapshot registry = connection.configuration();
-            int id = nextId(registry);
-            AdminResult.ChangeResult made =
+            RegistrySnapshot registry = connection.readRegistry();
+            int id = checkedNextId(registry);
+            AdminResult.ChangeResult changeResult =
                     connection.submitRegistration(new Registration(id, createKey.apply(id), name, rights, true, 0));
-            if (made.verdict() == Verdict.DONE) {
-                return new Result(id, made.number(), true);
+            if (changeResult.verdict() == Verdict.DONE) {
+                return new Result(id, changeResult.number(), true);
             }
             discardKey.accept(id);
-            if (made.verdict() != Verdict.OUTDATED) {
-                throw connection.rejectionException(made.verdict(), registry);
+            if (changeResult.verdict() != Verdict.OUTDATED) {
+                throw connection.rejectionException(changeResult.verdict(), registry);
             }
         }
         throw new AdminException(Reason.CONFLICT, "other clients are being added at the same time; try again");
     }
 
     public Result revoke(int id, boolean dryRun) {
-        RegistrySnapshot registry = connection.configuration();
+        RegistrySnapshot registry = connection.readRegistry();
         Registration client = find(registry, id);
         if (client.active()) {
             connection.requireSignatures(registry);
@@ -88,14 +88,14 @@ public final class ClientChanges {
     }
 
     public void setRights(int id, Rights rights) {
-        RegistrySnapshot registry = connection.configuration();
+        RegistrySnapshot registry = connection.readRegistry();
         Registration client = findActive(registry, id);
         submit(registry, new Registration(id, client.key(), client.name(), rights, true, client.configuration()));
     }
 
     /** Does nothing if the client already has the key, so that a call with an unknown outcome can be repeated. */
     public void rotateKey(int id, PublicKey key) {
-        RegistrySnapshot registry = connection.configuration();
+        RegistrySnapshot registry = connection.readRegistry();
         Registration client = findActive(registry, id);
         if (!client.key().equals(key)) {
             connection.requireUnusedKey(key, registry);
@@ -104,18 +104,19 @@ public final class ClientChanges {
     }
 
     private Result submit(RegistrySnapshot registry, Registration next) {
-        AdminResult.ChangeResult made = connection.submitRegistration(next);
-        if (made.verdict() != Verdict.DONE) {
-            throw connection.rejectionException(made.verdict(), registry);
+        AdminResult.ChangeResult changeResult = connection.submitRegistration(next);
+        if (changeResult.verdict() != Verdict.DONE) {
+            throw connection.rejectionException(changeResult.verdict(), registry);
         }
-        return new Result(next.id(), made.number(), true);
+        return new Result(next.id(), changeResult.number(), true);
     }
 
     private Registration find(RegistrySnapshot registry, int id) {
         return registry.find(id)
                 .filter(entry -> !entry.isAdministrator())
                 .orElseThrow(() -> new AdminException(
-                        Reason.INVALID_REQUEST, "there is no client " + id + connection.advice(Advice.UNKNOWN_CLIENT)));
+                        Reason.INVALID_REQUEST,
+                        "there is no client " + id + connection.adviceText(ErrorAdvice.UNKNOWN_CLIENT)));
     }
 
     private Registration findActive(RegistrySnapshot registry, int id) {

@@ -18,29 +18,29 @@ import java.util.function.Supplier;
  * A signed membership change that takes effect once its new replicas have copied the state. A cluster has at most one,
  * so successive {@code member add} and {@code member replace} commands accumulate in it.
  *
- * @param current the configuration that is active while the change is pending
+ * @param activeConfig the configuration that is active while the change is pending
  */
-public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
+public record PendingPlan(Plan.Approved approvedPlan, ClusterConfig activeConfig) {
     public Plan plan() {
-        return approved.plan();
+        return approvedPlan.plan();
     }
 
     /** Identifies the exact content, so that an operator can approve the change that they reviewed and no other. */
-    public String id() {
+    public String digestHex() {
         return plan().digest().toHex();
     }
 
-    List<ReplicaInfo> joining() {
-        return missingFrom(current.replicas(), plan().replicas());
+    List<ReplicaInfo> joiningReplicas() {
+        return replicasNotIn(activeConfig.replicas(), plan().replicas());
     }
 
-    public List<ReplicaInfo> leaving() {
-        return missingFrom(plan().replicas(), current.replicas());
+    public List<ReplicaInfo> leavingReplicas() {
+        return replicasNotIn(plan().replicas(), activeConfig.replicas());
     }
 
     /** Returns whether at least {@code needed} of the given administrator keys signed the change. */
     public boolean isApprovedBy(Collection<PublicKey> administrators, int needed) {
-        return approved.approvals().stream()
+        return approvedPlan.approvals().stream()
                         .map(Change.Approval::signerKey)
                         .filter(administrators::contains)
                         .distinct()
@@ -52,14 +52,14 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
     public String describe() {
         List<String> parts = new ArrayList<>();
         for (ReplicaInfo replica : plan().replicas()) {
-            Optional<ReplicaInfo> member = current.replica(replica.id());
+            Optional<ReplicaInfo> member = activeConfig.replica(replica.id());
             if (!member.equals(Optional.of(replica))) {
                 parts.add("replica " + replica.id() + (member.isEmpty() ? " joins at " : " changes to ")
                         + replica.address() + " with key " + replica.publicKey());
             }
         }
-        leaving().forEach(replica -> parts.add("replica " + replica.id() + " leaves"));
-        if (!plan().parameters().equals(current.parameters())) {
+        leavingReplicas().forEach(replica -> parts.add("replica " + replica.id() + " leaves"));
+        if (!plan().parameters().equals(activeConfig.parameters())) {
             parts.add("the parameters change to " + plan().parameters());
         }
         return String.join("; ", parts);
@@ -72,18 +72,19 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
      * @param history supplies the plans signed for the next era, oldest first and ending with this one
      * @return empty if the history does not show which member the replica was to replace
      */
-    Optional<List<ReplicaInfo>> withdraw(int id, Supplier<List<Plan>> history) {
-        if (joining().size() == 1) {
-            return Optional.of(current.replicas());
+    Optional<List<ReplicaInfo>> replicasWithoutJoiner(int id, Supplier<List<Plan>> history) {
+        if (joiningReplicas().size() == 1) {
+            return Optional.of(activeConfig.replicas());
         }
-        List<ReplicaInfo> restored =
-                leaving().isEmpty() ? List.of() : replacedMembers(history.get()).get(id);
+        List<ReplicaInfo> restored = leavingReplicas().isEmpty()
+                ? List.of()
+                : replacedMembers(history.get()).get(id);
         if (restored == null) {
             return Optional.empty();
         }
         List<ReplicaInfo> replicas = new ArrayList<>(plan().replicas());
         replicas.removeIf(replica -> replica.id() == id);
-        replicas.addAll(missingFrom(replicas, restored));
+        replicas.addAll(replicasNotIn(replicas, restored));
         replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
         return Optional.of(replicas);
     }
@@ -94,11 +95,11 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
      */
     private Map<Integer, List<ReplicaInfo>> replacedMembers(List<Plan> history) {
         Map<Integer, List<ReplicaInfo>> replaced = new HashMap<>();
-        current.replicas().forEach(member -> replaced.put(member.id(), List.of(member)));
-        List<ReplicaInfo> previous = current.replicas();
+        activeConfig.replicas().forEach(member -> replaced.put(member.id(), List.of(member)));
+        List<ReplicaInfo> previous = activeConfig.replicas();
         for (Plan step : history) {
-            List<ReplicaInfo> removed = missingFrom(step.replicas(), previous);
-            List<ReplicaInfo> added = missingFrom(current.replicas(), missingFrom(previous, step.replicas()));
+            List<ReplicaInfo> removed = replicasNotIn(step.replicas(), previous);
+            List<ReplicaInfo> added = replicasNotIn(activeConfig.replicas(), replicasNotIn(previous, step.replicas()));
             for (ReplicaInfo replica : added) {
                 List<ReplicaInfo> members = removed.isEmpty()
                         ? List.of()
@@ -112,7 +113,7 @@ public record PendingPlan(Plan.Approved approved, ClusterConfig current) {
         return replaced;
     }
 
-    private static List<ReplicaInfo> missingFrom(List<ReplicaInfo> known, List<ReplicaInfo> candidates) {
+    private static List<ReplicaInfo> replicasNotIn(List<ReplicaInfo> known, List<ReplicaInfo> candidates) {
         return candidates.stream()
                 .filter(replica -> known.stream().noneMatch(other -> other.id() == replica.id()))
                 .toList();

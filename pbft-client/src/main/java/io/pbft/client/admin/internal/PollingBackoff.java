@@ -18,7 +18,7 @@ final class PollingBackoff {
     }
 
     /** Pauses before the next attempt, or returns false if the timeout has passed since this object was created. */
-    boolean pause(Duration timeout) {
+    boolean awaitNextAttempt(Duration timeout) {
         Duration elapsed = Duration.ofNanos(System.nanoTime() - startNanos);
         if (elapsed.compareTo(timeout) >= 0) {
             return false;

@@ -39,10 +39,10 @@ public final class Reconfiguration {
         default void configChanged(ClusterConfig config) {}
 
         /** Called with the whole pending change after it was signed, including parts that were pending before. */
-        default void pendingSigned(PendingPlan pending) {}
+        default void pendingPlanSigned(PendingPlan pending) {}
 
         /** Called for each replica that will no longer join. */
-        default void withdrawn(int replicaId) {}
+        default void joinerWithdrawn(int replicaId) {}
     }
 
     private final AdminConnection connection;
@@ -51,7 +51,7 @@ public final class Reconfiguration {
     private final ClusterConfig currentConfig;
 
     /** The settings of proactive recovery that the next plan carries. */
-    private RecoveryPolicy recovery;
+    private RecoveryPolicy recoveryPolicy;
 
     /** The member whose address changes, or -1. It counts as unavailable, because the new address may be unreachable. */
     private int movingReplicaId = -1;
@@ -61,7 +61,7 @@ public final class Reconfiguration {
         this.listener = listener;
         this.eraStatus = connection.eraStatus();
         this.currentConfig = connection.activeConfig(eraStatus);
-        this.recovery =
+        this.recoveryPolicy =
                 eraStatus.plan().map(approved -> approved.plan().recovery()).orElse(RecoveryPolicy.NONE);
     }
 
@@ -72,10 +72,10 @@ public final class Reconfiguration {
 
     /** Returns the members after the pending change, or the current members if no change is pending. */
     public List<ReplicaInfo> plannedReplicas() {
-        return pending().map(pending -> pending.plan().replicas()).orElse(currentConfig.replicas());
+        return pendingPlan().map(pending -> pending.plan().replicas()).orElse(currentConfig.replicas());
     }
 
-    public Optional<PendingPlan> pending() {
+    public Optional<PendingPlan> pendingPlan() {
         return eraStatus.waitingPlan().map(approved -> new PendingPlan(approved, currentConfig));
     }
 
@@ -90,7 +90,7 @@ public final class Reconfiguration {
     }
 
     /** Returns the member or joining replica with this ID. */
-    public ReplicaInfo find(int id) {
+    public ReplicaInfo requireReplica(int id) {
         return currentAndPlannedReplicas()
                 .filter(replica -> replica.id() == id)
                 .findFirst()
@@ -111,16 +111,16 @@ public final class Reconfiguration {
         }
         List<ReplicaInfo> replicas = new ArrayList<>(plannedReplicas());
         if (leavingId.isPresent()) {
-            int id = find(leavingId.getAsInt()).id();
+            int id = requireReplica(leavingId.getAsInt()).id();
             if (!replicas.removeIf(replica -> replica.id() == id)) {
                 throw new AdminException(
                         Reason.INVALID_REQUEST,
                         "a replacement for replica " + id + " is already pending"
-                                + connection.advice(Advice.ALREADY_REPLACED) + ". Joining replicas: "
-                                + ids(pending().orElseThrow().joining()));
+                                + connection.adviceText(ErrorAdvice.ALREADY_REPLACED) + ". Joining replicas: "
+                                + ids(pendingPlan().orElseThrow().joiningReplicas()));
             }
         }
-        connection.requireUnusedKey(joining.publicKey(), connection.configuration());
+        connection.requireUnusedKey(joining.publicKey(), connection.readRegistry());
         replicas.add(joining);
         replicas.sort(Comparator.comparingInt(ReplicaInfo::id));
         return replicas;
@@ -128,18 +128,19 @@ public final class Reconfiguration {
 
     /** Returns the current members without a member, or the planned members without a joining replica. */
     public List<ReplicaInfo> replicasWithout(int id) {
-        if (currentConfig.replica(find(id).id()).isPresent()) {
+        if (currentConfig.replica(requireReplica(id).id()).isPresent()) {
             return currentConfig.replicas().stream()
                     .filter(replica -> replica.id() != id)
                     .toList();
         }
-        PendingPlan pending = pending().orElseThrow();
-        return pending.withdraw(id, () -> connection.plansFor(pending.plan().era()))
+        PendingPlan pending = pendingPlan().orElseThrow();
+        return pending.replicasWithoutJoiner(
+                        id, () -> connection.plansForEra(pending.plan().era()))
                 .orElseThrow(() -> new AdminException(
                         Reason.PENDING_CHANGE,
                         "cannot withdraw only replica " + id + ": the pending change does not record which member it"
                                 + " replaces (" + pending.describe()
-                                + ")" + connection.advice(Advice.AMBIGUOUS_WITHDRAWAL)));
+                                + ")" + connection.adviceText(ErrorAdvice.AMBIGUOUS_WITHDRAWAL)));
     }
 
     /**
@@ -149,7 +150,7 @@ public final class Reconfiguration {
      */
     public List<ReplicaInfo> replicasWithAddress(int id, String host, int port) {
         ReplicaInfo member = currentConfig
-                .replica(find(id).id())
+                .replica(requireReplica(id).id())
                 .orElseThrow(() -> new AdminException(
                         Reason.PENDING_CHANGE,
                         "cannot move replica " + id + ", because it is not a member yet. Withdraw it, and add it"
@@ -161,48 +162,48 @@ public final class Reconfiguration {
     }
 
     /** Returns the settings of proactive recovery after this change. */
-    public RecoveryPolicy recovery() {
-        return recovery;
+    public RecoveryPolicy recoveryPolicy() {
+        return recoveryPolicy;
     }
 
     /** Makes this change also replace the settings of proactive recovery. */
-    public void setRecovery(RecoveryPolicy next) {
-        recovery = next;
+    public void setRecoveryPolicy(RecoveryPolicy next) {
+        recoveryPolicy = next;
     }
 
     /** Removes a member or withdraws a joining replica. */
-    public long remove(int id) {
+    public long removeReplica(int id) {
         List<ReplicaInfo> remaining = replicasWithout(id);
         if (currentConfig.replica(id).isPresent()) {
-            return apply(remaining, currentConfig.parameters());
+            return applyAndAwaitEra(remaining, currentConfig.parameters());
         }
-        long number = stage(remaining);
-        listener.withdrawn(id);
+        long number = stageMembers(remaining);
+        listener.joinerWithdrawn(id);
         return number;
     }
 
     /** Runs the checks of a change without submitting it, and returns the resulting quorum. */
-    public Quorum check(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+    public Quorum dryRun(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         return checkedPlan(replicas, parameters).members().quorum();
     }
 
     /** Submits a change that adds no replica, and waits until its era begins. A pending change is carried over to that era. */
-    public long apply(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+    public long applyAndAwaitEra(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Plan plan = checkedPlan(replicas, parameters);
-        RegistrySnapshot known = registryBefore(parameters);
+        RegistrySnapshot known = readRegistryOrLocal(parameters);
         long number = connection.submitPlan(plan, known);
         AdminResult.EraStatus next = awaitEra(plan.era());
-        RegistrySnapshot registry = raisesResultLimit(parameters) ? connection.configuration() : known;
-        reportConfig(registry, number, next);
+        RegistrySnapshot registry = raisesResultLimit(parameters) ? connection.readRegistry() : known;
+        notifyConfigChanged(registry, number, next);
         if (eraStatus.waitingPlan().isEmpty()) {
             return number;
         }
         try {
             // The earlier check may have relied on the outdated keys of the local configuration.
             requirePendingApproved(registry);
-            Plan later = plan(plan.era() + 1, replicas, carryOverPending(replicas), parameters);
+            Plan later = buildPlan(plan.era() + 1, replicas, carryOverPending(replicas), parameters);
             number = connection.submitPendingPlan(later, registry);
-            reportPending(later, connection.activeConfig(next));
+            notifyPendingSigned(later, connection.activeConfig(next));
         } catch (AdminException e) {
             if (e.reason() == Reason.OUTCOME_UNKNOWN) {
                 throw e;
@@ -210,18 +211,18 @@ public final class Reconfiguration {
             throw new AdminException(
                     Reason.INCOMPLETE,
                     "the change took effect, but the pending membership change was dropped: " + e.getMessage()
-                            + connection.advice(Advice.PENDING_DROPPED),
+                            + connection.adviceText(ErrorAdvice.PENDING_DROPPED),
                     e);
         }
-        reportConfig(registry, number, next);
+        notifyConfigChanged(registry, number, next);
         return number;
     }
 
     /** Submits a change that takes effect once its new replicas have the state, and returns without waiting. */
-    public long stage(List<ReplicaInfo> replicas) {
+    public long stageMembers(List<ReplicaInfo> replicas) {
         Plan plan = checkedPlan(replicas, currentConfig.parameters());
         long number = submitPending(plan);
-        reportPending(plan, currentConfig);
+        notifyPendingSigned(plan, currentConfig);
         return number;
     }
 
@@ -233,8 +234,8 @@ public final class Reconfiguration {
                 currentConfig.parameters(),
                 currentConfig.era().leader(),
                 AdminConnection.validUntilMillis(),
-                recovery));
-        pending().orElseThrow().joining().forEach(replica -> listener.withdrawn(replica.id()));
+                recoveryPolicy));
+        pendingPlan().orElseThrow().joiningReplicas().forEach(replica -> listener.joinerWithdrawn(replica.id()));
         return number;
     }
 
@@ -243,7 +244,7 @@ public final class Reconfiguration {
      * not accept a plan signed with the old one.
      */
     public void signPendingAgain() {
-        Plan pending = pending().orElseThrow().plan();
+        Plan pending = pendingPlan().orElseThrow().plan();
         submitPending(new Plan(
                 pending.era(),
                 pending.replicas(),
@@ -254,30 +255,30 @@ public final class Reconfiguration {
     }
 
     /** Waits until the era of the committed plan begins. */
-    public ClusterConfig awaitCommitted() {
-        RegistrySnapshot registry = connection.configuration();
+    public ClusterConfig awaitCommittedEra() {
+        RegistrySnapshot registry = connection.readRegistry();
         AdminResult.EraStatus next = awaitEra(eraStatus.number() + 1);
-        reportConfig(registry, registry.number(), next);
+        notifyConfigChanged(registry, registry.configurationNumber(), next);
         return connection.activeConfig(next);
     }
 
     /** Waits until no change is pending or committed, and returns the active configuration. */
-    public ClusterConfig awaitPending(Duration timeout) {
+    public ClusterConfig awaitNoPendingPlan(Duration timeout) {
         PollingBackoff poll = newBackoff();
         AdminResult.EraStatus now = eraStatus;
         while (now.waitingPlan().isPresent() || now.boundary() > 0) {
-            if (!poll.pause(timeout)) {
+            if (!poll.awaitNextAttempt(timeout)) {
                 throw new AdminException(
                         Reason.OUTCOME_UNKNOWN,
                         "the membership change is still pending after " + timeout.toSeconds() + " s"
-                                + connection.advice(Advice.STILL_PENDING));
+                                + connection.adviceText(ErrorAdvice.STILL_PENDING));
             }
             now = connection.eraStatus();
         }
-        ClusterConfig active = connection.config(connection.configuration(), now);
+        ClusterConfig active = connection.buildConfig(connection.readRegistry(), now);
         listener.configChanged(active);
-        List<ReplicaInfo> missing = pending().stream()
-                .flatMap(pending -> pending.joining().stream())
+        List<ReplicaInfo> missing = pendingPlan().stream()
+                .flatMap(pending -> pending.joiningReplicas().stream())
                 .filter(replica -> active.replica(replica.id()).isEmpty())
                 .toList();
         if (!missing.isEmpty()) {
@@ -288,33 +289,33 @@ public final class Reconfiguration {
     }
 
     private long submitPending(Plan plan) {
-        RegistrySnapshot registry = connection.configuration();
+        RegistrySnapshot registry = connection.readRegistry();
         long number = connection.submitPendingPlan(plan, registry);
-        reportConfig(registry, number, eraStatus);
+        notifyConfigChanged(registry, number, eraStatus);
         return number;
     }
 
-    private void reportConfig(RegistrySnapshot registry, long number, AdminResult.EraStatus era) {
-        listener.configChanged(connection.config(
+    private void notifyConfigChanged(RegistrySnapshot registry, long number, AdminResult.EraStatus era) {
+        listener.configChanged(connection.buildConfig(
                 new RegistrySnapshot(number, registry.requiredSignatures(), registry.registrations()), era));
     }
 
-    private void reportPending(Plan plan, ClusterConfig active) {
+    private void notifyPendingSigned(Plan plan, ClusterConfig active) {
         PendingPlan signed = new PendingPlan(new Plan.Approved(plan, List.of()), active);
-        if (!signed.joining().isEmpty()) {
-            listener.pendingSigned(signed);
+        if (!signed.joiningReplicas().isEmpty()) {
+            listener.pendingPlanSigned(signed);
         }
     }
 
     /** Builds the plan for the next era. Dry runs and real changes both pass through these checks. */
     private Plan checkedPlan(List<ReplicaInfo> replicas, ProtocolParameters parameters) {
-        RegistrySnapshot registry = registryBefore(parameters);
+        RegistrySnapshot registry = readRegistryOrLocal(parameters);
         connection.requireSignatures(registry);
         if (isPlanCommitted()) {
-            throw connection.rejectionException(Verdict.BORDER_AHEAD, registry);
+            throw connection.rejectionException(Verdict.BOUNDARY_PENDING, registry);
         }
         requirePendingApproved(registry);
-        Plan plan = plan(eraStatus.number() + 1, currentConfig.replicas(), replicas, parameters);
+        Plan plan = buildPlan(eraStatus.number() + 1, currentConfig.replicas(), replicas, parameters);
         if (!replicas.equals(currentConfig.replicas())) {
             listener.membersWillChange();
         }
@@ -329,12 +330,12 @@ public final class Reconfiguration {
      * Reads the registry. If {@code resultBytesMax} is too small for the answer, a change that raises the limit must still be
      * possible, so it is checked against the local configuration instead. The replicas verify its signatures anyway.
      */
-    private RegistrySnapshot registryBefore(ProtocolParameters next) {
+    private RegistrySnapshot readRegistryOrLocal(ProtocolParameters next) {
         try {
-            return connection.configuration();
+            return connection.readRegistry();
         } catch (RejectedException e) {
             if (AdminConnection.isResultTooLarge(e) && raisesResultLimit(next)) {
-                return connection.localAdministrators();
+                return connection.localAdminRegistry();
             }
             throw e;
         }
@@ -342,18 +343,19 @@ public final class Reconfiguration {
 
     /** Prevents a valid key from signing a pending change again that only a retired key has approved. */
     private void requirePendingApproved(RegistrySnapshot registry) {
-        Optional<PendingPlan> orphaned = pending()
+        Optional<PendingPlan> orphaned = pendingPlan()
                 .filter(pending -> !pending.isApprovedBy(registry.administratorKeys(), registry.requiredSignatures()));
         if (orphaned.isPresent()) {
             throw new AdminException(
                     Reason.PENDING_CHANGE,
                     "a membership change signed with a retired administrator key is pending: "
-                            + orphaned.get().describe() + connection.advice(Advice.RETIRED_KEY));
+                            + orphaned.get().describe() + connection.adviceText(ErrorAdvice.RETIRED_KEY));
         }
     }
 
     /** New replicas have no state yet, so the retained replicas that are available now must form the next quorum. */
-    private Plan plan(long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
+    private Plan buildPlan(
+            long era, List<ReplicaInfo> members, List<ReplicaInfo> replicas, ProtocolParameters parameters) {
         Set<Integer> serving = new TreeSet<>(connection.servingReplicas(currentConfig));
         serving.remove(movingReplicaId);
         Map<Boolean, List<Integer>> retained = replicas.stream()
@@ -373,7 +375,7 @@ public final class Reconfiguration {
                         Reason.UNSAFE,
                         "cannot reconfigure the cluster. The new configuration of " + replicas.size()
                                 + " replicas needs a quorum of " + quorum + ", but only " + available.size()
-                                + " of the retained replicas are available" + restoreAdvice(unavailable));
+                                + " of the retained replicas are available" + restoreReplicasHint(unavailable));
             }
             return new Plan(
                     era,
@@ -381,7 +383,7 @@ public final class Reconfiguration {
                     parameters,
                     available.get(0),
                     AdminConnection.validUntilMillis(),
-                    recovery.restrictedTo(replicas));
+                    recoveryPolicy.restrictedTo(replicas));
         } catch (IllegalArgumentException e) {
             throw new AdminException(Reason.INVALID_REQUEST, String.valueOf(e.getMessage()), e);
         }
@@ -403,21 +405,22 @@ public final class Reconfiguration {
     private AdminResult.EraStatus awaitEra(long era) {
         PollingBackoff poll = newBackoff();
         do {
-            Optional<AdminResult.EraStatus> now = connection.recentEraStatus();
+            Optional<AdminResult.EraStatus> now = connection.tryStaleEraStatus();
             if (now.isPresent() && now.get().number() >= era) {
                 return now.get();
             }
-        } while (poll.pause(ERA_TIMEOUT));
+        } while (poll.awaitNextAttempt(ERA_TIMEOUT));
         throw new AdminException(
                 Reason.OUTCOME_UNKNOWN,
-                "the change was committed but has not taken effect yet" + connection.advice(Advice.ERA_DELAYED));
+                "the change was committed but has not taken effect yet"
+                        + connection.adviceText(ErrorAdvice.ERA_DELAYED));
     }
 
     private PollingBackoff newBackoff() {
-        return new PollingBackoff("interrupted" + connection.advice(Advice.INTERRUPTED));
+        return new PollingBackoff("interrupted" + connection.adviceText(ErrorAdvice.INTERRUPTED));
     }
 
-    private static String restoreAdvice(List<Integer> unavailable) {
+    private static String restoreReplicasHint(List<Integer> unavailable) {
         return unavailable.isEmpty()
                 ? ""
                 : unavailable.stream()

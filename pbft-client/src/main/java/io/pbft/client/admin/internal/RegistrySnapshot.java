@@ -8,16 +8,16 @@ import java.util.Optional;
 /**
  * One version of the replicated registry of clients and administrators.
  *
- * @param number increases with every administrative change
+ * @param configurationNumber increases with every administrative change
  * @param requiredSignatures how many administrators must sign a change
  */
-public record RegistrySnapshot(long number, int requiredSignatures, List<Registration> registrations) {
+public record RegistrySnapshot(long configurationNumber, int requiredSignatures, List<Registration> registrations) {
     public Optional<Registration> find(int id) {
         return registrations.stream().filter(entry -> entry.id() == id).findFirst();
     }
 
     /** Returns the registry after the change with the given number has replaced one entry. */
-    public RegistrySnapshot with(long nextNumber, Registration next) {
+    public RegistrySnapshot withRegistration(long nextNumber, Registration next) {
         return new RegistrySnapshot(
                 nextNumber,
                 requiredSignatures,

@@ -17,13 +17,13 @@ public final class ServiceActivation {
     private final AdminConnection connection;
     private final String service;
     private final ClusterConfig activeConfig;
-    private final Map<Integer, ReplicaSummary> summaries;
+    private final Map<Integer, ReplicaSummary> replicaSummaries;
 
     public ServiceActivation(AdminConnection connection, String service) {
         this.connection = connection;
         this.service = service;
         this.activeConfig = connection.activeConfig(connection.eraStatus());
-        this.summaries = connection.replicaSummaries(activeConfig);
+        this.replicaSummaries = connection.replicaSummaries(activeConfig);
     }
 
     public int activeVersion() {
@@ -33,7 +33,8 @@ public final class ServiceActivation {
     private int activeVersion(String failure) {
         // Replicas that do not know the service would answer differently, and the answer is replicated state.
         requireInstalled(0, 0, failure);
-        return connection.submitServiceChange(ServiceChange.query(service, AdminConnection.validUntilMillis()));
+        return connection.submitServiceChange(
+                ServiceChange.activeVersionQuery(service, AdminConnection.validUntilMillis()));
     }
 
     /** Activates the version, or only checks it in a dry run, and returns the version that was active before. */
@@ -57,7 +58,7 @@ public final class ServiceActivation {
     private void requireInstalled(int after, int last, String failure) {
         List<String> problems = new ArrayList<>();
         for (ReplicaInfo replica : activeConfig.replicas()) {
-            ReplicaSummary summary = summaries.get(replica.id());
+            ReplicaSummary summary = replicaSummaries.get(replica.id());
             String name = "replica " + replica.id();
             if (summary == null) {
                 problems.add(name + " did not respond");

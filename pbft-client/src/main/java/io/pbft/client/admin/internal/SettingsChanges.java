@@ -46,10 +46,10 @@ public final class SettingsChanges {
 
     static List<Integer> possiblyOutdatedReplicas(
             List<Integer> members, Map<Integer, ReplicaSummary> summaries, int faulty) {
-        long inUse = summaries.values().stream()
+        long usingCount = summaries.values().stream()
                 .filter(summary -> summary.settingsRevision() > 0)
                 .count();
-        return inUse > faulty
+        return usingCount > faulty
                 ? List.of()
                 : members.stream()
                         .filter(id ->
@@ -71,7 +71,7 @@ public final class SettingsChanges {
      * @param limitBytes 0 to remove the limit
      * @return the settings afterwards, which a dry run leaves unchanged
      */
-    public ClusterSettings setLimit(long limitBytes, boolean dryRun) {
+    public ClusterSettings setStateLimit(long limitBytes, boolean dryRun) {
         if (limitBytes < 0) {
             throw new AdminException(Reason.INVALID_REQUEST, "the size limit must not be negative: " + limitBytes);
         }
@@ -85,7 +85,7 @@ public final class SettingsChanges {
     }
 
     /** Enables or disables a service, and returns the settings afterwards. */
-    public ClusterSettings setEnabled(BuiltInService service, boolean enabled, boolean dryRun) {
+    public ClusterSettings setServiceEnabled(BuiltInService service, boolean enabled, boolean dryRun) {
         ClusterSettings before = read();
         Set<BuiltInService> disabled = EnumSet.of(service);
         disabled.addAll(before.disabled());

@@ -8,7 +8,7 @@ import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Incident;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
@@ -60,7 +60,7 @@ final class StatusProbe implements FrameHandler {
                 boolean waiting = true;
                 while (waiting && !probes.stream().allMatch(StatusProbe::isFinished)) {
                     boolean quorum = replies.size() >= cluster.quorum().quorum();
-                    waiting = poll.pause(quorum ? STRAGGLER_TIMEOUT : identity.deadline());
+                    waiting = poll.awaitNextAttempt(quorum ? STRAGGLER_TIMEOUT : identity.deadline());
                 }
                 return Map.copyOf(replies);
             } finally {
@@ -74,14 +74,14 @@ final class StatusProbe implements FrameHandler {
     }
 
     @Override
-    public void onPeer(NodeId peer, boolean up) {
+    public void onPeerConnection(NodeId peer, boolean up) {
         if (up) {
-            transport.send(peer, Lane.BULK, ReplicaSummary.query(nonce));
+            transport.send(peer, Lane.BULK, ReplicaSummary.encodeQuery(nonce));
         }
     }
 
     @Override
-    public void onFrame(Inbound from, Bytes frame) {
+    public void onFrame(InboundConnection from, Bytes frame) {
         ReplicaSummary.decode(frame, nonce).ifPresent(summary -> replies.put(replicaId, summary));
     }
 }

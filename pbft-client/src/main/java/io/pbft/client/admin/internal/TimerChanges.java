@@ -32,9 +32,10 @@ public final class TimerChanges {
         List<TimerInfo> timers = new ArrayList<>();
         Bytes from = Bytes.EMPTY;
         do {
-            AdminResult.Timers page = connection.call(new AdminOperation.ListTimers(from), AdminResult.Timers.class);
+            AdminResult.TimerPage page =
+                    connection.call(new AdminOperation.ListTimers(from), AdminResult.TimerPage.class);
             page.timers().stream().filter(wanted).forEach(timers::add);
-            from = page.next();
+            from = page.nextKey();
         } while (!from.isEmpty());
         return timers;
     }
@@ -46,7 +47,7 @@ public final class TimerChanges {
      */
     public long cancel(int client, String name) {
         requireSupport();
-        return submit(client, name);
+        return cancelInRounds(client, name);
     }
 
     /** Cancels all timers of a revoked client, or logs a warning if the replicas cannot do that yet. */
@@ -58,11 +59,11 @@ public final class TimerChanges {
                     client,
                     obstacle.get());
         } else {
-            submit(client, "");
+            cancelInRounds(client, "");
         }
     }
 
-    private long submit(int client, String name) {
+    private long cancelInRounds(int client, String name) {
         long total = 0;
         long cancelled;
         do {

@@ -1,6 +1,6 @@
 package io.pbft.client.core.events;
 
-import io.pbft.client.core.Config;
+import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
 import io.pbft.client.core.Ignored;
@@ -15,7 +15,7 @@ import io.pbft.protocol.message.client.Events.Availability;
 import io.pbft.protocol.message.client.Events.ChainMark;
 import io.pbft.protocol.message.client.SubscribeRequest;
 import io.pbft.protocol.proof.EventChain;
-import io.pbft.protocol.proof.EventChain.Link;
+import io.pbft.protocol.proof.EventChain.BatchEvents;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Iterator;
@@ -55,7 +55,7 @@ final class EventStream {
     final long id;
     private final Bytes prefix;
     private final Bytes upperBound;
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
 
     /** The position up to which events were delivered, or {@link Place#NOW} until that position is resolved. */
@@ -70,37 +70,42 @@ final class EventStream {
     private boolean queryInFlight;
     private long replyAtSeq;
     private long querySentTick;
-    private int source;
+    private int sourceReplica;
     private @Nullable Events[] replies;
-    private List<Link> sourceBatches = List.of();
+    private List<BatchEvents> sourceBatches = List.of();
     private List<ChainMark> sourceMarks = List.of();
 
     /** The tick since which f + 1 replicas have reported events that the source has not sent, or -1. */
     private long sourceLagsSinceTick = -1;
 
     /** The number of source changes during the current query. */
-    private int sourceChanges;
+    private int sourceSwitchCount;
 
     private long unconsumedBytes;
     private boolean ended;
 
-    /** The target sequence numbers of the {@link Horizon} queries that the stream has not reached, by query number. */
-    private final TreeMap<Long, Long> horizons = new TreeMap<>();
+    /** The target sequence numbers of the {@link CommitHorizon} queries that the stream has not reached, by query number. */
+    private final TreeMap<Long, Long> horizonSeqByQuery = new TreeMap<>();
 
     /** The latest horizon query that the stream has reached. */
-    private long horizonReached;
+    private long lastReachedQuery;
 
     /** The horizon query that each pending sync waits for, by sync ticket. */
-    private final TreeMap<Long, Long> syncs = new TreeMap<>();
+    private final TreeMap<Long, Long> queryBySyncTicket = new TreeMap<>();
 
-    EventStream(Input.Subscribe follow, long id, int source, Supplier<Config> config, ReplicaTracker replicas) {
+    EventStream(
+            Input.Subscribe follow,
+            long id,
+            int sourceReplica,
+            Supplier<ClientCoreConfig> config,
+            ReplicaTracker replicas) {
         this.ticket = follow.ticket();
         this.prefix = follow.prefix();
         this.upperBound = follow.upperBound();
         this.deliveredUpTo = follow.after();
         this.startPosition = follow.after();
         this.id = id;
-        this.source = source;
+        this.sourceReplica = sourceReplica;
         this.config = config;
         this.replicas = replicas;
         this.replies = new Events[replicas.idLimit()];
@@ -115,8 +120,8 @@ final class EventStream {
     }
 
     /** Checks the start position against the answers to this horizon question and all later ones. */
-    void checkStartFrom(long question) {
-        firstHorizonQuery = question;
+    void setFirstHorizonQuery(long queryNumber) {
+        firstHorizonQuery = queryNumber;
     }
 
     Place position() {
@@ -133,11 +138,11 @@ final class EventStream {
         replyAtSeq = number;
         querySentTick = tick;
         sourceLagsSinceTick = -1;
-        sourceChanges = 0;
+        sourceSwitchCount = 0;
         Arrays.fill(replies, null);
         setSourceBatches(List.of());
-        if (!replicas.isConnected(source)) {
-            source = nextSource();
+        if (!replicas.isConnected(sourceReplica)) {
+            sourceReplica = nextSource();
         }
         for (int replica : replicas.connectedIds()) {
             send(replica, out);
@@ -145,13 +150,13 @@ final class EventStream {
     }
 
     private void send(int replica, Effects out) {
-        out.add(new Effect.Send(
+        out.add(new Effect.SendUnsigned(
                 replica,
                 new SubscribeRequest(
-                        id, nonce, prefix, upperBound, deliveredUpTo, replyAtSeq, false, replica == source)));
+                        id, nonce, prefix, upperBound, deliveredUpTo, replyAtSeq, false, replica == sourceReplica)));
     }
 
-    private void setSourceBatches(List<Link> received) {
+    private void setSourceBatches(List<BatchEvents> received) {
         sourceBatches = received;
         sourceMarks = received.stream()
                 .map(link -> new ChainMark(link.lastPosition(), link.digest()))
@@ -167,17 +172,17 @@ final class EventStream {
     /** Repeats the current query for a new membership. */
     void switchMembership(long tick, Effects out) {
         replies = new Events[replicas.idLimit()];
-        source %= replicas.idLimit();
+        sourceReplica %= replicas.idLimit();
         if (queryInFlight) {
             sendQuery(replyAtSeq, tick, out);
         }
     }
 
     /** Records that the application has consumed events, and resumes querying if backpressure has ended. */
-    void onConsumed(long bytes, long tick, Effects out) {
+    void onEventsConsumed(long bytes, long tick, Effects out) {
         unconsumedBytes -= bytes;
         if (!queryInFlight && !deliveredUpTo.equals(Place.NOW)) {
-            sendQuery(nextHorizon(), tick, out);
+            sendQuery(lowestHorizonSeq(), tick, out);
         }
     }
 
@@ -186,9 +191,9 @@ final class EventStream {
             return;
         }
         // Back off after each full rotation, because the network is then the likely cause of the delay.
-        long patience = (long) config.get().fetchDelayTicks()
-                << Math.min(sourceChanges / replicas.members().ids().size(), 20);
-        if (sourceLagsSinceTick >= 0 && tick - sourceLagsSinceTick >= patience) {
+        long timeoutTicks = (long) config.get().fetchDelayTicks()
+                << Math.min(sourceSwitchCount / replicas.members().ids().size(), 20);
+        if (sourceLagsSinceTick >= 0 && tick - sourceLagsSinceTick >= timeoutTicks) {
             switchSource(tick, out);
         }
         if (tick - querySentTick >= 2L * config.get().retransmitTicks()) {
@@ -202,44 +207,44 @@ final class EventStream {
 
     /** Makes the next replica the source. */
     private void switchSource(long tick, Effects out) {
-        source = nextSource();
-        sourceChanges++;
+        sourceReplica = nextSource();
+        sourceSwitchCount++;
         sourceLagsSinceTick = tick;
         // The new source may already have replied with digests only.
-        replies[source] = null;
+        replies[sourceReplica] = null;
         setSourceBatches(List.of());
-        send(source, out);
+        send(sourceReplica, out);
     }
 
     private int nextSource() {
-        int next = source;
+        int next = sourceReplica;
         do {
             next = (next + 1) % replicas.idLimit();
-        } while (next != source && !replicas.isConnected(next));
+        } while (next != sourceReplica && !replicas.isConnected(next));
         return next;
     }
 
     // Replies
 
-    Optional<Ignored> onReply(int from, Events answer, long tick, Effects out) {
-        if (!queryInFlight || answer.nonce() != nonce) {
+    Optional<Ignored> onReply(int from, Events reply, long tick, Effects out) {
+        if (!queryInFlight || reply.nonce() != nonce) {
             return Optional.of(Ignored.UNKNOWN_READ);
         }
-        replies[from] = answer;
+        replies[from] = reply;
         // Events from a previous source are usable too, because it may only have been slow.
-        if (answer.content().isPresent() && (from == source || sourceBatches.isEmpty())) {
+        if (reply.content().isPresent() && (from == sourceReplica || sourceBatches.isEmpty())) {
             try {
-                setSourceBatches(EventChain.decodeLinks(answer.content().get()));
+                setSourceBatches(EventChain.decodeLinks(reply.content().get()));
             } catch (MalformedMessage e) {
                 setSourceBatches(List.of());
             }
         }
         if (!endIfUnavailable(out)) {
-            Optional<Place> believed = confirmedPosition();
-            if (believed.isPresent()) {
-                deliverUpTo(believed.get(), tick, out);
+            Optional<Place> confirmed = confirmedPosition();
+            if (confirmed.isPresent()) {
+                deliverUpTo(confirmed.get(), tick, out);
             } else {
-                checkSource(tick, out);
+                detectFaultySource(tick, out);
             }
         }
         return Optional.empty();
@@ -247,11 +252,12 @@ final class EventStream {
 
     /** Ends the subscription and returns true if f + 1 replicas report that it cannot be served. */
     private boolean endIfUnavailable(Effects out) {
-        for (Availability why : List.of(Availability.GONE, Availability.NONE, Availability.REFUSED)) {
+        for (Availability availability : List.of(Availability.GONE, Availability.NONE, Availability.REFUSED)) {
             Optional<Place> place = receivedReplies()
-                    .filter(answer -> answer.availability() == why)
+                    .filter(reply -> reply.availability() == availability)
                     // A faulty replica must not send the subscriber back to a position that is gone as well.
-                    .filter(answer -> why != Availability.GONE || answer.upTo().compareTo(deliveredUpTo) > 0)
+                    .filter(reply ->
+                            availability != Availability.GONE || reply.upTo().compareTo(deliveredUpTo) > 0)
                     .map(Events::upTo)
                     .sorted(Comparator.reverseOrder())
                     .skip(replicas.quorum().weak() - 1L)
@@ -259,7 +265,7 @@ final class EventStream {
             if (place.isPresent()) {
                 queryInFlight = false;
                 ended = true;
-                out.add(new Effect.EndSubscription(ticket, why, place.get()));
+                out.add(new Effect.EndSubscription(ticket, availability, place.get()));
                 return true;
             }
         }
@@ -290,17 +296,17 @@ final class EventStream {
         return digest.isEmpty()
                 ? 0
                 : receivedReplies()
-                        .filter(answer -> digestAt(answer, place).equals(digest))
+                        .filter(reply -> digestAt(reply, place).equals(digest))
                         .count();
     }
 
     /**
      * Returns a replica's digest of all events up to {@code place}, or empty if its reply does not cover that position.
      */
-    private static Optional<Digest> digestAt(Events answer, Place place) {
-        boolean says =
-                answer.availability() == Availability.KEPT && answer.upTo().compareTo(place) >= 0;
-        return says ? digestAt(answer.marks(), place) : Optional.empty();
+    private static Optional<Digest> digestAt(Events reply, Place place) {
+        boolean coversPosition =
+                reply.availability() == Availability.KEPT && reply.upTo().compareTo(place) >= 0;
+        return coversPosition ? digestAt(reply.marks(), place) : Optional.empty();
     }
 
     /** Returns empty for a position inside a link, because that link has events on both sides of the position. */
@@ -323,38 +329,39 @@ final class EventStream {
 
     /** Delivers the confirmed events and queries for the following ones. */
     private void deliverUpTo(Place place, long tick, Effects out) {
-        for (Link link : sourceBatches) {
+        for (BatchEvents link : sourceBatches) {
             if (link.lastPosition().compareTo(place) <= 0) {
-                unconsumedBytes += EventChain.bytes(link.events());
+                unconsumedBytes += EventChain.encodedSize(link.events());
                 out.add(new Effect.DeliverEvents(ticket, link.events()));
             }
         }
         deliveredUpTo = place;
         reportReachedHorizon(out);
-        sendQuery(nextHorizon(), tick, out);
+        sendQuery(lowestHorizonSeq(), tick, out);
     }
 
     /** Checks whether f + 1 replicas agree on events that the source has altered or not yet sent. */
-    private void checkSource(long tick, Effects out) {
-        Optional<Place> lacking = receivedReplies()
-                .flatMap(answer -> Stream.concat(
-                        Stream.of(answer.upTo()),
-                        answer.marks().stream().limit(1).map(ChainMark::position)))
+    private void detectFaultySource(long tick, Effects out) {
+        Optional<Place> firstMissing = receivedReplies()
+                .flatMap(reply -> Stream.concat(
+                        Stream.of(reply.upTo()), reply.marks().stream().limit(1).map(ChainMark::position)))
                 .filter(place -> place.compareTo(deliveredUpTo) > 0)
                 .filter(place -> receivedReplies()
-                        .anyMatch(answer -> countConfirming(place, digestAt(answer, place))
+                        .anyMatch(reply -> countConfirming(place, digestAt(reply, place))
                                 >= replicas.quorum().weak()))
                 .min(Comparator.naturalOrder());
-        if (lacking.isEmpty()) {
+        if (firstMissing.isEmpty()) {
             return;
         }
-        Events told = replies[source];
-        if (told != null && told.availability() != Availability.KEPT) {
+        Events sourceReply = replies[sourceReplica];
+        if (sourceReply != null && sourceReply.availability() != Availability.KEPT) {
             // The source may be correct: it may have reached a checkpoint first and discarded the oldest events.
             switchSource(tick, out);
-        } else if (told != null && told.content().isPresent() && told.upTo().compareTo(lacking.get()) >= 0) {
+        } else if (sourceReply != null
+                && sourceReply.content().isPresent()
+                && sourceReply.upTo().compareTo(firstMissing.get()) >= 0) {
             // A reply without events would predate its selection as the source, and would prove no fault.
-            out.add(new Effect.ReportForgedEvents(source));
+            out.add(new Effect.ReportForgedEvents(sourceReplica));
             switchSource(tick, out);
         } else if (sourceLagsSinceTick < 0) {
             sourceLagsSinceTick = tick;
@@ -364,62 +371,62 @@ final class EventStream {
     // Distinguishing an idle cluster from withheld events
 
     /** Handles the first or a refined result of a horizon query. */
-    void onHorizon(Horizon.Query asked, long tick, Effects out) {
+    void onCommitHorizon(CommitHorizon.Query query, long tick, Effects out) {
         if (!startPosition.equals(Place.NOW)
-                && asked.number >= firstHorizonQuery
-                && startPosition.seq() > asked.horizonSeq()) {
+                && query.number >= firstHorizonQuery
+                && startPosition.seq() > query.horizonSeq()) {
             // The horizon covers every position that this cluster has reported to any client. Waiting for the start
             // position would silently skip all events up to it.
             queryInFlight = false;
             ended = true;
-            out.add(new Effect.SubscriptionAhead(ticket, Place.endOf(asked.weakQuorumSeq())));
+            out.add(new Effect.StartAheadOfCluster(ticket, Place.endOf(query.attestedExecutedSeq())));
             return;
         }
         boolean begins = deliveredUpTo.equals(Place.NOW);
         if (begins) {
-            deliveredUpTo = Place.endOf(asked.weakQuorumSeq());
+            deliveredUpTo = Place.endOf(query.attestedExecutedSeq());
         }
-        if (asked.number > horizonReached) {
-            trackHorizon(asked.number, asked.horizonSeq());
+        if (query.number > lastReachedQuery) {
+            trackHorizon(query.number, query.horizonSeq());
         }
         reportReachedHorizon(out);
-        if (begins || (queryInFlight && nextHorizon() < replyAtSeq)) {
-            sendQuery(nextHorizon(), tick, out);
+        if (begins || (queryInFlight && lowestHorizonSeq() < replyAtSeq)) {
+            sendQuery(lowestHorizonSeq(), tick, out);
         }
     }
 
     /** Tracks a query, unless a later query has the same or a lower target and therefore subsumes it. */
-    private void trackHorizon(long question, long seq) {
-        horizons.remove(question);
-        if (horizons.tailMap(question).values().stream().anyMatch(later -> later <= seq)) {
+    private void trackHorizon(long queryNumber, long seq) {
+        horizonSeqByQuery.remove(queryNumber);
+        if (horizonSeqByQuery.tailMap(queryNumber).values().stream().anyMatch(later -> later <= seq)) {
             return;
         }
-        horizons.headMap(question).values().removeIf(earlier -> earlier >= seq);
-        horizons.put(question, seq);
-        if (horizons.size() > HORIZONS_MAX) {
-            horizons.remove(horizons.lowerKey(horizons.lastKey()));
+        horizonSeqByQuery.headMap(queryNumber).values().removeIf(earlier -> earlier >= seq);
+        horizonSeqByQuery.put(queryNumber, seq);
+        if (horizonSeqByQuery.size() > HORIZONS_MAX) {
+            horizonSeqByQuery.remove(horizonSeqByQuery.lowerKey(horizonSeqByQuery.lastKey()));
         }
     }
 
-    private long nextHorizon() {
-        return horizons.values().stream().mapToLong(seq -> seq).min().orElse(Long.MAX_VALUE);
+    private long lowestHorizonSeq() {
+        return horizonSeqByQuery.values().stream().mapToLong(seq -> seq).min().orElse(Long.MAX_VALUE);
     }
 
     /** Reports the latest horizon query that the stream has reached, which also satisfies all earlier ones. */
     private void reportReachedHorizon(Effects out) {
-        Optional<Long> reached = horizons.descendingMap().entrySet().stream()
+        Optional<Long> reached = horizonSeqByQuery.descendingMap().entrySet().stream()
                 .filter(horizon -> deliveredUpTo.compareTo(Place.endOf(horizon.getValue())) >= 0)
                 .map(Map.Entry::getKey)
                 .findFirst();
         if (reached.isEmpty()) {
             return;
         }
-        horizonReached = reached.get();
-        horizons.headMap(horizonReached, true).clear();
-        out.add(new Effect.ReportProgress(ticket, deliveredUpTo, horizonReached));
-        for (Iterator<Map.Entry<Long, Long>> all = syncs.entrySet().iterator(); all.hasNext(); ) {
+        lastReachedQuery = reached.get();
+        horizonSeqByQuery.headMap(lastReachedQuery, true).clear();
+        out.add(new Effect.ReportEventProgress(ticket, deliveredUpTo, lastReachedQuery));
+        for (Iterator<Map.Entry<Long, Long>> all = queryBySyncTicket.entrySet().iterator(); all.hasNext(); ) {
             Map.Entry<Long, Long> sync = all.next();
-            if (sync.getValue() <= horizonReached) {
+            if (sync.getValue() <= lastReachedQuery) {
                 out.add(new Effect.CompleteSync(ticket, sync.getKey(), deliveredUpTo));
                 all.remove();
             }
@@ -427,7 +434,7 @@ final class EventStream {
     }
 
     /** Emits {@link Effect.CompleteSync} once the stream reaches the given horizon query or a later one. */
-    void sync(long syncTicket, long question) {
-        syncs.put(syncTicket, question);
+    void registerSync(long syncTicket, long queryNumber) {
+        queryBySyncTicket.put(syncTicket, queryNumber);
     }
 }

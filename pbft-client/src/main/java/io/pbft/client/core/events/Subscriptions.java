@@ -1,6 +1,6 @@
 package io.pbft.client.core.events;
 
-import io.pbft.client.core.Config;
+import io.pbft.client.core.ClientCoreConfig;
 import io.pbft.client.core.Effect;
 import io.pbft.client.core.Effects;
 import io.pbft.client.core.Ignored;
@@ -12,11 +12,11 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** The client's subscriptions, with one {@link EventStream} each and a shared {@link Horizon}. Not thread-safe. */
+/** The client's subscriptions, with one {@link EventStream} each and a shared {@link CommitHorizon}. Not thread-safe. */
 public final class Subscriptions {
-    private final Supplier<Config> config;
+    private final Supplier<ClientCoreConfig> config;
     private final ReplicaTracker replicas;
-    private final Horizon horizon;
+    private final CommitHorizon horizon;
     private final TreeMap<Long, EventStream> byTicket = new TreeMap<>();
     private final TreeMap<Long, EventStream> byId = new TreeMap<>();
     private long lastId;
@@ -26,11 +26,11 @@ public final class Subscriptions {
     private long keyRejectedTicks;
 
     /** @param idBefore the value that precedes the first ID. Processes that share a key must use different IDs */
-    public Subscriptions(Supplier<Config> config, ReplicaTracker replicas, long idBefore) {
+    public Subscriptions(Supplier<ClientCoreConfig> config, ReplicaTracker replicas, long idBefore) {
         this.config = config;
         this.replicas = replicas;
-        this.lastId = idBefore + Horizon.QUERY_ID_COUNT;
-        this.horizon = new Horizon(config, replicas, idBefore + 1);
+        this.lastId = idBefore + CommitHorizon.QUERY_ID_COUNT;
+        this.horizon = new CommitHorizon(config, replicas, idBefore + 1);
     }
 
     public boolean isEmpty() {
@@ -45,7 +45,7 @@ public final class Subscriptions {
             byTicket.put(stream.ticket, stream);
             byId.put(stream.id, stream);
             stream.begin(tick, out);
-            stream.checkStartFrom(horizon.requestNewQuery(tick, out));
+            stream.setFirstHorizonQuery(horizon.requestNewQuery(tick, out));
             return;
         }
         EventStream stream = byTicket.get(input.ticket());
@@ -54,9 +54,9 @@ public final class Subscriptions {
             return;
         }
         if (input instanceof Input.EventsConsumed taken) {
-            stream.onConsumed(taken.bytes(), tick, out);
-        } else if (input instanceof Input.Sync sync) {
-            stream.sync(sync.syncTicket(), horizon.requestNewQuery(tick, out));
+            stream.onEventsConsumed(taken.bytes(), tick, out);
+        } else if (input instanceof Input.SyncSubscription sync) {
+            stream.registerSync(sync.syncTicket(), horizon.requestNewQuery(tick, out));
         } else {
             remove(stream);
         }
@@ -67,15 +67,15 @@ public final class Subscriptions {
         byId.remove(stream.id);
     }
 
-    public Optional<Ignored> onEvents(int from, Events answer, Effects out) {
-        if (horizon.ownsQueryId(answer.id())) {
-            Optional<Horizon.Query> asked = horizon.onReply(from, answer);
-            if (asked.isEmpty()) {
+    public Optional<Ignored> onEvents(int from, Events reply, Effects out) {
+        if (horizon.ownsQueryId(reply.id())) {
+            Optional<CommitHorizon.Query> query = horizon.onReply(from, reply);
+            if (query.isEmpty()) {
                 return Optional.of(Ignored.UNKNOWN_READ);
             }
-            if (asked.get().hasQuorum()) {
+            if (query.get().hasQuorum()) {
                 for (EventStream stream : List.copyOf(byTicket.values())) {
-                    stream.onHorizon(asked.get(), tick, out);
+                    stream.onCommitHorizon(query.get(), tick, out);
                     if (stream.hasEnded()) {
                         remove(stream);
                     }
@@ -84,11 +84,11 @@ public final class Subscriptions {
             }
             return Optional.empty();
         }
-        EventStream stream = byId.get(answer.id());
+        EventStream stream = byId.get(reply.id());
         if (stream == null) {
             return Optional.of(Ignored.UNKNOWN_READ);
         }
-        Optional<Ignored> ignored = stream.onReply(from, answer, tick, out);
+        Optional<Ignored> ignored = stream.onReply(from, reply, tick, out);
         if (stream.hasEnded()) {
             remove(stream);
         }

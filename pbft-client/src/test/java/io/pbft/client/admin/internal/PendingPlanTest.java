@@ -60,7 +60,7 @@ class PendingPlanTest {
                 .map(ids -> new Plan(1, replicas(ids), CURRENT.parameters(), 0, 0))
                 .toList();
         Plan.Approved last = new Plan.Approved(plans.get(plans.size() - 1), List.of());
-        return new PendingPlan(last, CURRENT).withdraw(id, () -> plans);
+        return new PendingPlan(last, CURRENT).replicasWithoutJoiner(id, () -> plans);
     }
 
     private static List<ReplicaInfo> replicas(String ids) {

@@ -35,37 +35,39 @@ public final class Checkpoints {
     private final ReplicaState state;
     private final Execution execution;
     private final CheckpointVotes votes;
-    private final DivergenceRecovery divergence;
-    private final StateTransferTrigger transfer;
+    private final DivergenceRecovery divergenceRecovery;
+    private final StateTransferTrigger transferTrigger;
     private final EraBoundary boundary;
 
     /** The root of every CHECKPOINT that this replica has promised above the stable checkpoint. */
     private final TreeMap<Long, Digest> signedRoots = new TreeMap<>();
 
-    /** See {@link #awaitStable}. */
+    /** See {@link #setAwaitedCheckpoint}. */
     private long externallyAwaitedSeq;
 
     /** A stable checkpoint that this replica has executed up to, but whose local snapshot is not durable yet. */
-    private @Nullable CheckpointCertificate pendingStable;
+    private @Nullable CheckpointCertificate stableAwaitingSnapshot;
 
     public Checkpoints(ReplicaState state, Execution execution) {
         this.state = state;
         this.execution = execution;
         this.votes = new CheckpointVotes(state.config::isCheckpoint);
-        this.divergence = new DivergenceRecovery(state, votes);
-        this.transfer = new StateTransferTrigger(state, execution, votes);
-        this.boundary = new EraBoundary(state, transfer);
+        this.divergenceRecovery = new DivergenceRecovery(state, votes);
+        this.transferTrigger = new StateTransferTrigger(state, execution, votes);
+        this.boundary = new EraBoundary(state, transferTrigger);
     }
 
     /** Signs a checkpoint that has become durable locally. */
     public void onSnapshotTaken(Input.SnapshotTaken taken, Effects out) {
         execution.onSnapshotTaken(taken.seq());
-        CheckpointCertificate begun = pendingStable;
-        if (begun != null && begun.seq() == taken.seq() && !transfer.isReplacingState()) {
-            confirmPendingStable(begun, taken.root(), out);
+        CheckpointCertificate stableCertificate = stableAwaitingSnapshot;
+        if (stableCertificate != null
+                && stableCertificate.seq() == taken.seq()
+                && !transferTrigger.isReplacingState()) {
+            confirmPendingStable(stableCertificate, taken.root(), out);
             return;
         }
-        if (taken.seq() <= state.lowWaterMark() || transfer.isReplacingState()) {
+        if (taken.seq() <= state.lowWaterMark() || transferTrigger.isReplacingState()) {
             state.countIgnored(IgnoreReason.LOCAL_CHECKPOINT_OUTDATED);
             return;
         }
@@ -73,7 +75,7 @@ public final class Checkpoints {
         signCheckpoint(taken.seq(), taken.root(), out);
         CheckpointCertificate certificate = votes.certificate(taken.seq(), state.quorum.quorum());
         if (certificate == null) {
-            certificate = transfer.certificateAt(taken.seq());
+            certificate = transferTrigger.certificateAt(taken.seq());
         }
         if (certificate != null) {
             onCertificate(certificate, out);
@@ -82,7 +84,7 @@ public final class Checkpoints {
 
     /** Compares the local snapshot, which is now durable, with the stable checkpoint that the view started from. */
     private void confirmPendingStable(CheckpointCertificate certificate, Digest root, Effects out) {
-        pendingStable = null;
+        stableAwaitingSnapshot = null;
         if (root.equals(certificate.state())) {
             state.localCheckpoints.add(certificate.seq(), root);
             onStableAndDurable(certificate, out);
@@ -106,7 +108,7 @@ public final class Checkpoints {
                     root,
                     state.self,
                     state.config.era().number(),
-                    state.registry.plans().boundaryAt(seq));
+                    state.registry.reconfiguration().boundaryAt(seq));
             out.add(new Effect.JournalAndSend(new Promise.SendCheckpoint(checkpoint)));
         }
     }
@@ -146,13 +148,13 @@ public final class Checkpoints {
             return;
         }
         state.learnStableCheckpoint(certificate);
-        Digest own = localRoot(certificate.seq());
-        if (own == null) {
-            transfer.onCertificateAhead(certificate);
-        } else if (own.equals(certificate.state())) {
+        Digest ownRoot = localRoot(certificate.seq());
+        if (ownRoot == null) {
+            transferTrigger.onCertificateAhead(certificate);
+        } else if (ownRoot.equals(certificate.state())) {
             makeStable(certificate, out);
         } else {
-            onDivergence(certificate, own, out);
+            onDivergence(certificate, ownRoot, out);
         }
     }
 
@@ -160,12 +162,13 @@ public final class Checkpoints {
      * Returns the root of the local checkpoint at {@code seq}, or null if there is none or the state is being replaced.
      */
     private @Nullable Digest localRoot(long seq) {
-        return transfer.isReplacingState() ? null : state.localCheckpoints.root(seq);
+        return transferTrigger.isReplacingState() ? null : state.localCheckpoints.root(seq);
     }
 
-    private void onDivergence(CheckpointCertificate certificate, Digest own, Effects out) {
-        state.reportEvent(out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "the local state digest is " + own);
-        transfer.request(certificate);
+    private void onDivergence(CheckpointCertificate certificate, Digest ownRoot, Effects out) {
+        state.reportEvent(
+                out, CoreEvent.CHECKPOINT_DIVERGED, certificate.seq(), "the local state digest is " + ownRoot);
+        transferTrigger.requestTransfer(certificate);
         if (certificate.seq() > state.lowWaterMark()) {
             moveWindowWithoutState(certificate, out);
         }
@@ -177,18 +180,20 @@ public final class Checkpoints {
      * replica has executed that far and is only waiting for a slow disk to persist the snapshot, the window advances
      * without a state transfer.
      */
-    public void adopt(CheckpointCertificate certificate, Effects out) {
+    public void adoptNewViewCheckpoint(CheckpointCertificate certificate, Effects out) {
         if (certificate.seq() <= state.lowWaterMark()) {
             return;
         }
-        Digest own = localRoot(certificate.seq());
-        if (own != null && own.equals(certificate.state())) {
+        Digest ownRoot = localRoot(certificate.seq());
+        if (ownRoot != null && ownRoot.equals(certificate.state())) {
             makeStable(certificate, out);
-        } else if (own == null && transfer.expectsLocalCheckpoint(certificate.seq()) && !transfer.isReplacingState()) {
+        } else if (ownRoot == null
+                && transferTrigger.expectsLocalCheckpoint(certificate.seq())
+                && !transferTrigger.isReplacingState()) {
             moveWindowWithoutState(certificate, out);
-            pendingStable = certificate;
+            stableAwaitingSnapshot = certificate;
         } else {
-            fetchState(certificate, out);
+            moveWindowAndFetchState(certificate, out);
         }
     }
 
@@ -211,15 +216,15 @@ public final class Checkpoints {
 
     /** Signs the checkpoint at the era boundary as soon as the local state is known to be correct. */
     private void signBoundaryCheckpoint(Effects out) {
-        Digest own = localRoot(state.eraBoundary());
-        if (own != null && state.eraBoundary() > state.lowWaterMark()) {
-            signCheckpoint(state.eraBoundary(), own, out);
+        Digest ownRoot = localRoot(state.eraBoundary());
+        if (ownRoot != null && state.eraBoundary() > state.lowWaterMark()) {
+            signCheckpoint(state.eraBoundary(), ownRoot, out);
         }
     }
 
     /** Handles the proof that the peers have moved to the next era. */
-    public void onTransitionProof(Link link, Effects out) {
-        boundary.onTransitionProof(link, out);
+    public void onTransitionProof(Link proof, Effects out) {
+        boundary.onTransitionProof(proof, out);
     }
 
     /**
@@ -233,26 +238,26 @@ public final class Checkpoints {
 
     private void moveWindow(CheckpointCertificate certificate) {
         state.advanceLowWaterMark(certificate);
-        state.log.archive().dropUpTo(certificate.seq() - transfer.retainedDecisionCount(), certificate.seq());
+        state.log.archive().dropUpTo(certificate.seq() - transferTrigger.retainedDecisionCount(), certificate.seq());
         state.localCheckpoints.discardBelow(certificate.seq());
         votes.dropUpTo(certificate.seq());
         signedRoots.headMap(certificate.seq(), true).clear();
-        if (pendingStable != null && pendingStable.seq() < certificate.seq()) {
-            pendingStable = null;
+        if (stableAwaitingSnapshot != null && stableAwaitingSnapshot.seq() < certificate.seq()) {
+            stableAwaitingSnapshot = null;
         }
-        transfer.onWindowMoved(certificate.seq());
+        transferTrigger.onWindowMoved(certificate.seq());
     }
 
-    private void fetchState(CheckpointCertificate certificate, Effects out) {
-        transfer.request(certificate);
+    private void moveWindowAndFetchState(CheckpointCertificate certificate, Effects out) {
+        transferTrigger.requestTransfer(certificate);
         moveWindowWithoutState(certificate, out);
         startPendingTransfer(out);
     }
 
     /** Starts the pending state transfer, unless a batch is still executing on the old state. */
     public void startPendingTransfer(Effects out) {
-        if (transfer.start(out)) {
-            pendingStable = null;
+        if (transferTrigger.startRequestedTransfer(out)) {
+            stableAwaitingSnapshot = null;
         }
     }
 
@@ -277,7 +282,7 @@ public final class Checkpoints {
                 installed.seq(),
                 installed.root().toString());
         if (installed.seq() > state.lowWaterMark()) {
-            divergence.allowRollback();
+            divergenceRecovery.allowRollback();
             signUnstableCheckpoints(out);
             CheckpointCertificate proven = votes.certificate(installed.seq(), state.quorum.quorum());
             if (proven != null) {
@@ -293,10 +298,11 @@ public final class Checkpoints {
      * @param behind whether a correct replica has executed further
      */
     public void onStatusInterval(boolean idle, boolean behind, Effects out) {
-        transfer.onInterval(idle);
-        boolean apart = votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) != null;
-        state.updateDivergence(apart, idle);
-        if (!transfer.isReplacingState() && divergence.shouldRollBack(idle, peersLackLocalCheckpoint(), out)) {
+        transferTrigger.onStatusInterval(idle);
+        boolean hasDiverged = votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) != null;
+        state.updateDivergence(hasDiverged, idle);
+        if (!transferTrigger.isReplacingState()
+                && divergenceRecovery.shouldRollBack(idle, peersLackLocalCheckpoint(), out)) {
             state.reportEvent(
                     out,
                     CoreEvent.WENT_BACK,
@@ -304,7 +310,7 @@ public final class Checkpoints {
                     "the local state may come from a different service version than the peers' state");
             fetchWithoutMovingWindow(state.stableCheckpoint(), out);
         } else if (behind) {
-            CheckpointCertificate unproven = transfer.unprovenTarget(apart);
+            CheckpointCertificate unproven = transferTrigger.weakTargetToFetch(hasDiverged);
             if (unproven != null) {
                 fetchWithoutMovingWindow(unproven, out);
             }
@@ -312,8 +318,8 @@ public final class Checkpoints {
     }
 
     private void fetchWithoutMovingWindow(CheckpointCertificate target, Effects out) {
-        transfer.resetIdleIntervals();
-        transfer.request(target);
+        transferTrigger.resetIdleIntervals();
+        transferTrigger.requestTransfer(target);
         startPendingTransfer(out);
     }
 
@@ -336,16 +342,16 @@ public final class Checkpoints {
      */
     private boolean differsFromSignedRoot() {
         for (Map.Entry<Long, Digest> signed : signedRoots.descendingMap().entrySet()) {
-            Digest own = state.localCheckpoints.root(signed.getKey());
-            if (own != null) {
-                return !own.equals(signed.getValue());
+            Digest ownRoot = state.localCheckpoints.root(signed.getKey());
+            if (ownRoot != null) {
+                return !ownRoot.equals(signed.getValue());
             }
         }
         return false;
     }
 
     /** Returns the replicas that signed a different state than this replica, as long as no state has a quorum. */
-    public List<Concern> concerns() {
+    public List<Concern> divergenceConcerns() {
         CheckpointVotes.@Nullable Divergence found =
                 state.statesDiffer() ? votes.findDivergence(state.quorum.quorum(), Long.MAX_VALUE) : null;
         if (found == null) {
@@ -363,7 +369,7 @@ public final class Checkpoints {
      * Records that an external task is waiting for a stable checkpoint at or above {@code seq}. Further calls are
      * ignored until that checkpoint is stable.
      */
-    public void awaitStable(long seq) {
+    public void setAwaitedCheckpoint(long seq) {
         if (externallyAwaitedSeq <= state.lowWaterMark()) {
             externallyAwaitedSeq = seq;
         }
@@ -372,16 +378,17 @@ public final class Checkpoints {
     /**
      * Returns the stable checkpoint that divergence recovery or an external task is waiting for, or 0 if there is none.
      */
-    public long awaitedSeq() {
+    public long awaitedCheckpointSeq() {
         return Math.max(
-                divergence.awaitedSeq(), externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
+                divergenceRecovery.awaitedSeq(),
+                externallyAwaitedSeq > state.lowWaterMark() ? externallyAwaitedSeq : 0);
     }
 
     /** Starts a state transfer if the replica is behind a stable checkpoint and cannot catch up by executing. */
     public void tick(Effects out) {
-        CheckpointCertificate target = transfer.stableTarget();
+        CheckpointCertificate target = transferTrigger.stableTargetToFetch();
         if (target != null) {
-            fetchState(target, out);
+            moveWindowAndFetchState(target, out);
         }
     }
 
@@ -391,7 +398,7 @@ public final class Checkpoints {
      */
     public void resendCheckpoints(Effects out) {
         signBoundaryCheckpoint(out);
-        votes.of(state.self).forEach(vote -> out.add(new Effect.Broadcast(vote)));
+        votes.votesOf(state.self).forEach(vote -> out.add(new Effect.Broadcast(vote)));
     }
 
     /**
@@ -400,11 +407,11 @@ public final class Checkpoints {
      * counts as stable.
      */
     public void recover(Recovered recovered, Effects out) {
-        CheckpointCertificate begun = Recovered.lastStable(state.stableCheckpoint(), recovered.newView());
-        if (begun.seq() > state.lowWaterMark()) {
-            state.advanceLowWaterMark(begun);
+        CheckpointCertificate stableCertificate = Recovered.lastStable(state.stableCheckpoint(), recovered.newView());
+        if (stableCertificate.seq() > state.lowWaterMark()) {
+            state.advanceLowWaterMark(stableCertificate);
             // The next NEW-VIEW replaces this one in the journal and may start from an earlier checkpoint.
-            out.add(new Effect.PersistStableProof(begun));
+            out.add(new Effect.PersistStableProof(stableCertificate));
         }
         for (Signed<Checkpoint> vote : recovered.checkpoints()) {
             if (vote.statement().seq() > state.lowWaterMark()) {
@@ -415,13 +422,13 @@ public final class Checkpoints {
             }
         }
         if (recovered.holdsStable() && recovered.stateSeq() > state.lowWaterMark()) {
-            divergence.allowRollback();
+            divergenceRecovery.allowRollback();
         }
-        boolean wrong = state.lowWaterMark() > 0
+        boolean rootMismatch = state.lowWaterMark() > 0
                 && recovered.stateSeq() == state.lowWaterMark()
                 && !recovered.stateRoot().equals(state.stableCheckpoint().state());
-        if (state.lowWaterMark() > recovered.stateSeq() || wrong) {
-            transfer.request(state.stableCheckpoint());
+        if (state.lowWaterMark() > recovered.stateSeq() || rootMismatch) {
+            transferTrigger.requestTransfer(state.stableCheckpoint());
         }
         signUnstableCheckpoints(out);
         boundary.endEraIfReached(out);

@@ -11,14 +11,14 @@ import io.pbft.replica.core.state.ReplicaState;
 /** Ends the current era for this replica, which either moves to the next era or is removed. Not thread-safe. */
 final class EraBoundary {
     private final ReplicaState state;
-    private final StateTransferTrigger transfer;
+    private final StateTransferTrigger transferTrigger;
 
     /** Whether this replica is known not to be a member of the next era. */
-    private boolean removed;
+    private boolean removedFromCluster;
 
-    EraBoundary(ReplicaState state, StateTransferTrigger transfer) {
+    EraBoundary(ReplicaState state, StateTransferTrigger transferTrigger) {
         this.state = state;
-        this.transfer = transfer;
+        this.transferTrigger = transferTrigger;
     }
 
     /**
@@ -26,34 +26,34 @@ final class EraBoundary {
      * member of the next era stays in this era to serve peers that have not reached the boundary.
      */
     void endEraIfReached(Effects out) {
-        Plan.Approved next = state.registry.plans().nextPlan();
+        Plan.Approved next = state.registry.reconfiguration().nextPlan();
         if (next == null
                 || !state.stableCheckpoint().isEraBoundary()
                 || state.lastExecuted() != state.lowWaterMark()
-                || transfer.isReplacingState()) {
+                || transferTrigger.isReplacingState()) {
             return;
         }
         endEra(new Link(next, state.stableCheckpoint()), out);
     }
 
     /** Handles the proof that the peers have moved to the next era. Any missing state can be fetched in that era. */
-    void onTransitionProof(Link link, Effects out) {
-        if (link.plan().plan().era() == state.config.era().number() + 1) {
-            endEra(link, out);
+    void onTransitionProof(Link proof, Effects out) {
+        if (proof.plan().plan().era() == state.config.era().number() + 1) {
+            endEra(proof, out);
         } else {
             state.countIgnored(IgnoreReason.LINK_NOT_NEXT_ERA);
         }
     }
 
-    private void endEra(Link link, Effects out) {
-        long era = link.plan().plan().era();
-        if (link.plan().plan().members().has(state.self)) {
-            state.reportEvent(out, CoreEvent.ERA_ENDED, link.border().seq(), "era " + era + " follows");
-            out.add(new Effect.EnterNextEra(link));
-        } else if (!removed) {
-            removed = true;
+    private void endEra(Link proof, Effects out) {
+        long era = proof.plan().plan().era();
+        if (proof.plan().plan().members().has(state.self)) {
+            state.reportEvent(out, CoreEvent.ERA_ENDED, proof.border().seq(), "era " + era + " follows");
+            out.add(new Effect.EnterNextEra(proof));
+        } else if (!removedFromCluster) {
+            removedFromCluster = true;
             state.reportEvent(
-                    out, CoreEvent.REMOVED, link.border().seq(), "this replica is not a member of era " + era);
+                    out, CoreEvent.REMOVED, proof.border().seq(), "this replica is not a member of era " + era);
         }
     }
 }

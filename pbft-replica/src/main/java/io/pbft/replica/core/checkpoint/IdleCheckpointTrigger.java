@@ -36,24 +36,24 @@ public final class IdleCheckpointTrigger {
     /** Consecutive status intervals for which each replica has waited for a checkpoint that is not stable yet. */
     private final long[] waitedIntervals;
 
-    private final long[] credit;
+    private final long[] nullRequestCredits;
 
     /**
      * The sequence numbers granted in the last interval of the window that starts at {@link #grantsLowWaterMark}, each with the
      * replica that requested it.
      */
-    private final TreeMap<Long, Integer> grantsBySeq = new TreeMap<>();
+    private final TreeMap<Long, Integer> granteeBySeq = new TreeMap<>();
 
     private long grantsLowWaterMark;
 
     public IdleCheckpointTrigger(ReplicaState state) {
         this.state = state;
         this.creditMax = 2L * state.parameters.window() + state.parameters.checkpointInterval();
-        this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
+        this.intervalTicks = state.toTicks(state.parameters.statusIntervalMillis());
         this.awaitedSeqs = new long[state.members.idLimit()];
         this.waitedIntervals = new long[state.members.idLimit()];
-        this.credit = new long[state.members.idLimit()];
-        Arrays.fill(credit, creditMax);
+        this.nullRequestCredits = new long[state.members.idLimit()];
+        Arrays.fill(nullRequestCredits, creditMax);
     }
 
     /**
@@ -64,9 +64,9 @@ public final class IdleCheckpointTrigger {
     }
 
     public void tick() {
-        if (state.tick() % intervalTicks == 0) {
-            for (int replica = 0; replica < credit.length; replica++) {
-                credit[replica] = Math.min(creditMax, credit[replica] + 1);
+        if (state.currentTick() % intervalTicks == 0) {
+            for (int replica = 0; replica < nullRequestCredits.length; replica++) {
+                nullRequestCredits[replica] = Math.min(creditMax, nullRequestCredits[replica] + 1);
                 waitedIntervals[replica] =
                         awaitedSeqs[replica] > state.lowWaterMark() ? waitedIntervals[replica] + 1 : 0;
             }
@@ -75,18 +75,19 @@ public final class IdleCheckpointTrigger {
 
     /** Returns whether to order a null request at {@code seq}. If so, the waiting replica is charged one credit. */
     public boolean tryGrantNullRequest(long seq) {
-        boolean quiet = state.tick() - state.progress.lastProgressTick() >= (long) QUIET_INTERVALS * intervalTicks;
-        for (int replica = 0; replica < credit.length; replica++) {
+        boolean quiet =
+                state.currentTick() - state.progress.lastProgressTick() >= (long) QUIET_INTERVALS * intervalTicks;
+        for (int replica = 0; replica < nullRequestCredits.length; replica++) {
             // While states differ no checkpoint becomes stable, so the rest of the window is reserved for clients.
             boolean overdue = waitedIntervals[replica] >= WAIT_INTERVALS && !state.statesDiffer();
             if (!quiet && !overdue) {
                 continue;
             }
             // A correct replica never waits for a checkpoint that the maximum credit cannot reach.
-            boolean waits =
+            boolean isWaiting =
                     awaitedSeqs[replica] - seq <= creditMax && seq <= state.config.checkpointFrom(awaitedSeqs[replica]);
-            if (waits && credit[replica] > 0) {
-                credit[replica]--;
+            if (isWaiting && nullRequestCredits[replica] > 0) {
+                nullRequestCredits[replica]--;
                 return true;
             }
         }
@@ -98,7 +99,7 @@ public final class IdleCheckpointTrigger {
      * needs an extra checkpoint to test whether the states agree again ({@link DivergenceRecovery}).
      */
     public boolean tryGrantExtraCheckpoint(long seq) {
-        return seq > DivergenceRecovery.proposalLimit(state) && isAwaited(seq) && tryGrant(seq);
+        return seq > DivergenceRecovery.proposalLimitSeq(state) && isAwaited(seq) && tryGrantReservedSeq(seq);
     }
 
     private boolean isAwaited(long seq) {
@@ -110,12 +111,12 @@ public final class IdleCheckpointTrigger {
      * share of these sequence numbers, which every other replica tracks. A Byzantine backup, a Byzantine primary or a
      * long series of view changes therefore cannot spend more than that share.
      */
-    public boolean tryGrant(long seq) {
+    public boolean tryGrantReservedSeq(long seq) {
         if (grantsLowWaterMark != state.lowWaterMark()) {
             grantsLowWaterMark = state.lowWaterMark();
-            grantsBySeq.clear();
+            granteeBySeq.clear();
         }
-        if (grantsBySeq.containsKey(seq)) {
+        if (granteeBySeq.containsKey(seq)) {
             return true;
         }
         if (seq >= state.eraBoundary()) {
@@ -123,8 +124,8 @@ public final class IdleCheckpointTrigger {
         }
         int share = Math.max(1, state.parameters.checkpointInterval() / state.quorum.replicas());
         for (int replica = 0; replica < awaitedSeqs.length; replica++) {
-            if (awaitedSeqs[replica] == seq && Collections.frequency(grantsBySeq.values(), replica) < share) {
-                grantsBySeq.put(seq, replica);
+            if (awaitedSeqs[replica] == seq && Collections.frequency(granteeBySeq.values(), replica) < share) {
+                granteeBySeq.put(seq, replica);
                 return true;
             }
         }

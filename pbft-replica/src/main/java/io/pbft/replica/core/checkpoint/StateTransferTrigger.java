@@ -45,7 +45,7 @@ final class StateTransferTrigger {
     void onCertificateAhead(CheckpointCertificate certificate) {
         if (certificateAhead == null || certificateAhead.seq() < certificate.seq()) {
             certificateAhead = certificate;
-            certificateAheadTick = state.tick();
+            certificateAheadTick = state.currentTick();
         }
     }
 
@@ -62,7 +62,7 @@ final class StateTransferTrigger {
     }
 
     /** Counts a status interval. An idle interval is one in which nothing was executed. */
-    void onInterval(boolean idle) {
+    void onStatusInterval(boolean idle) {
         idleIntervals = idle ? idleIntervals + 1 : 0;
     }
 
@@ -72,18 +72,19 @@ final class StateTransferTrigger {
 
     /** Returns the stable checkpoint to fetch now, or null if the replica may still catch up without a new transfer. */
     @Nullable
-    CheckpointCertificate stableTarget() {
+    CheckpointCertificate stableTargetToFetch() {
         CheckpointCertificate target = certificateAhead;
         if (target == null || requestedTarget != null) {
             return null;
         }
-        long patience = (long) TIMEOUT_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
+        long timeout = (long) TIMEOUT_INTERVALS * state.toTicks(state.parameters.statusIntervalMillis());
         if (state.isTransferringState()) {
             // The peers keep advancing and eventually discard the current target. Retargeting fetches only the
             // difference.
-            return state.tick() - transferStartTick >= patience ? target : null;
+            return state.currentTick() - transferStartTick >= timeout ? target : null;
         }
-        boolean stuck = state.tick() - Math.max(certificateAheadTick, state.progress.lastProgressTick()) >= patience;
+        boolean stuck =
+                state.currentTick() - Math.max(certificateAheadTick, state.progress.lastProgressTick()) >= timeout;
         if (state.lastExecuted() >= target.seq()) {
             // The replica has executed far enough, so wait for the local checkpoint if there will be one.
             return stuck && !expectsLocalCheckpoint(target.seq()) ? target : null;
@@ -100,11 +101,11 @@ final class StateTransferTrigger {
      * @param diverged whether the replicas have signed different states, none of which has a quorum
      */
     @Nullable
-    CheckpointCertificate unprovenTarget(boolean diverged) {
+    CheckpointCertificate weakTargetToFetch(boolean diverged) {
         // After a divergence, a state with f + 1 signatures may come from the wrong application version. Allow time to
         // ask every peer for the votes needed to execute the log before fetching that state.
-        int patience = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0);
-        if (idleIntervals < patience || requestedTarget != null) {
+        int timeout = TIMEOUT_INTERVALS + (diverged ? state.quorum.replicas() : 0);
+        if (idleIntervals < timeout || requestedTarget != null) {
             return null;
         }
         CheckpointCertificate running = state.transferTarget();
@@ -114,8 +115,8 @@ final class StateTransferTrigger {
         return known != null && (certificateAhead == null || certificateAhead.seq() < known.seq()) ? known : null;
     }
 
-    /** Requests a transfer of the state of {@code target}. See {@link #start}. */
-    void request(CheckpointCertificate target) {
+    /** Requests a transfer of the state of {@code target}. See {@link #startRequestedTransfer}. */
+    void requestTransfer(CheckpointCertificate target) {
         requestedTarget = target;
     }
 
@@ -124,20 +125,20 @@ final class StateTransferTrigger {
      *
      * @return whether the requested checkpoint has become the target of a running transfer
      */
-    boolean start(Effects out) {
+    boolean startRequestedTransfer(Effects out) {
         CheckpointCertificate target = requestedTarget;
-        if (target == null || execution.isRunning()) {
+        if (target == null || execution.isExecutingBatch()) {
             return false;
         }
         requestedTarget = null;
-        CheckpointCertificate underWay = state.transferTarget();
+        CheckpointCertificate activeTarget = state.transferTarget();
         state.startStateTransfer(target);
-        if (underWay != null && isSameCheckpoint(underWay, target)) {
+        if (activeTarget != null && isSameCheckpoint(activeTarget, target)) {
             // The running transfer has the same target, which has been certified since. A second installation would
             // undo the batches that are executed after the first one completes.
             return true;
         }
-        transferStartTick = state.tick();
+        transferStartTick = state.currentTick();
         state.reportEvent(
                 out,
                 CoreEvent.STATE_TRANSFER_STARTED,
@@ -147,8 +148,8 @@ final class StateTransferTrigger {
         return true;
     }
 
-    private static boolean isSameCheckpoint(CheckpointCertificate one, CheckpointCertificate other) {
-        return one.seq() == other.seq() && one.state().equals(other.state());
+    private static boolean isSameCheckpoint(CheckpointCertificate first, CheckpointCertificate other) {
+        return first.seq() == other.seq() && first.state().equals(other.state());
     }
 
     /**

@@ -29,12 +29,12 @@ public final class TransferUrgency {
     private final long peersIdleTicks;
 
     /** When the current target was adopted, and when a target was last announced. */
-    private long targetTick;
+    private long targetAdoptedTick;
 
-    private long announcedTick;
+    private long targetAnnouncedTick;
 
     /** When the last transfer finished, or a negative value if none has. */
-    private long installedTick = -1;
+    private long lastFinishedTick = -1;
 
     /** The number of missing entries at the last convergence check, and the time of that check. */
     private long missingAtLastCheck = Long.MAX_VALUE;
@@ -45,7 +45,7 @@ public final class TransferUrgency {
      * The fewest missing entries of any target since the last check. The minimum is used because a new target starts
      * with all entries missing until the local ones are found.
      */
-    private long missingMin = Long.MAX_VALUE;
+    private long fewestMissingEntries = Long.MAX_VALUE;
 
     /** Whether the transfer is urgent, because it closely follows the previous transfer or is not converging. */
     private boolean urgent;
@@ -53,10 +53,10 @@ public final class TransferUrgency {
     /**
      * Creates the policy for one replica.
      *
-     * @param keptMillis how long a transfer stays with its target after a newer one appears
+     * @param targetHoldMillis how long a transfer stays with its target after a newer one appears
      */
-    public TransferUrgency(int tickMillis, int keptMillis) {
-        this.targetHoldTicks = ticks(keptMillis, tickMillis);
+    public TransferUrgency(int tickMillis, int targetHoldMillis) {
+        this.targetHoldTicks = ticks(targetHoldMillis, tickMillis);
         this.followUpTicks = ticks(FOLLOW_UP_MILLIS, tickMillis);
         this.peersIdleTicks = ticks(PEERS_IDLE_MILLIS, tickMillis);
     }
@@ -67,16 +67,16 @@ public final class TransferUrgency {
 
     /** Records that a new target was announced, which the transfer may adopt later. */
     public void onTargetAnnounced(long tick) {
-        announcedTick = tick;
+        targetAnnouncedTick = tick;
     }
 
     /** Records the start of a transfer. */
     public void onTransferStarted(long tick) {
-        urgent = installedTick >= 0 && tick - installedTick < followUpTicks;
+        urgent = lastFinishedTick >= 0 && tick - lastFinishedTick < followUpTicks;
         missingAtLastCheck = Long.MAX_VALUE;
-        missingMin = Long.MAX_VALUE;
+        fewestMissingEntries = Long.MAX_VALUE;
         lastCheckTick = tick;
-        targetTick = tick;
+        targetAdoptedTick = tick;
     }
 
     /**
@@ -87,22 +87,22 @@ public final class TransferUrgency {
      *     arrived
      */
     public void onRetarget(long tick, long missing) {
-        targetTick = tick;
+        targetAdoptedTick = tick;
         if (missing >= 0) {
-            missingMin = Math.min(missingMin, missing);
+            fewestMissingEntries = Math.min(fewestMissingEntries, missing);
         }
         if (tick - lastCheckTick >= followUpTicks) {
             boolean isFirst = missingAtLastCheck == Long.MAX_VALUE;
-            urgent |= !isFirst && missingMin > missingAtLastCheck - missingAtLastCheck / CONVERGENCE_DIVISOR;
-            missingAtLastCheck = missingMin;
-            missingMin = Long.MAX_VALUE;
+            urgent |= !isFirst && fewestMissingEntries > missingAtLastCheck - missingAtLastCheck / CONVERGENCE_DIVISOR;
+            missingAtLastCheck = fewestMissingEntries;
+            fewestMissingEntries = Long.MAX_VALUE;
             lastCheckTick = tick;
         }
     }
 
     /** Records the end of a transfer. */
     public void onTransferFinished(long tick) {
-        installedTick = tick;
+        lastFinishedTick = tick;
     }
 
     /**
@@ -111,7 +111,7 @@ public final class TransferUrgency {
      * @param roundTrip the typical response time of the sources, in ticks
      */
     public boolean mayKeepTarget(long tick, long roundTrip) {
-        return tick - targetTick
+        return tick - targetAdoptedTick
                 < (urgent ? Math.min(targetHoldTicks, TARGET_HOLD_ROUND_TRIPS * roundTrip) : targetHoldTicks);
     }
 
@@ -121,7 +121,7 @@ public final class TransferUrgency {
      * @param bytes the bytes received since the transfer started
      */
     public boolean isUnthrottled(long tick, long bytes) {
-        boolean alone = tick - announcedTick >= peersIdleTicks;
+        boolean alone = tick - targetAnnouncedTick >= peersIdleTicks;
         return urgent || alone || bytes < UNTHROTTLED_BYTES;
     }
 }

@@ -71,7 +71,7 @@ final class CatchUp {
         long lastSentSeqTick = Long.MIN_VALUE / 2;
 
         /** The batches that the peer fetched by digest, each with the tick at which it may fetch the batch again. */
-        final TreeMap<Digest, Long> batchResendTicks = new TreeMap<>();
+        final TreeMap<Digest, Long> batchResendAllowedTicks = new TreeMap<>();
 
         /** The highest stable checkpoint that the peer has proven. It determines the rejoin bound. */
         long provenStableSeq = -1;
@@ -90,13 +90,13 @@ final class CatchUp {
     private final Complaints complaints;
     private final IdleCheckpointTrigger idleCheckpoints;
     private final Peer[] peers;
-    private final ResponseQuota quota;
-    private final int intervalTicks;
+    private final ResponseQuota responseQuota;
+    private final int statusIntervalTicks;
 
     /** When each learner's STATUS was last handled. */
     private final TreeMap<Integer, Long> learnerStatusTicks = new TreeMap<>();
 
-    private long executedAtLastInterval;
+    private long lastIntervalExecutedSeq;
     private int nextPeerToQuery;
 
     /** Separate from {@link #nextPeerToQuery}, because a shared counter could skip the same replica forever. */
@@ -125,8 +125,8 @@ final class CatchUp {
         this.forwarder = forwarder;
         this.complaints = complaints;
         this.idleCheckpoints = idleCheckpoints;
-        this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
-        this.quota = new ResponseQuota(state);
+        this.statusIntervalTicks = state.toTicks(state.parameters.statusIntervalMillis());
+        this.responseQuota = new ResponseQuota(state);
         this.peers = new Peer[state.members.idLimit()];
         for (int i = 0; i < peers.length; i++) {
             peers[i] = new Peer();
@@ -136,18 +136,18 @@ final class CatchUp {
     void tick(Effects out) {
         idleCheckpoints.tick();
         // Stagger the replicas' STATUS messages across ticks.
-        if ((state.tick() + state.self) % intervalTicks != 0) {
+        if ((state.currentTick() + state.self) % statusIntervalTicks != 0) {
             return;
         }
         if (complaints.shouldComplain()) {
             // Send the complaint first. An older replica reads it as an ordinary STATUS and uses the awaited checkpoint
             // of the last STATUS that it received.
-            out.add(new Effect.Broadcast(localStatus(true).asComplaint()));
+            out.add(new Effect.Broadcast(localStatus(true).asSlowPrimaryReport()));
             complaints.add(state.self, state.view());
         }
         out.add(new Effect.Broadcast(localStatus(true)));
-        boolean stuck = state.lastExecuted() == executedAtLastInterval;
-        executedAtLastInterval = state.lastExecuted();
+        boolean stuck = state.lastExecuted() == lastIntervalExecutedSeq;
+        lastIntervalExecutedSeq = state.lastExecuted();
         if (stuck) {
             retransmitter.retransmit(RESENT_SLOTS_MAX, out);
             checkpoints.resendCheckpoints(out);
@@ -155,34 +155,38 @@ final class CatchUp {
             requestDecisions(out);
         }
         checkpoints.onStatusInterval(stuck, peerStatuses.isAheadOfSelf(), out);
-        idleCheckpoints.setAwaitedSeq(state.self, awaitedSeq());
+        idleCheckpoints.setAwaitedSeq(state.self, awaitedCheckpointSeq());
         viewChanger.resendViewChange(out);
-        long overdueTicks = 2L * intervalTicks;
+        long overdueTicks = 2L * statusIntervalTicks;
         forwarder.forwardAgain(
-                state.queue.overdueRequests(state.tick(), overdueTicks, RESENT_REQUESTS_MAX), overdueTicks, out);
+                state.queue.overdueRequests(state.currentTick(), overdueTicks, RESENT_REQUESTS_MAX), overdueTicks, out);
     }
 
-    private Status localStatus(boolean answer) {
+    private Status localStatus(boolean isResponse) {
         // A rejoining replica needs a checkpoint proof from its peers, so it claims to have no stable checkpoint.
         boolean rejoining = state.isRejoining();
-        boolean asksForProofs = rejoining && state.rejoinBound() < 0;
+        boolean needsProofs = rejoining && state.rejoinBound() < 0;
         return new Status(
                 state.view(),
                 state.status() == ReplicaReport.Status.VIEW_CHANGE,
                 state.lastExecuted(),
-                asksForProofs ? 0 : state.lowWaterMark(),
-                answer,
+                needsProofs ? 0 : state.lowWaterMark(),
+                isResponse,
                 clocks.encodeAwaitedField(
-                        rejoining ? Math.max(0, state.rejoinBound()) : Math.max(state.abstainsUpTo(), awaitedSeq())));
+                        rejoining
+                                ? Math.max(0, state.rejoinBound())
+                                : Math.max(state.abstainsUpToSeq(), awaitedCheckpointSeq())));
     }
 
     /**
      * Returns the sequence number that this replica wants an idle primary to reach with null requests, or 0 for none.
      */
-    private long awaitedSeq() {
-        long toCopy = state.registry.plans().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
+    private long awaitedCheckpointSeq() {
+        long toCopy = state.registry.reconfiguration().awaitedCheckpoint(state.lastExecuted(), state.lowWaterMark());
         return Math.max(
-                toCopy, Math.max(checkpoints.awaitedSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
+                toCopy,
+                Math.max(
+                        checkpoints.awaitedCheckpointSeq(), state.registry.pendingActivationSeq(state.lastExecuted())));
     }
 
     /** Requests decisions from the next peer that is ahead of this replica. */
@@ -201,14 +205,14 @@ final class CatchUp {
         }
     }
 
-    void onConnection(int replica, boolean up, Effects out) {
+    void onConnectionChanged(int replica, boolean up, Effects out) {
         if (replica == state.self) {
             return;
         }
         if (up) {
             state.connections.markOpen(replica);
             if (state.config.era().number() == 0) {
-                state.arrivals.onArrival(replica, state.tick());
+                state.arrivals.onArrival(replica, state.currentTick());
             }
             out.add(new Effect.Send(ReplicaState.replicaNode(replica), localStatus(true)));
         } else if (state.connections.markClosed(replica)) {
@@ -220,13 +224,13 @@ final class CatchUp {
      * Handles a message from a different era. A sender in an earlier era receives only the transition proof that it
      * lacks. A sender in a later era receives this replica's STATUS, to which it responds with the proof.
      */
-    void onOtherEra(int from, long era, Effects out) {
+    void onOtherEraMessage(int from, long era, Effects out) {
         state.countIgnored(IgnoreReason.DIFFERENT_ERA);
         Peer peer = peers[from];
-        if (state.tick() - peer.transitionProofSentTick < intervalTicks) {
+        if (state.currentTick() - peer.transitionProofSentTick < statusIntervalTicks) {
             return;
         }
-        peer.transitionProofSentTick = state.tick();
+        peer.transitionProofSentTick = state.currentTick();
         if (era > state.config.era().number()) {
             out.add(new Effect.Send(ReplicaState.replicaNode(from), localStatus(true)));
             return;
@@ -235,7 +239,7 @@ final class CatchUp {
     }
 
     void onStatus(int from, Status status, Effects out) {
-        if (status.isComplaint()) {
+        if (status.isSlowPrimaryReport()) {
             complaints.add(from, status.view());
             return;
         }
@@ -251,14 +255,15 @@ final class CatchUp {
         if (state.isNormal()
                 && state.newView() != null
                 && missesView
-                && state.tick() - peer.newViewSentTick >= intervalTicks
-                && quota.hasCapacity(from)) {
-            peer.newViewSentTick = state.tick();
-            quota.charge(from, estimateBytes(state.newView().statement()));
+                && state.currentTick() - peer.newViewSentTick >= statusIntervalTicks
+                && responseQuota.hasCapacity(from)) {
+            peer.newViewSentTick = state.currentTick();
+            responseQuota.charge(from, estimateNewViewBytes(state.newView().statement()));
             out.add(new Effect.Send(ReplicaState.replicaNode(from), state.newView()));
         }
-        if (status.stableSeq() < state.lowWaterMark() && state.tick() - peer.stableProofSentTick >= intervalTicks) {
-            peer.stableProofSentTick = state.tick();
+        if (status.stableSeq() < state.lowWaterMark()
+                && state.currentTick() - peer.stableProofSentTick >= statusIntervalTicks) {
+            peer.stableProofSentTick = state.currentTick();
             out.add(new Effect.Send(ReplicaState.replicaNode(from), new StableProof(state.stableCheckpoint())));
         }
         if (!status.isResponse()) {
@@ -273,8 +278,8 @@ final class CatchUp {
      */
     private void sendDecisions(int from, Status status, Effects out) {
         Peer peer = peers[from];
-        if (peer.lastResponseTick != state.tick()) {
-            peer.lastResponseTick = state.tick();
+        if (peer.lastResponseTick != state.currentTick()) {
+            peer.lastResponseTick = state.currentTick();
             peer.responsesThisTick = 0;
         }
         if (peer.responsesThisTick++ >= RESPONSES_PER_TICK) {
@@ -282,20 +287,20 @@ final class CatchUp {
             return;
         }
         long seq = status.lastExecuted() + 1;
-        if (seq <= peer.lastSentSeq && state.tick() - peer.lastSentSeqTick < intervalTicks / 2) {
+        if (seq <= peer.lastSentSeq && state.currentTick() - peer.lastSentSeqTick < statusIntervalTicks / 2) {
             state.countIgnored(IgnoreReason.STATUS_REPEATED);
             return;
         }
-        for (int i = 0; i < DECISIONS_PER_RESPONSE && quota.hasCapacity(from); i++, seq++) {
+        for (int i = 0; i < DECISIONS_PER_RESPONSE && responseQuota.hasCapacity(from); i++, seq++) {
             Decision decision = findDecision(seq);
             if (decision != null) {
-                quota.charge(from, LogSize.bytes(decision.batch()) + VOTE_BYTES * state.quorum.quorum());
+                responseQuota.charge(from, LogSize.batchBytes(decision.batch()) + VOTE_BYTES * state.quorum.quorum());
                 out.add(new Effect.Send(ReplicaState.replicaNode(from), decision));
             } else if (!sendOwnVotes(from, seq, out)) {
                 return;
             }
             peer.lastSentSeq = seq;
-            peer.lastSentSeqTick = state.tick();
+            peer.lastSentSeqTick = state.currentTick();
         }
     }
 
@@ -307,7 +312,7 @@ final class CatchUp {
      */
     private boolean sendOwnVotes(int to, long seq, Effects out) {
         Slot slot = state.log.find(seq);
-        Signed<Commit> commit = slot == null ? null : slot.commits.voteOf(state.self, slot.commitView());
+        Signed<Commit> commit = slot == null ? null : slot.commits.voteOf(state.self, slot.lastCommitView());
         // Never resend a PREPARE from a view that this replica has left, even if it is in the journal.
         Signed<Prepare> prepare =
                 slot == null || !state.isNormal() ? null : slot.prepares.voteOf(state.self, state.view());
@@ -328,7 +333,7 @@ final class CatchUp {
         }
         Slot slot = state.log.find(seq);
         Batch batch = slot == null ? null : slot.executableBatch();
-        CommitCertificate committed = slot == null ? null : slot.committed();
+        CommitCertificate committed = slot == null ? null : slot.commitCertificate();
         return batch != null && committed != null ? new Decision(committed, batch) : null;
     }
 
@@ -338,8 +343,8 @@ final class CatchUp {
             state.countIgnored(IgnoreReason.DECISION_NOT_NEEDED);
             return;
         }
-        Slot slot = state.log.slot(certificate.seq());
-        if (slot.committed() == null) {
+        Slot slot = state.log.getOrCreateSlot(certificate.seq());
+        if (slot.commitCertificate() == null) {
             slot.markCommitted(certificate);
             state.reportEvent(out, CoreEvent.DECISION_LEARNED, certificate.seq(), "from replica " + from);
         }
@@ -353,7 +358,7 @@ final class CatchUp {
     }
 
     /** Requests more decisions after a full response is executed, without waiting for the next status interval. */
-    void afterStep(Effects out) {
+    void requestMoreDecisionsIfDue(Effects out) {
         if (state.lastExecuted() >= nextRequestAfterSeq) {
             nextRequestAfterSeq = Long.MAX_VALUE;
             requestDecisions(out);
@@ -366,10 +371,10 @@ final class CatchUp {
      */
     void onLearnerStatus(int from, Status status, Effects out) {
         Long last = learnerStatusTicks.get(from);
-        if (last != null && state.tick() - last < intervalTicks) {
+        if (last != null && state.currentTick() - last < statusIntervalTicks) {
             return;
         }
-        learnerStatusTicks.put(from, state.tick());
+        learnerStatusTicks.put(from, state.currentTick());
         long era = Era.of(status.view());
         if (era != state.config.era().number()) {
             sendTransitionProof(from, era, out);
@@ -380,9 +385,9 @@ final class CatchUp {
     }
 
     private void sendTransitionProof(int to, long era, Effects out) {
-        for (Link link : state.config.links()) {
-            if (link.plan().plan().era() == era + 1) {
-                out.add(new Effect.Send(ReplicaState.replicaNode(to), link));
+        for (Link proof : state.config.links()) {
+            if (proof.plan().plan().era() == era + 1) {
+                out.add(new Effect.Send(ReplicaState.replicaNode(to), proof));
             }
         }
     }
@@ -394,9 +399,9 @@ final class CatchUp {
 
     /** Fetches committed batches that are missing locally from the replicas that signed their commit certificates. */
     private void fetchCommittedBatches(Effects out) {
-        BatchFetchRound questions = new BatchFetchRound(state, fetchRounds);
+        BatchFetchRound fetchRound = new BatchFetchRound(state, fetchRounds);
         for (Slot slot : state.log.unexecutedSlots()) {
-            CommitCertificate committed = slot.committed();
+            CommitCertificate committed = slot.commitCertificate();
             if (committed == null || slot.isExecutable()) {
                 continue;
             }
@@ -411,16 +416,16 @@ final class CatchUp {
                     holders.add(vote.statement().replica());
                 }
             }
-            questions.add(committed.digest(), holders);
+            fetchRound.add(committed.digest(), holders);
         }
         fetchRounds++;
-        questions.send(RESENT_SLOTS_MAX, 0, out);
+        fetchRound.send(RESENT_SLOTS_MAX, 0, out);
     }
 
     void onBatchFetch(int from, BatchFetch fetch, Effects out) {
         Peer peer = peers[from];
-        if (peer.lastResponseTick != state.tick()) {
-            peer.lastResponseTick = state.tick();
+        if (peer.lastResponseTick != state.currentTick()) {
+            peer.lastResponseTick = state.currentTick();
             peer.responsesThisTick = 0;
         }
         if (peer.responsesThisTick++ >= RESPONSES_PER_TICK) {
@@ -429,25 +434,27 @@ final class CatchUp {
         }
         // A replica that did not receive a batch tries another peer first, and returns here after one interval at the
         // earliest. A large batch may be in transit for longer (rule: slow links).
-        peer.batchResendTicks.values().removeIf(againTick -> state.tick() >= againTick);
+        peer.batchResendAllowedTicks.values().removeIf(againTick -> state.currentTick() >= againTick);
         for (Digest digest : fetch.digests()) {
-            if (peer.batchResendTicks.containsKey(digest)) {
+            if (peer.batchResendAllowedTicks.containsKey(digest)) {
                 state.countIgnored(IgnoreReason.BATCH_FETCH_REPEATED);
                 continue;
             }
-            Batch batch = quota.hasCapacity(from) ? findBatch(digest) : null;
+            Batch batch = responseQuota.hasCapacity(from) ? findBatch(digest) : null;
             if (batch != null) {
-                int largeTicks =
-                        state.isLarge(LogSize.bytes(batch)) ? state.ticks(state.parameters.requestTimeoutMillis()) : 0;
-                peer.batchResendTicks.put(digest, state.tick() + Math.max(intervalTicks / 2, largeTicks));
-                quota.charge(from, LogSize.bytes(batch));
+                int largeTicks = state.isLargeMessage(LogSize.batchBytes(batch))
+                        ? state.toTicks(state.parameters.requestTimeoutMillis())
+                        : 0;
+                peer.batchResendAllowedTicks.put(
+                        digest, state.currentTick() + Math.max(statusIntervalTicks / 2, largeTicks));
+                responseQuota.charge(from, LogSize.batchBytes(batch));
                 out.add(new Effect.Send(ReplicaState.replicaNode(from), new BatchBody(batch)));
             }
         }
     }
 
     /** Estimates the encoded size of a NEW-VIEW. */
-    private long estimateBytes(NewView newView) {
+    private long estimateNewViewBytes(NewView newView) {
         long votes = newView.proposals().size();
         for (Signed<ViewChange> viewChange : newView.viewChanges()) {
             votes += 2L * state.quorum.quorum();
@@ -465,7 +472,7 @@ final class CatchUp {
         Digest digest = Codec.digest(batch);
         boolean wanted = viewChanger.offerBatch(digest, batch, out);
         for (Slot slot : state.log.unexecutedSlots()) {
-            CommitCertificate committed = slot.committed();
+            CommitCertificate committed = slot.commitCertificate();
             if (committed != null && committed.digest().equals(digest) && !slot.isExecutable()) {
                 wanted |= slot.offerBatch(digest, batch);
                 state.reportEvent(out, CoreEvent.BATCH_FETCHED, slot.seq, digest.toString());
@@ -482,7 +489,7 @@ final class CatchUp {
      * that a correct replica had executed. That checkpoint is in turn at most one window above that replica's stable
      * checkpoint.
      */
-    long rejoinBound() {
+    long computeRejoinBound() {
         int proven = 0;
         long highest = 0;
         for (Peer peer : peers) {

@@ -3,7 +3,7 @@ package io.pbft.replica.core.engine;
 import io.pbft.crypto.Digest;
 import io.pbft.protocol.Link;
 import io.pbft.protocol.membership.AdminOperation;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.StableProof;
@@ -44,17 +44,17 @@ public final class Learner implements Core {
      * The learner opens a new session after this many "ready" requests. A request that was executed too early has no
      * effect, and its retransmissions are never executed again.
      */
-    private static final int REPORTS_PER_SESSION = 8;
+    private static final int READY_REPORTS_PER_SESSION = 8;
 
     private static final int EPOCH_RANDOM_BITS = 20;
 
     private final Config config;
-    private final int intervalTicks;
+    private final int statusIntervalTicks;
     private final TreeMap<String, Long> ignoredMessages = new TreeMap<>();
 
     private long tick;
     private long stateSeq;
-    private Digest root;
+    private Digest stateRoot;
     private long agreedTimeMillis;
 
     /** The latest stable checkpoint for which the learner has received a proof. */
@@ -62,16 +62,16 @@ public final class Learner implements Core {
 
     private @Nullable CheckpointCertificate transferTarget;
     private long transferStartTick;
-    private long readyReports;
+    private long readyReportCount;
 
     /** Creates a learner that resumes from the state it copied before its last restart. */
     public Learner(Config config, Recovered recovered) {
         this.config = config;
-        this.intervalTicks = Math.max(
+        this.statusIntervalTicks = Math.max(
                 1,
                 config.parameters().statusIntervalMillis() / config.parameters().tickMillis());
         this.stateSeq = recovered.stateSeq();
-        this.root = recovered.stateRoot();
+        this.stateRoot = recovered.stateRoot();
         this.agreedTimeMillis = Execution.agreedTimeMillis(recovered.system());
     }
 
@@ -88,7 +88,7 @@ public final class Learner implements Core {
 
     private void onTick(Effects out) {
         tick++;
-        if ((tick + config.self()) % intervalTicks != 0) {
+        if ((tick + config.self()) % statusIntervalTicks != 0) {
             return;
         }
         out.add(new Effect.Broadcast(
@@ -96,9 +96,9 @@ public final class Learner implements Core {
         fetchStateIfBehind(out);
         // Once the era boundary is fixed, the cluster is no longer waiting for learners.
         if (isReady() && latestStable.boundary().isEmpty()) {
-            long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | readyReports++ / REPORTS_PER_SESSION;
+            long epoch = agreedTimeMillis << EPOCH_RANDOM_BITS | readyReportCount++ / READY_REPORTS_PER_SESSION;
             out.add(new Effect.SubmitRequest(new Request(
-                    Learners.clientId(config.self()),
+                    LearnerIds.clientId(config.self()),
                     epoch,
                     1,
                     1,
@@ -113,9 +113,9 @@ public final class Learner implements Core {
                 latestStable = proof.certificate();
                 fetchStateIfBehind(out);
             }
-        } else if (message instanceof Link link
-                && link.plan().plan().era() == config.era().number() + 1) {
-            out.add(new Effect.EnterNextEra(link));
+        } else if (message instanceof Link transitionProof
+                && transitionProof.plan().plan().era() == config.era().number() + 1) {
+            out.add(new Effect.EnterNextEra(transitionProof));
         } else {
             ignoredMessages.merge(IgnoreReason.RECEIVER_IS_LEARNER.label(message.type()), 1L, Long::sum);
         }
@@ -129,11 +129,11 @@ public final class Learner implements Core {
     }
 
     private void fetchStateIfBehind(Effects out) {
-        CheckpointCertificate underWay = transferTarget;
-        boolean waits = underWay != null
-                && (underWay.seq() == latestStable.seq()
+        CheckpointCertificate activeTarget = transferTarget;
+        boolean shouldWait = activeTarget != null
+                && (activeTarget.seq() == latestStable.seq()
                         || (tick - transferStartTick) * config.parameters().tickMillis() < RETARGET_MILLIS);
-        if (waits || latestStable.seq() <= stateSeq || isReady()) {
+        if (shouldWait || latestStable.seq() <= stateSeq || isReady()) {
             return;
         }
         transferTarget = latestStable;
@@ -145,9 +145,9 @@ public final class Learner implements Core {
     private void onInstalled(Input.StateInstalled installed, Effects out) {
         transferTarget = null;
         stateSeq = installed.seq();
-        root = installed.root();
+        stateRoot = installed.root();
         agreedTimeMillis = Execution.agreedTimeMillis(installed.systemEntries());
-        reportEvent(out, CoreEvent.STATE_TRANSFER_FINISHED, stateSeq, root);
+        reportEvent(out, CoreEvent.STATE_TRANSFER_FINISHED, stateSeq, stateRoot);
         fetchStateIfBehind(out);
     }
 
@@ -164,7 +164,7 @@ public final class Learner implements Core {
                 false,
                 stateSeq,
                 stateSeq,
-                root,
+                stateRoot,
                 0,
                 0,
                 0,

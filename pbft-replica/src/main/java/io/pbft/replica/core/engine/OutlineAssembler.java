@@ -33,10 +33,10 @@ final class OutlineAssembler {
      * The view of the last outline for each sequence number. Only the first outline per view is reconstructed, because
      * a small outline can force the replica to hash megabytes.
      */
-    private final TreeMap<Long, Long> outlineViews = new TreeMap<>();
+    private final TreeMap<Long, Long> lastOutlineViewBySeq = new TreeMap<>();
 
     /** The PRE-PREPAREs whose batches are being fetched, by sequence number. */
-    private final TreeMap<Long, Signed<PrePrepare>> awaitingBatch = new TreeMap<>();
+    private final TreeMap<Long, Signed<PrePrepare>> prePreparesAwaitingBatch = new TreeMap<>();
 
     OutlineAssembler(ReplicaState state, Agreement agreement, EquivocationDetector equivocation) {
         this.state = state;
@@ -50,13 +50,13 @@ final class OutlineAssembler {
             equivocation.onPrePrepareWithoutBatch(outline.prePrepare(), out);
             return;
         }
-        Long before = outlineViews.put(prePrepare.seq(), prePrepare.view());
+        Long before = lastOutlineViewBySeq.put(prePrepare.seq(), prePrepare.view());
         boolean isFirst = before == null || before != prePrepare.view();
         Optional<Proposal> whole = isFirst ? outline.reassemble(state.broadcastRequests::find) : Optional.empty();
         if (whole.isPresent()) {
             out.add(new Effect.VerifyProposal(prePrepare.signer(), whole.get()));
         } else {
-            awaitingBatch.put(prePrepare.seq(), outline.prePrepare());
+            prePreparesAwaitingBatch.put(prePrepare.seq(), outline.prePrepare());
             fetchBatches(List.of(outline.prePrepare()), out);
         }
     }
@@ -66,7 +66,7 @@ final class OutlineAssembler {
         return state.isNormal()
                 && prePrepare.view() == state.view()
                 && state.inWindow(prePrepare.seq())
-                && (slot == null || slot.acceptedIn(state.view()) == null);
+                && (slot == null || slot.prePrepareAcceptedIn(state.view()) == null);
     }
 
     /**
@@ -74,11 +74,11 @@ final class OutlineAssembler {
      * per request timeout.
      */
     void tick(Effects out) {
-        outlineViews.headMap(state.lowWaterMark(), true).clear();
-        if (!awaitingBatch.isEmpty()) {
-            awaitingBatch.values().removeIf(prePrepare -> !isAcceptable(prePrepare.statement()));
+        lastOutlineViewBySeq.headMap(state.lowWaterMark(), true).clear();
+        if (!prePreparesAwaitingBatch.isEmpty()) {
+            prePreparesAwaitingBatch.values().removeIf(prePrepare -> !isAcceptable(prePrepare.statement()));
             fetchBatches(
-                    awaitingBatch.values().stream()
+                    prePreparesAwaitingBatch.values().stream()
                             .limit(CatchUp.RESENT_SLOTS_MAX)
                             .toList(),
                     out);
@@ -103,10 +103,10 @@ final class OutlineAssembler {
     /** Handles a verified batch and returns whether an outline was waiting for it. */
     boolean onBatch(Batch batch, Effects out) {
         boolean wanted = false;
-        for (Signed<PrePrepare> prePrepare : List.copyOf(awaitingBatch.values())) {
+        for (Signed<PrePrepare> prePrepare : List.copyOf(prePreparesAwaitingBatch.values())) {
             if (prePrepare.statement().digest().equals(batch.digest()) && isAcceptable(prePrepare.statement())) {
                 wanted = true;
-                awaitingBatch.remove(prePrepare.statement().seq());
+                prePreparesAwaitingBatch.remove(prePrepare.statement().seq());
                 state.reportEvent(
                         out,
                         CoreEvent.BATCH_FETCHED,

@@ -95,20 +95,20 @@ public final class Replica implements Core {
     private final Agreement agreement;
     private final Proposer proposer;
     private final DeferredProposals deferredProposals;
-    private final EquivocationDetector equivocation;
+    private final EquivocationDetector equivocationDetector;
     private final Execution execution;
     private final Replies replies;
-    private final ReadHandler reads;
+    private final ReadHandler readHandler;
     private final Checkpoints checkpoints;
     private final ViewChanger viewChanger;
     private final CatchUp catchUp;
     private final EventSubscriptions subscriptions;
-    private final ClockEstimator clocks;
+    private final ClockEstimator clockEstimator;
     private final LoneViewChanges loneViewChanges;
     private final Complaints complaints;
     private final RedundantRequestMeter redundantRequests;
     private final BroadcastWaiter broadcastWaiter;
-    private final OutlineAssembler outlines;
+    private final OutlineAssembler outlineAssembler;
     private final RequestForwarder forwarder;
 
     /** The effects of recovery, which are emitted with the first step. */
@@ -119,28 +119,36 @@ public final class Replica implements Core {
         PeerProgress peers = new PeerProgress(state);
         TurnaroundMonitor turnaround = new TurnaroundMonitor(state);
         complaints = new Complaints(state, peers, turnaround);
-        SlowPrimaryDetector pace = new SlowPrimaryDetector(state, peers, turnaround);
-        PrimaryMonitor watch = new PrimaryMonitor(state, peers, pace, complaints);
+        SlowPrimaryDetector slowPrimaryDetector = new SlowPrimaryDetector(state, peers, turnaround);
+        PrimaryMonitor watch = new PrimaryMonitor(state, peers, slowPrimaryDetector, complaints);
         IdleCheckpointTrigger idleCheckpoints = new IdleCheckpointTrigger(state);
-        clocks = new ClockEstimator(state);
+        clockEstimator = new ClockEstimator(state);
         loneViewChanges = new LoneViewChanges(state, peers);
         redundantRequests = new RedundantRequestMeter(state);
-        forwarder = new RequestForwarder(state, pace);
+        forwarder = new RequestForwarder(state, slowPrimaryDetector);
         PendingProposals pendingProposals = new PendingProposals(state);
         deferredProposals = new DeferredProposals(state, idleCheckpoints);
-        equivocation = new EquivocationDetector(state);
-        agreement = new Agreement(state, clocks, pace, forwarder, pendingProposals, deferredProposals, equivocation);
-        proposer = new Proposer(state, agreement, clocks, idleCheckpoints, pendingProposals);
+        equivocationDetector = new EquivocationDetector(state);
+        agreement = new Agreement(
+                state,
+                clockEstimator,
+                slowPrimaryDetector,
+                forwarder,
+                pendingProposals,
+                deferredProposals,
+                equivocationDetector);
+        proposer = new Proposer(state, agreement, clockEstimator, idleCheckpoints, pendingProposals);
         broadcastWaiter = new BroadcastWaiter(state, this::onRequest);
-        outlines = new OutlineAssembler(state, agreement, equivocation);
+        outlineAssembler = new OutlineAssembler(state, agreement, equivocationDetector);
         replies = new Replies(state);
         execution = new Execution(state, replies);
-        reads = new ReadHandler(state, execution);
+        readHandler = new ReadHandler(state, execution);
         subscriptions = new EventSubscriptions(state);
         checkpoints = new Checkpoints(state, execution);
         viewChanger = new ViewChanger(
                 state, agreement, proposer, deferredProposals, checkpoints, watch, loneViewChanges, forwarder);
-        catchUp = new CatchUp(state, peers, clocks, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
+        catchUp = new CatchUp(
+                state, peers, clockEstimator, checkpoints, viewChanger, forwarder, complaints, idleCheckpoints);
         recover(recovered);
     }
 
@@ -152,7 +160,7 @@ public final class Replica implements Core {
             @Override
             public void step(Input input, Effects out) {
                 replica.step(input, out);
-                invariants.check(replica.execution.isRunning());
+                invariants.check(replica.execution.isExecutingBatch());
             }
 
             @Override
@@ -175,7 +183,7 @@ public final class Replica implements Core {
                 proposer.markAssignedUpTo(prePrepare.seq());
             }
         }
-        viewChanger.resignIfProposalsLost(proposer.lastAssigned(), recoveryEffects);
+        viewChanger.resignIfProposalsLost(proposer.lastAssignedSeq(), recoveryEffects);
     }
 
     @Override
@@ -196,12 +204,12 @@ public final class Replica implements Core {
         } else if (input instanceof Input.StateInstalled installed) {
             checkpoints.onStateInstalled(installed, out);
         } else if (input instanceof Input.ConnectionChanged connection) {
-            catchUp.onConnection(connection.replica(), connection.up(), out);
+            catchUp.onConnectionChanged(connection.replica(), connection.up(), out);
         } else if (input instanceof Input.PeerNotConnected absent) {
             state.connections.markNeverOpened(absent.replica());
             state.arrivals.markAbsent(absent.replica());
-        } else if (input instanceof Input.CheckpointAwaited asked) {
-            checkpoints.awaitStable(asked.seq());
+        } else if (input instanceof Input.CheckpointAwaited awaited) {
+            checkpoints.setAwaitedCheckpoint(awaited.seq());
         } else if (input instanceof Input.ShutdownRequested) {
             viewChanger.onShutdownRequested(out);
         }
@@ -212,13 +220,13 @@ public final class Replica implements Core {
     private void runUnblockedWork(Effects out) {
         checkpoints.startPendingTransfer(out);
         // Answer reads first, so that they see the state after the last executed batch, before the next batch starts.
-        reads.serveReadyReads(out);
+        readHandler.serveReadyReads(out);
         subscriptions.sendResponses(out);
-        execution.runNext(out);
-        catchUp.afterStep(out);
+        execution.executeNextBatch(out);
+        catchUp.requestMoreDecisionsIfDue(out);
         finishRejoinIfReady(out);
         proposer.markAssignedUpTo(Math.max(state.lowWaterMark(), state.lastExecuted()));
-        deferredProposals.release(proposal -> agreement.onPrePrepare(proposal, out));
+        deferredProposals.releaseReady(proposal -> agreement.onPrePrepare(proposal, out));
         proposer.propose(out);
     }
 
@@ -230,7 +238,7 @@ public final class Replica implements Core {
         catchUp.tick(out);
         subscriptions.tick();
         broadcastWaiter.tick(out);
-        outlines.tick(out);
+        outlineAssembler.tick(out);
         forwarder.tick(out);
     }
 
@@ -243,11 +251,11 @@ public final class Replica implements Core {
         }
         long era = Era.of(message.message());
         if (era != Era.ANY && era != state.config.era().number()) {
-            catchUp.onOtherEra(from, era, out);
+            catchUp.onOtherEraMessage(from, era, out);
             return;
         }
         if (message.from().isReplica() && state.config.era().number() > 0) {
-            state.arrivals.onArrival(from, state.tick());
+            state.arrivals.onArrival(from, state.currentTick());
         }
         switch (type) {
             case REQUEST -> onRequest(message, out);
@@ -256,7 +264,7 @@ public final class Replica implements Core {
             case HELD ->
                 broadcastWaiter.onBroadcastAck(
                         from, message.message(BroadcastAck.class).request(), out);
-            case OUTLINE -> outlines.onOutline(message.message(Outline.class), out);
+            case OUTLINE -> outlineAssembler.onOutline(message.message(Outline.class), out);
             case NOTICE -> forwarder.onNotice(from, message.message(RequestNotice.class), out);
             case PREPARE -> agreement.onPrepare(message.signed(Prepare.class), out);
             case COMMIT -> agreement.onCommit(message.signed(Commit.class), out);
@@ -269,13 +277,13 @@ public final class Replica implements Core {
                 catchUp.onStableProof(from, message.message(StableProof.class).certificate(), out);
             case BATCH_FETCH -> catchUp.onBatchFetch(from, message.message(BatchFetch.class), out);
             case BATCH_BODY -> onBatch(message.message(BatchBody.class).batch(), out);
-            case READ_REQUEST -> reads.onRead(message.from(), message.message(ReadRequest.class), out);
+            case READ_REQUEST -> readHandler.onRead(message.from(), message.message(ReadRequest.class), out);
             case REPLY_FETCH -> {
                 ReplyFetch fetch = message.message(ReplyFetch.class);
                 replies.onReplyFetch(message.from(), fetch.epoch(), fetch.number(), out);
             }
             case FOLLOW -> subscriptions.onSubscribe(message.from(), message.message(SubscribeRequest.class));
-            case PRE_PREPARE -> equivocation.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
+            case PRE_PREPARE -> equivocationDetector.onPrePrepareWithoutBatch(message.signed(PrePrepare.class), out);
             case LINK -> checkpoints.onTransitionProof(message.message(Link.class), out);
             case REPLY_ROOT, REPLY, READ_REPLY, REFUSAL, STATE_FETCH, STATE_NODES, EVENTS ->
                 state.countIgnored(IgnoreReason.UNEXPECTED_TYPE, type);
@@ -294,14 +302,16 @@ public final class Replica implements Core {
     }
 
     private void onBatch(Batch batch, Effects out) {
-        if (!outlines.onBatch(batch, out)) {
+        if (!outlineAssembler.onBatch(batch, out)) {
             catchUp.onBatchBody(batch, out);
         }
     }
 
     private void onBroadcastRequest(Verified<?> message, Effects out) {
         Request request = unwrapRequest(message).statement();
-        if (state.isPastVersion1() && !state.clientTable.isSettled(request) && state.broadcastRequests.add(message)) {
+        if (state.supportsProtocolVersion2()
+                && !state.clientTable.isSettled(request)
+                && state.broadcastRequests.add(message)) {
             broadcastWaiter.onRequestStored(request.digest(), out);
         } else if (state.isPrimary()) {
             onRequest(message, out);
@@ -312,7 +322,9 @@ public final class Replica implements Core {
     }
 
     private static Signed<Request> unwrapRequest(Verified<?> message) {
-        return message.message() instanceof BroadcastRequest spread ? spread.request() : message.signed(Request.class);
+        return message.message() instanceof BroadcastRequest broadcast
+                ? broadcast.request()
+                : message.signed(Request.class);
     }
 
     private void onRequest(Verified<?> message, Effects out) {
@@ -329,7 +341,7 @@ public final class Replica implements Core {
         } else if (request.statement().client() >= Administrators.FIRST_ID
                 && !state.registry.acceptsAdminRequests(state.lastExecuted())) {
             state.countIgnored(IgnoreReason.REQUEST_ADMINISTRATORS_INACTIVE);
-        } else if (state.clientTable.isExpired(request.statement())) {
+        } else if (state.clientTable.isSessionExpired(request.statement())) {
             agreement.rejectRequest(message.from(), request.statement(), Refusal.Reason.SESSION_EXPIRED, out);
         } else if (state.clientTable.isSettled(request.statement())) {
             replies.resendCachedReplies(request.statement(), out);
@@ -345,7 +357,7 @@ public final class Replica implements Core {
             return;
         }
         if (state.rejoinBound() < 0) {
-            state.setRejoinBound(catchUp.rejoinBound());
+            state.setRejoinBound(catchUp.computeRejoinBound());
         }
         if (state.hasReachedRejoinBound()) {
             viewChanger.resumeVoting(out);
@@ -365,16 +377,16 @@ public final class Replica implements Core {
 
     @Override
     public Optional<Rights> mayRead(int client) {
-        return reads.mayRead(client);
+        return readHandler.readPermissions(client);
     }
 
     @Override
     public ReplicaReport report() {
         List<Concern> concerns = new ArrayList<>(loneViewChanges.concerns());
-        concerns.addAll(clocks.concerns());
-        concerns.addAll(complaints.concerns());
-        concerns.addAll(checkpoints.concerns());
-        concerns.addAll(state.registry.plans().concerns());
+        concerns.addAll(clockEstimator.clockSkewConcerns());
+        concerns.addAll(complaints.slowPrimaryConcerns());
+        concerns.addAll(checkpoints.divergenceConcerns());
+        concerns.addAll(state.registry.reconfiguration().unreadyLearnerConcerns());
         return new ReplicaReport(
                 state.self,
                 state.status(),
@@ -390,7 +402,7 @@ public final class Replica implements Core {
                 state.clientTable.resultBytes(),
                 state.viewsEntered(),
                 state.ignoredMessages(),
-                viewChanger.timer(),
+                viewChanger.timerReport(),
                 concerns);
     }
 }

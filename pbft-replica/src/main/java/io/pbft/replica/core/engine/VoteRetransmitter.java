@@ -30,13 +30,13 @@ final class VoteRetransmitter {
             if (repeated++ == max) {
                 return;
             }
-            Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
+            Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
             if (accepted != null && accepted.statement().replica() == state.self) {
-                broadcast(retransmission(slot.proposal(accepted)), out);
+                broadcast(proposalOrOutline(slot.proposal(accepted)), out);
             }
             broadcast(slot.prepares.voteOf(state.self, state.view()), out);
-            if (slot.commitView() != Slot.NEVER) {
-                broadcast(slot.commits.voteOf(state.self, slot.commitView()), out);
+            if (slot.lastCommitView() != Slot.NO_VIEW) {
+                broadcast(slot.commits.voteOf(state.self, slot.lastCommitView()), out);
             }
         }
     }
@@ -46,8 +46,8 @@ final class VoteRetransmitter {
      * would delay everything behind it. Its outline is sent instead, and a backup that still lacks the batch fetches it
      * (rule: slow links).
      */
-    private Message retransmission(Proposal proposal) {
-        if (!state.isLarge(LogSize.bytes(proposal.batch())) || !state.isPastVersion1()) {
+    private Message proposalOrOutline(Proposal proposal) {
+        if (!state.isLargeMessage(LogSize.batchBytes(proposal.batch())) || !state.supportsProtocolVersion2()) {
             return proposal;
         }
         Set<Digest> all = new TreeSet<>();

@@ -14,18 +14,18 @@ final class ClientKeyChanges {
     private final ReplicaState state;
 
     /** Whether the verifier and the transport need an updated set of client keys. */
-    private boolean unpublished = true;
+    private boolean hasUnpublishedChanges = true;
 
     ClientKeyChanges(ReplicaState state) {
         this.state = state;
     }
 
     /** Publishes the keys if they have changed since the last call. */
-    void publish(Effects out) {
-        if (unpublished && state.registry.exists()) {
-            out.add(new Effect.PublishClientKeys(state.registry.keys(), state.registry.successions()));
+    void publishIfChanged(Effects out) {
+        if (hasUnpublishedChanges && state.registry.hasAdministrators()) {
+            out.add(new Effect.PublishClientKeys(state.registry.activeKeys(), state.registry.adminKeySuccessions()));
         }
-        unpublished = false;
+        hasUnpublishedChanges = false;
     }
 
     /**
@@ -33,7 +33,7 @@ final class ClientKeyChanges {
      * the new one. Revocation is permanent, so a revoked client's cached replies are discarded too.
      */
     void onClientChanged(int client) {
-        unpublished = true;
+        hasUnpublishedChanges = true;
         state.queue.removeClient(client);
         if (!state.registry.maySendRequests(client)) {
             state.clientTable.evictClient(client);
@@ -45,18 +45,18 @@ final class ClientKeyChanges {
      * contain more of their requests.
      */
     void onLearnersChanged(Map<Integer, PublicKey> before) {
-        applyDifference(before, state.registry.learnerKeys());
+        dropRequestsOfChangedKeys(before, state.registry.learnerKeys());
     }
 
     /** Handles key changes that arrived with an installed state. */
     void onRegistryReplaced(Map<Integer, PublicKey> before) {
-        applyDifference(before, state.registry.keys());
-        unpublished |= !state.registry.successions().isEmpty();
+        dropRequestsOfChangedKeys(before, state.registry.activeKeys());
+        hasUnpublishedChanges |= !state.registry.adminKeySuccessions().isEmpty();
     }
 
-    private void applyDifference(Map<Integer, PublicKey> before, Map<Integer, PublicKey> after) {
+    private void dropRequestsOfChangedKeys(Map<Integer, PublicKey> before, Map<Integer, PublicKey> after) {
         if (!after.equals(before)) {
-            unpublished = true;
+            hasUnpublishedChanges = true;
             before.forEach((client, key) -> {
                 if (!key.equals(after.get(client))) {
                     state.queue.removeClient(client);

@@ -38,9 +38,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EventSubscriptions {
     /** The maximum number of waiting requests per client, and in total. */
-    static final int PER_CLIENT_MAX = 64;
+    static final int PENDING_PER_CLIENT_MAX = 64;
 
-    static final int WAITING_MAX = 4_096;
+    static final int PENDING_REQUESTS_MAX = 4_096;
 
     /** A request expires after this long. A client that is still interested has resent it by then. */
     static final int EXPIRY_MILLIS = 10_000;
@@ -71,7 +71,7 @@ public final class EventSubscriptions {
 
         long logLoadCount;
 
-        /** Whether it is in {@link Client#unchecked}. */
+        /** Whether it is in {@link Client#uncheckedRequests}. */
         boolean queued;
 
         PendingRequest(SubscribeRequest request) {
@@ -81,12 +81,12 @@ public final class EventSubscriptions {
 
     private static final class Client {
         final int id;
-        final TreeMap<Long, PendingRequest> byId = new TreeMap<>();
+        final TreeMap<Long, PendingRequest> requestsById = new TreeMap<>();
 
         /** Requests that were not checked since they arrived or since the last batch was executed. */
-        final ArrayDeque<PendingRequest> unchecked = new ArrayDeque<>();
+        final ArrayDeque<PendingRequest> uncheckedRequests = new ArrayDeque<>();
 
-        /** Whether it is in {@link EventSubscriptions#roundRobin} or {@link EventSubscriptions#throttled}. */
+        /** Whether it is in {@link EventSubscriptions#scheduledClients} or {@link EventSubscriptions#throttledClients}. */
         boolean scheduled;
 
         Client(int id) {
@@ -95,262 +95,267 @@ public final class EventSubscriptions {
     }
 
     private final ReplicaState state;
-    private final ResponseQuota quota;
+    private final ResponseQuota clientQuota;
     private final ResponseQuota sharedQuota;
 
     /** Clients with at least one waiting request. */
     private final TreeMap<Integer, Client> clients = new TreeMap<>();
 
-    private final ArrayDeque<Client> roundRobin = new ArrayDeque<>();
+    private final ArrayDeque<Client> scheduledClients = new ArrayDeque<>();
 
     /** Clients that have used up their quota. They get their next turn after a tick. */
-    private final List<Client> throttled = new ArrayList<>();
+    private final List<Client> throttledClients = new ArrayList<>();
 
     private int waitingCount;
 
     /** The last executed sequence number when all waiting requests were last queued. */
-    private long lastQueuedSeq;
+    private long lastRequeueSeq;
 
     public EventSubscriptions(ReplicaState state) {
         this.state = state;
-        this.quota = new ResponseQuota(state);
+        this.clientQuota = new ResponseQuota(state);
         this.sharedQuota = new ResponseQuota(state, SHARED_QUOTA_SCALE);
     }
 
-    public void onSubscribe(NodeId client, SubscribeRequest question) {
+    public void onSubscribe(NodeId client, SubscribeRequest subscribe) {
         if (client.index() >= Administrators.FIRST_ID) {
             state.countIgnored(IgnoreReason.FOLLOW_FROM_ADMINISTRATOR);
             return;
         }
-        if (question.upToDate() && state.isRejoining()) {
+        if (subscribe.upToDate() && state.isRejoining()) {
             // A rejoining replica does not know which COMMITs it promised.
             state.countIgnored(IgnoreReason.FOLLOW_WHILE_REJOINING);
             return;
         }
-        if (question.upToDate()
-                && (state.isAtEraBoundary() || !state.registry.plans().mayRead(question.era()))) {
+        if (subscribe.upToDate()
+                && (state.isAtEraBoundary() || !state.registry.reconfiguration().mayReadFromEra(subscribe.era()))) {
             // As with reads, a quorum of the members that the client knows may have missed this era's decisions.
             state.countIgnored(IgnoreReason.FOLLOW_ACROSS_ERA_BOUNDARY);
             return;
         }
-        int own = pendingCount(client.index());
+        int ownCount = pendingCount(client.index());
         Client known = clients.get(client.index());
-        boolean isNew = known == null || !known.byId.containsKey(question.id());
-        if (isNew && (own >= PER_CLIENT_MAX || (waitingCount >= WAITING_MAX && !evictFromLargestClient(own)))) {
+        boolean isNew = known == null || !known.requestsById.containsKey(subscribe.id());
+        if (isNew
+                && (ownCount >= PENDING_PER_CLIENT_MAX
+                        || (waitingCount >= PENDING_REQUESTS_MAX && !evictFromLargestClient(ownCount)))) {
             state.countIgnored(IgnoreReason.FOLLOW_QUEUE_FULL);
             return;
         }
         Client owner = clients.computeIfAbsent(client.index(), Client::new);
-        PendingRequest asked = owner.byId.computeIfAbsent(question.id(), id -> new PendingRequest(question));
+        PendingRequest pending =
+                owner.requestsById.computeIfAbsent(subscribe.id(), id -> new PendingRequest(subscribe));
         waitingCount += isNew ? 1 : 0;
         // A repeated request still refers to the moment at which it first arrived.
-        if (isNew || !asked.request.equals(question)) {
+        if (isNew || !pending.request.equals(subscribe)) {
             CheckpointCertificate installing = state.transferTarget();
-            asked.request = question;
-            asked.searchedUpToSeq = 0;
-            asked.notBeforeSeq = question.upToDate()
-                    ? Math.max(state.log.highestCommitSent(), installing == null ? 0 : installing.seq())
+            pending.request = subscribe;
+            pending.searchedUpToSeq = 0;
+            pending.notBeforeSeq = subscribe.upToDate()
+                    ? Math.max(state.log.highestCommitSentSeq(), installing == null ? 0 : installing.seq())
                     : 0;
         }
-        asked.receivedTick = state.tick();
-        enqueue(owner, asked);
+        pending.receivedTick = state.currentTick();
+        enqueue(owner, pending);
     }
 
     /** Returns the number of unanswered requests from a client. */
     int pendingCount(int client) {
         Client known = clients.get(client);
-        return known == null ? 0 : known.byId.size();
+        return known == null ? 0 : known.requestsById.size();
     }
 
     /** Evicts a request of the client that has the most, so that a few greedy clients cannot lock out the rest. */
-    private boolean evictFromLargestClient(int own) {
-        Client victim = Collections.max(clients.values(), Comparator.comparingInt(client -> client.byId.size()));
-        if (victim.byId.size() <= own + 1) {
+    private boolean evictFromLargestClient(int ownCount) {
+        Client victim =
+                Collections.max(clients.values(), Comparator.comparingInt(client -> client.requestsById.size()));
+        if (victim.requestsById.size() <= ownCount + 1) {
             return false;
         }
-        remove(victim, victim.byId.firstEntry().getValue());
+        remove(victim, victim.requestsById.firstEntry().getValue());
         return true;
     }
 
-    private void enqueue(Client client, PendingRequest asked) {
-        if (!asked.queued) {
-            asked.queued = true;
-            client.unchecked.add(asked);
+    private void enqueue(Client client, PendingRequest pending) {
+        if (!pending.queued) {
+            pending.queued = true;
+            client.uncheckedRequests.add(pending);
         }
         if (!client.scheduled) {
             client.scheduled = true;
-            roundRobin.add(client);
+            scheduledClients.add(client);
         }
     }
 
-    private void remove(Client client, PendingRequest asked) {
-        client.byId.remove(asked.request.id());
+    private void remove(Client client, PendingRequest pending) {
+        client.requestsById.remove(pending.request.id());
         waitingCount--;
-        if (asked.queued) {
-            client.unchecked.remove(asked);
+        if (pending.queued) {
+            client.uncheckedRequests.remove(pending);
         }
-        if (client.byId.isEmpty()) {
+        if (client.requestsById.isEmpty()) {
             clients.remove(client.id);
         }
     }
 
     public void tick() {
-        if (clients.isEmpty() && roundRobin.isEmpty() && throttled.isEmpty()) {
+        if (clients.isEmpty() && scheduledClients.isEmpty() && throttledClients.isEmpty()) {
             return;
         }
-        long patience = state.ticks(EXPIRY_MILLIS);
+        long expiryTicks = state.toTicks(EXPIRY_MILLIS);
         for (Client client : List.copyOf(clients.values())) {
-            for (PendingRequest asked : List.copyOf(client.byId.values())) {
-                if (state.tick() - asked.receivedTick >= patience) {
-                    remove(client, asked);
+            for (PendingRequest pending : List.copyOf(client.requestsById.values())) {
+                if (state.currentTick() - pending.receivedTick >= expiryTicks) {
+                    remove(client, pending);
                 }
             }
         }
-        roundRobin.addAll(throttled);
-        throttled.clear();
-        roundRobin.removeIf(client -> client.byId.isEmpty());
+        scheduledClients.addAll(throttledClients);
+        throttledClients.clear();
+        scheduledClients.removeIf(client -> client.requestsById.isEmpty());
     }
 
     /** Answers the requests that the quotas allow. Answers none during a state transfer, as the old state may be wrong. */
     public void sendResponses(Effects out) {
         if (state.isTransferringState()) {
-            lastQueuedSeq = -1;
+            lastRequeueSeq = -1;
             return;
         }
-        if (lastQueuedSeq != state.lastExecuted()) {
-            lastQueuedSeq = state.lastExecuted();
-            clients.values().forEach(client -> client.byId.values().forEach(asked -> enqueue(client, asked)));
+        if (lastRequeueSeq != state.lastExecuted()) {
+            lastRequeueSeq = state.lastExecuted();
+            clients.values()
+                    .forEach(client -> client.requestsById.values().forEach(pending -> enqueue(client, pending)));
         }
-        while (!roundRobin.isEmpty() && sharedQuota.hasCapacity(SHARED_ACCOUNT)) {
-            Client client = roundRobin.remove();
-            if (!quota.hasCapacity(client.id)) {
-                throttled.add(client);
+        while (!scheduledClients.isEmpty() && sharedQuota.hasCapacity(SHARED_ACCOUNT)) {
+            Client client = scheduledClients.remove();
+            if (!clientQuota.hasCapacity(client.id)) {
+                throttledClients.add(client);
                 continue;
             }
-            PendingRequest asked = client.unchecked.poll();
-            if (asked != null) {
-                asked.queued = false;
-                respondIfReady(client, asked, out);
+            PendingRequest pending = client.uncheckedRequests.poll();
+            if (pending != null) {
+                pending.queued = false;
+                respondIfReady(client, pending, out);
             }
-            client.scheduled = !client.unchecked.isEmpty();
+            client.scheduled = !client.uncheckedRequests.isEmpty();
             if (client.scheduled) {
-                roundRobin.add(client);
+                scheduledClients.add(client);
             }
         }
     }
 
-    private void respondIfReady(Client client, PendingRequest asked, Effects out) {
+    private void respondIfReady(Client client, PendingRequest pending, Effects out) {
         charge(client.id, CHECK_COST);
-        Events answer;
+        Events reply;
         if (state.registry.maySendRequests(client.id)) {
-            answer = buildResponse(client.id, asked);
-            if (answer == null) {
+            reply = buildResponse(client.id, pending);
+            if (reply == null) {
                 return;
             }
         } else {
             // Only a revocation is final. A client that is unknown here may be registered by a later batch.
-            answer = state.registry.isRevoked(client.id)
-                    ? new Events(asked.request, Availability.REFUSED, Place.endOf(state.lastExecuted()))
+            reply = state.registry.isRevoked(client.id)
+                    ? new Events(pending.request, Availability.REFUSED, Place.endOf(state.lastExecuted()))
                     : null;
         }
-        remove(client, asked);
-        if (answer != null) {
-            out.add(new Effect.Send(NodeId.client(client.id), answer));
+        remove(client, pending);
+        if (reply != null) {
+            out.add(new Effect.Send(NodeId.client(client.id), reply));
         }
     }
 
     private void charge(int client, long bytes) {
-        quota.charge(client, bytes);
+        clientQuota.charge(client, bytes);
         sharedQuota.charge(SHARED_ACCOUNT, bytes);
     }
 
-    private @Nullable Events buildResponse(int client, PendingRequest asked) {
-        SubscribeRequest question = asked.request;
-        if (state.lastExecuted() < asked.notBeforeSeq) {
+    private @Nullable Events buildResponse(int client, PendingRequest pending) {
+        SubscribeRequest subscribe = pending.request;
+        if (state.lastExecuted() < pending.notBeforeSeq) {
             return null;
         }
-        boolean isDue = state.lastExecuted() >= question.untilSeq();
+        boolean isDue = state.lastExecuted() >= subscribe.untilSeq();
         Place executed = Place.endOf(state.lastExecuted());
-        if (question.after().equals(Place.NOW)) {
-            return isDue ? new Events(question, Availability.KEPT, executed) : null;
+        if (subscribe.after().equals(Place.NOW)) {
+            return isDue ? new Events(subscribe, Availability.KEPT, executed) : null;
         }
         // Permissions apply to a service's own keys, but the events of a named service carry its prefix.
         Rights rights = state.registry.permissions(client);
-        if (!rights.cover(question.prefix()) && !rights.cover(Service.withoutPrefix(question.prefix()))) {
-            return new Events(question, Availability.REFUSED, executed);
+        if (!rights.cover(subscribe.prefix()) && !rights.cover(Service.withoutPrefix(subscribe.prefix()))) {
+            return new Events(subscribe, Availability.REFUSED, executed);
         }
-        if (!state.events.isEnabled()) {
-            return new Events(question, Availability.NONE, executed);
+        if (!state.eventLog.isEnabled()) {
+            return new Events(subscribe, Availability.NONE, executed);
         }
-        long gone = state.events.lastEvictedSeq();
-        if (gone > 0 && question.after().compareTo(Place.endOf(gone)) < 0) {
-            return new Events(question, Availability.GONE, Place.endOf(gone));
+        long gone = state.eventLog.lastEvictedSeq();
+        if (gone > 0 && subscribe.after().compareTo(Place.endOf(gone)) < 0) {
+            return new Events(subscribe, Availability.GONE, Place.endOf(gone));
         }
-        Events found = search(client, asked);
+        Events found = searchEventLog(client, pending);
         return isDue || !found.marks().isEmpty() || !found.upTo().equals(executed) ? found : null;
     }
 
     /** Finds the events after the requested position, as far as one response and one turn allow, and charges for it. */
-    private Events search(int client, PendingRequest asked) {
-        SubscribeRequest question = asked.request;
-        if (asked.logLoadCount != state.events.loadCount()) {
-            asked.logLoadCount = state.events.loadCount();
-            asked.searchedUpToSeq = 0;
+    private Events searchEventLog(int client, PendingRequest pending) {
+        SubscribeRequest subscribe = pending.request;
+        if (pending.logLoadCount != state.eventLog.loadCount()) {
+            pending.logLoadCount = state.eventLog.loadCount();
+            pending.searchedUpToSeq = 0;
         }
-        long after = question.after().seq();
-        long first = question.after().equals(Place.endOf(after)) ? after + 1 : after;
-        EventChain chain = new EventChain(question.fullEvents());
-        int room = Limits.EVENTS_BYTES_MAX;
+        long after = subscribe.after().seq();
+        long first = subscribe.after().equals(Place.endOf(after)) ? after + 1 : after;
+        EventChain chain = new EventChain(subscribe.fullEvents());
+        int bytesLeft = Limits.EVENTS_BYTES_MAX;
         Place upTo = Place.endOf(state.lastExecuted());
-        long decodedBefore = state.events.decodedBytes();
+        long decodedBefore = state.eventLog.decodedBytes();
         long scanned = 0;
         long matched = 0;
-        for (List<Emitted> batch : state.events.batchesFrom(Math.max(first, asked.searchedUpToSeq + 1))) {
+        for (List<Emitted> batch : state.eventLog.batchesFrom(Math.max(first, pending.searchedUpToSeq + 1))) {
             matched += batch.size();
-            List<Emitted> wanted = matchingEvents(batch, question);
-            List<Emitted> link =
-                    chain.marks().size() < Limits.EVENT_LINKS_MAX ? prefixThatFits(wanted, room) : List.of();
-            if (!link.isEmpty()) {
-                chain.add(link);
-                room -= (int) EventChain.bytes(link);
+            List<Emitted> wanted = matchingEvents(batch, subscribe);
+            List<Emitted> chainEvents =
+                    chain.marks().size() < Limits.EVENT_LINKS_MAX ? prefixThatFits(wanted, bytesLeft) : List.of();
+            if (!chainEvents.isEmpty()) {
+                chain.add(chainEvents);
+                bytesLeft -= (int) EventChain.encodedSize(chainEvents);
             }
-            if (link.size() < wanted.size()) {
+            if (chainEvents.size() < wanted.size()) {
                 upTo = chain.marks().get(chain.marks().size() - 1).position();
                 break;
             }
-            scanned += EventChain.bytes(batch);
+            scanned += EventChain.encodedSize(batch);
             if (scanned >= SCAN_BYTES_MAX) {
                 upTo = Place.endOf(batch.get(0).place().seq());
                 break;
             }
         }
-        long decoded = state.events.decodedBytes() - decodedBefore;
-        charge(client, matched * MATCH_COST + Math.max(decoded, Limits.EVENTS_BYTES_MAX - room));
+        long decoded = state.eventLog.decodedBytes() - decodedBefore;
+        charge(client, matched * MATCH_COST + Math.max(decoded, Limits.EVENTS_BYTES_MAX - bytesLeft));
         List<ChainMark> marks = chain.marks();
         if (marks.isEmpty()) {
-            asked.searchedUpToSeq = upTo.seq();
+            pending.searchedUpToSeq = upTo.seq();
         }
         return new Events(
-                question.id(),
-                question.nonce(),
+                subscribe.id(),
+                subscribe.nonce(),
                 Availability.KEPT,
                 upTo,
                 marks,
-                question.fullEvents() ? Optional.of(chain.content()) : Optional.empty());
+                subscribe.fullEvents() ? Optional.of(chain.content()) : Optional.empty());
     }
 
-    private static List<Emitted> matchingEvents(List<Emitted> batch, SubscribeRequest question) {
+    private static List<Emitted> matchingEvents(List<Emitted> batch, SubscribeRequest subscribe) {
         return batch.stream()
-                .filter(event -> question.matches(event.key()) && event.place().compareTo(question.after()) > 0)
+                .filter(event -> subscribe.matches(event.key()) && event.place().compareTo(subscribe.after()) > 0)
                 .toList();
     }
 
-    /** Returns the longest prefix of {@code events} that fits into a link of {@code room} bytes. */
-    private static List<Emitted> prefixThatFits(List<Emitted> events, int room) {
-        int left = room - EventChain.LINK_HEADER_BYTES;
+    /** Returns the longest prefix of {@code events} that fits into a link of {@code bytesLeft} bytes. */
+    private static List<Emitted> prefixThatFits(List<Emitted> events, int bytesLeft) {
+        int left = bytesLeft - EventChain.LINK_HEADER_BYTES;
         int count = 0;
-        while (count < events.size() && left >= EventChain.bytes(events.get(count))) {
-            left -= EventChain.bytes(events.get(count));
+        while (count < events.size() && left >= EventChain.encodedSize(events.get(count))) {
+            left -= EventChain.encodedSize(events.get(count));
             count++;
         }
         return events.subList(0, count);

@@ -41,9 +41,9 @@ public final class Execution {
     public static final int NULL_PROGRESS_TIMEOUTS = 8;
 
     /** The size of a page of registrations without its entries. */
-    private static final int PAGE_HEAD_BYTES = 32;
+    private static final int REGISTRATION_PAGE_HEADER_BYTES = 32;
 
-    static final Bytes TIME_KEY = Bytes.utf8("T");
+    static final Bytes AGREED_TIME_KEY = Bytes.utf8("T");
 
     /** The batch that is currently executing. */
     private record RunningBatch(
@@ -56,13 +56,13 @@ public final class Execution {
     private final ReplicaState state;
     private final Replies replies;
     private final ClientKeyChanges keyChanges;
-    private @Nullable RunningBatch running;
+    private @Nullable RunningBatch runningBatch;
     private long executedOperations;
 
     /**
      * The view and checkpoint of the current run of null requests, and when that run started. See {@link #isNullRequestProgress}.
      */
-    private long nullRunView = Slot.NEVER;
+    private long nullRunView = Slot.NO_VIEW;
 
     private long nullRunCheckpoint;
     private long nullRunStartTick;
@@ -77,20 +77,20 @@ public final class Execution {
     }
 
     public boolean isWritingSnapshot() {
-        return throttle.isWriting();
+        return throttle.isWritingCheckpoint();
     }
 
     public void onSnapshotTaken(long seq) {
         throttle.onCheckpointWritten(seq);
     }
 
-    public boolean isRunning() {
-        return running != null;
+    public boolean isExecutingBatch() {
+        return runningBatch != null;
     }
 
     /** Returns the sequence number of the batch that is executing, or 0 if there is none. */
     long runningSeq() {
-        return running == null ? 0 : running.seq();
+        return runningBatch == null ? 0 : runningBatch.seq();
     }
 
     public long executedOperations() {
@@ -98,8 +98,8 @@ public final class Execution {
     }
 
     /** Starts the next batch if it is committed and available, and no batch or state transfer is running. */
-    public void runNext(Effects out) {
-        keyChanges.publish(out);
+    public void executeNextBatch(Effects out) {
+        keyChanges.publishIfChanged(out);
         if (state.registry.pollActivated(state.lastExecuted())) {
             state.reportEvent(
                     out,
@@ -107,7 +107,7 @@ public final class Execution {
                     state.lastExecuted(),
                     "administrators can now change client registrations at run time");
         }
-        if (running != null || state.isTransferringState()) {
+        if (runningBatch != null || state.isTransferringState()) {
             return;
         }
         Slot slot = state.log.find(state.lastExecuted() + 1);
@@ -115,7 +115,7 @@ public final class Execution {
             return;
         }
         Batch batch = slot.executableBatch();
-        CommitCertificate committed = slot.committed();
+        CommitCertificate committed = slot.commitCertificate();
         if (batch == null || committed == null) {
             return;
         }
@@ -125,25 +125,28 @@ public final class Execution {
         }
         state.advanceAgreedTime(batch.timeMillis());
         long timeMillis = state.agreedTimeMillis();
-        ExecutionParameters terms = ExecutionParameters.activeAt(state.config.terms(), slot.seq);
+        ExecutionParameters activeParameters = ExecutionParameters.activeAt(state.config.terms(), slot.seq);
         state.clientTable.setParameters(
-                state.registry.isActiveAt(slot.seq) ? terms.withClients(state.registry.activeClientCount()) : terms);
-        state.events.setRetention(terms.eventBytesMax(), slot.seq);
-        List<Request> requests = admittedRequests(slot.seq, batch);
+                state.registry.isActiveAt(slot.seq)
+                        ? activeParameters.withClientCount(state.registry.activeClientCount())
+                        : activeParameters);
+        state.eventLog.setRetention(activeParameters.eventBytesMax(), slot.seq);
+        List<Request> requests = requestsWithCurrentKey(slot.seq, batch);
         List<ClientTable.PlannedOperation> planned = new ArrayList<>();
         List<Effect.OperationCall> calls = new ArrayList<>();
         TreeSet<Integer> clients = new TreeSet<>();
         for (Request request : requests) {
             clients.add(request.client());
-            for (ClientTable.PlannedOperation operation : state.clientTable.admit(slot.seq, timeMillis, request)) {
+            for (ClientTable.PlannedOperation operation :
+                    state.clientTable.planOperations(slot.seq, timeMillis, request)) {
                 planned.add(operation);
-                if (operation.rejection() == null && isForService(slot.seq, operation)) {
+                if (operation.rejection() == null && isRunByStateMachine(slot.seq, operation)) {
                     calls.add(new Effect.OperationCall(
                             request.client(), operation.operation(), state.registry.permissions(request.client())));
                 }
             }
         }
-        running = new RunningBatch(slot.seq, committed.digest(), batch, requests, planned);
+        runningBatch = new RunningBatch(slot.seq, committed.digest(), batch, requests, planned);
         out.add(new Effect.Execute(
                 slot.seq, timeMillis, committed.digest(), calls, state.clientTable.resultBudget(clients)));
     }
@@ -153,7 +156,7 @@ public final class Execution {
      * before further processing. It gets no reply, consumes no request number, opens no session and does not count as
      * progress.
      */
-    private List<Request> admittedRequests(long seq, Batch batch) {
+    private List<Request> requestsWithCurrentKey(long seq, Batch batch) {
         List<Request> admitted = new ArrayList<>(batch.requests().size());
         for (int i = 0; i < batch.requests().size(); i++) {
             if (state.registry.isSignedWithCurrentKey(seq, batch, i)) {
@@ -170,9 +173,9 @@ public final class Execution {
     }
 
     /** Returns whether the application executes the operation. Otherwise the registry does. */
-    private boolean isForService(long seq, ClientTable.PlannedOperation planned) {
+    private boolean isRunByStateMachine(long seq, ClientTable.PlannedOperation planned) {
         return !isAdminRequest(planned.request())
-                || state.registry.isForService(seq, planned.operation(), state.agreedTimeMillis());
+                || state.registry.isRunByStateMachine(seq, planned.operation(), state.agreedTimeMillis());
     }
 
     /**
@@ -182,49 +185,51 @@ public final class Execution {
      * Byzantine primary must not gain time by interleaving a client request.
      */
     private boolean isNullRequestProgress(long seq, Batch batch) {
-        if (!batch.requests().isEmpty() || !(state.log.size().mayBeFullOnPrimary() || state.needsNullRequests())) {
+        if (!batch.requests().isEmpty() || !(state.log.logSize().mayBeFullOnPrimary() || state.needsNullRequests())) {
             return false;
         }
         long interval = state.config.checkpointFrom(seq);
         if (nullRunView != state.view() || nullRunCheckpoint != interval) {
             nullRunView = state.view();
             nullRunCheckpoint = interval;
-            nullRunStartTick = state.tick();
+            nullRunStartTick = state.currentTick();
         }
-        long patience =
-                (long) NULL_PROGRESS_TIMEOUTS * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
-        return state.tick() - nullRunStartTick < patience;
+        long timeoutTicks = (long) NULL_PROGRESS_TIMEOUTS
+                * state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
+        return state.currentTick() - nullRunStartTick < timeoutTicks;
     }
 
     public void onExecuted(Input.Executed executed, Effects out) {
-        RunningBatch done =
-                InvariantViolation.checkNotNull(running, "an execution result arrived while no batch was executing");
+        RunningBatch done = InvariantViolation.checkNotNull(
+                runningBatch, "an execution result arrived while no batch was executing");
         InvariantViolation.check(
                 done.seq() == executed.seq(), "an execution result is not for the batch that was executing");
-        running = null;
-        List<Effect.UnsignedReply> answers = new ArrayList<>(done.operations().size());
+        runningBatch = null;
+        List<Effect.UnsignedReply> unsignedReplies =
+                new ArrayList<>(done.operations().size());
         int next = 0;
         int served = -1;
         List<ClientTable.PlannedOperation> administrators = new ArrayList<>();
         for (ClientTable.PlannedOperation planned : done.operations()) {
             Outcome refused = planned.rejection();
             if (refused != null) {
-                answers.add(replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
+                unsignedReplies.add(
+                        replies.buildReply(planned, newCachedReply(done.seq(), planned, refused, Bytes.EMPTY)));
                 continue;
             }
-            if (!isForService(done.seq(), planned)) {
+            if (!isRunByStateMachine(done.seq(), planned)) {
                 administrators.add(planned);
                 continue;
             }
             Input.Result result = executed.results().get(next++);
             ClientTable.CachedReply reply = newCachedReply(done.seq(), planned, result.outcome(), result.content());
             state.clientTable.cacheReply(planned, reply);
-            state.events.add(
+            state.eventLog.add(
                     done.seq(), state.agreedTimeMillis(), planned.request().client(), result.events());
-            answers.add(replies.buildReply(planned, reply));
+            unsignedReplies.add(replies.buildReply(planned, reply));
             if (planned.request().client() != served) {
                 served = planned.request().client();
-                state.queue.markServed(served, state.tick());
+                state.queue.markServed(served, state.currentTick());
             }
         }
         InvariantViolation.check(
@@ -232,7 +237,7 @@ public final class Execution {
                 "the number of results differs from the number of executed operations");
         // Administrative operations run last, because the other results were charged against a budget without them.
         for (ClientTable.PlannedOperation planned : administrators) {
-            answers.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
+            unsignedReplies.add(replies.buildReply(planned, executeAdminOperation(done.seq(), planned)));
         }
         executedOperations += next + administrators.size();
         // A null request is not progress. Neither is an already settled request, unless it was in the local queue.
@@ -242,18 +247,18 @@ public final class Execution {
             if (state.queue.conflictsWithQueued(request)) {
                 state.reportConflictingRequest(request, out);
             }
-            progress |= state.queue.onExecuted(request, state.tick());
+            progress |= state.queue.onExecuted(request, state.currentTick());
         }
         state.markExecuted(done.seq());
         if (progress || isNullRequestProgress(done.seq(), done.batch())) {
             state.progress.recordProgress();
         }
-        if (!answers.isEmpty()) {
-            out.add(new Effect.SendReplies(state.view(), answers));
+        if (!unsignedReplies.isEmpty()) {
+            out.add(new Effect.SendReplies(state.view(), unsignedReplies));
         }
         if (state.config.isCheckpoint(done.seq())) {
-            Map<Bytes, Optional<Bytes>> changes = state.clientTable.checkpoint(state.agreedTimeMillis());
-            state.events.trim();
+            Map<Bytes, Optional<Bytes>> changes = state.clientTable.evictIdleAndDrainChanges(state.agreedTimeMillis());
+            state.eventLog.trim();
             // If a backup kept requests that the primary has dropped, it could stop reading from their client.
             state.queue.dropSettled(state.clientTable);
             takeSnapshot(done.seq(), changes, out);
@@ -264,8 +269,8 @@ public final class Execution {
 
     private void takeSnapshot(long seq, Map<Bytes, Optional<Bytes>> changes, Effects out) {
         state.registry.drainChanges(seq, changes);
-        state.events.drainChanges(changes);
-        changes.put(TIME_KEY, Optional.of(ClientTable.encodeLongs(state.agreedTimeMillis())));
+        state.eventLog.drainChanges(changes);
+        changes.put(AGREED_TIME_KEY, Optional.of(ClientTable.encodeLongs(state.agreedTimeMillis())));
         throttle.onCheckpointStarted(seq);
         out.add(new Effect.TakeSnapshot(seq, changes));
     }
@@ -273,17 +278,19 @@ public final class Execution {
     /** Executes an administrative operation. Any change takes effect with the next batch. */
     private ClientTable.CachedReply executeAdminOperation(long seq, ClientTable.PlannedOperation planned) {
         int client = planned.request().client();
-        ResultBudget room = state.clientTable.resultBudget(Collections.singleton(client));
+        ResultBudget budget = state.clientTable.resultBudget(Collections.singleton(client));
         // Shrink the page if the shared pool is full, so that administrators can still find the client to revoke.
         Map<Integer, PublicKey> learners = state.registry.learnerKeys();
-        boolean hasRoom = room.meter().tryCharge(client, AdminResult.RegistrationPage.BYTES_MAX);
-        long pageBytes = hasRoom ? AdminResult.RegistrationPage.BYTES_MAX : room.shareBytes() - PAGE_HEAD_BYTES;
-        AdminOutcome executed =
-                state.registry.execute(seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
+        boolean hasCapacity = budget.newMeter().tryCharge(client, AdminResult.RegistrationPage.BYTES_MAX);
+        long pageBytes = hasCapacity
+                ? AdminResult.RegistrationPage.BYTES_MAX
+                : budget.shareBytes() - REGISTRATION_PAGE_HEADER_BYTES;
+        AdminOutcome executed = state.registry.executeAdminOperation(
+                seq, client, planned.operation(), state.agreedTimeMillis(), pageBytes);
         executed.changedNode().ifPresent(keyChanges::onClientChanged);
         keyChanges.onLearnersChanged(learners);
         Bytes result = executed.result();
-        boolean fits = room.meter().tryCharge(client, result.size());
+        boolean fits = budget.newMeter().tryCharge(client, result.size());
         ClientTable.CachedReply reply = fits
                 ? newCachedReply(seq, planned, Outcome.EXECUTED, result)
                 : newCachedReply(seq, planned, Outcome.RESULTS_FULL, Bytes.EMPTY);
@@ -300,7 +307,7 @@ public final class Execution {
     /** Returns the agreed time in the system entries of a state, or 0 if it is absent. */
     public static long agreedTimeMillis(List<StateView.Entry> system) {
         for (StateView.Entry entry : system) {
-            if (entry.key().equals(TIME_KEY)) {
+            if (entry.key().equals(AGREED_TIME_KEY)) {
                 return entry.value().asReadOnlyBuffer().getLong();
             }
         }
@@ -309,15 +316,15 @@ public final class Execution {
 
     /** Resets execution to the checkpoint at {@code seq}, regardless of what was executed before. */
     public void resetToCheckpoint(long seq, Digest root, List<StateView.Entry> system) {
-        InvariantViolation.check(running == null, "the state was replaced while a batch was executing");
+        InvariantViolation.check(runningBatch == null, "the state was replaced while a batch was executing");
         throttle.clear();
         state.resumeFromCheckpoint(seq, agreedTimeMillis(system));
         state.clientTable.load(system);
-        state.events.load(system);
-        state.events.setRetention(
+        state.eventLog.load(system);
+        state.eventLog.setRetention(
                 ExecutionParameters.activeAt(state.config.terms(), seq + 1).eventBytesMax(), seq + 1);
-        if (state.registry.exists()) {
-            Map<Integer, PublicKey> before = state.registry.keys();
+        if (state.registry.hasAdministrators()) {
+            Map<Integer, PublicKey> before = state.registry.activeKeys();
             state.registry.load(system);
             keyChanges.onRegistryReplaced(before);
         }

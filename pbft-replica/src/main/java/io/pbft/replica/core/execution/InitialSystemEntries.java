@@ -27,7 +27,7 @@ public final class InitialSystemEntries {
         ProtocolParameters any = ProtocolParameters.DEFAULT;
         Config config = new Config(0, new Quorum(4), 0, any, List.of(ExecutionParameters.of(0, 0, any)), founders);
         new Registry(config).drainChanges(founders.activeAfterSeq() + 1, entries);
-        entries.put(Execution.TIME_KEY, Optional.of(agreedTime));
+        entries.put(Execution.AGREED_TIME_KEY, Optional.of(agreedTime));
         return entries;
     }
 
@@ -36,6 +36,6 @@ public final class InitialSystemEntries {
      * epoch).
      */
     public static boolean isAgreedTimeKey(Bytes key) {
-        return key.equals(Execution.TIME_KEY);
+        return key.equals(Execution.AGREED_TIME_KEY);
     }
 }

@@ -25,7 +25,7 @@ public final class ReadHandler {
 
     private final ReplicaState state;
     private final Execution execution;
-    private final WaitingReads reads = new WaitingReads();
+    private final WaitingReads waitingReads = new WaitingReads();
 
     public ReadHandler(ReplicaState state, Execution execution) {
         this.state = state;
@@ -42,19 +42,19 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_WHILE_REJOINING);
         } else if (client.index() >= Administrators.FIRST_ID) {
             serveEraQuery(client, request, out);
-        } else if (state.isAtEraBoundary() || !state.registry.plans().mayRead(request.era())) {
+        } else if (state.isAtEraBoundary() || !state.registry.reconfiguration().mayReadFromEra(request.era())) {
             // The client would count replies from two eras and could miss decisions of the later era.
             state.countIgnored(IgnoreReason.READ_ACROSS_ERA_BOUNDARY);
-        } else if (!execution.isRunning()
+        } else if (!execution.isExecutingBatch()
                 && !state.isTransferringState()
-                && (!request.upToDate() || state.lastExecuted() >= state.log.highestCommitSent())) {
+                && (!request.upToDate() || state.lastExecuted() >= state.log.highestCommitSentSeq())) {
             runQuery(client.index(), request, out);
         } else {
-            long promised = request.upToDate() ? state.log.highestCommitSent() : 0;
+            long requiredSeq = request.upToDate() ? state.log.highestCommitSentSeq() : 0;
             CheckpointCertificate installing = state.transferTarget();
             long installed = installing == null ? 0 : installing.seq();
-            long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), promised));
-            if (!reads.add(new WaitingReads.PendingRead(afterSeq, client.index(), request))) {
+            long afterSeq = Math.max(installed, Math.max(execution.runningSeq(), requiredSeq));
+            if (!waitingReads.add(new WaitingReads.PendingRead(afterSeq, client.index(), request))) {
                 state.countIgnored(IgnoreReason.READ_QUEUE_FULL);
             }
         }
@@ -71,7 +71,7 @@ public final class ReadHandler {
             state.countIgnored(IgnoreReason.READ_FROM_ADMINISTRATOR);
             return;
         }
-        Bytes result = state.registry.plans().eraStatus().encode();
+        Bytes result = state.registry.reconfiguration().eraStatus().encode();
         out.add(new Effect.Send(
                 administrator,
                 new ReadReply(
@@ -91,7 +91,9 @@ public final class ReadHandler {
         if (state.isTransferringState()) {
             return;
         }
-        for (var read = reads.poll(state.lastExecuted()); read != null; read = reads.poll(state.lastExecuted())) {
+        for (var read = waitingReads.poll(state.lastExecuted());
+                read != null;
+                read = waitingReads.poll(state.lastExecuted())) {
             runQuery(read.client(), read.request(), out);
         }
     }
@@ -113,9 +115,9 @@ public final class ReadHandler {
     }
 
     /** Implements {@link io.pbft.replica.core.Core#mayRead}, consistently with {@link #onRead} and {@link #runQuery}. */
-    public Optional<Rights> mayRead(int client) {
-        boolean answers = !state.isRejoining() && !state.isTransferringState() && !state.isAtEraBoundary();
-        return answers && state.registry.maySendRequests(client)
+    public Optional<Rights> readPermissions(int client) {
+        boolean canReply = !state.isRejoining() && !state.isTransferringState() && !state.isAtEraBoundary();
+        return canReply && state.registry.maySendRequests(client)
                 ? Optional.of(state.registry.permissions(client))
                 : Optional.empty();
     }

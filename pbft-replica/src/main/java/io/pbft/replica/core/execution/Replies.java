@@ -30,7 +30,7 @@ public final class Replies {
     private static final int SMALL_RESULT_BYTES = 2 * Digest.SIZE;
 
     private final ReplicaState state;
-    private long resendTick;
+    private long resendCountTick;
     private final TreeMap<Integer, Integer> resendsByClient = new TreeMap<>();
     private final ResponseQuota quota;
 
@@ -50,8 +50,8 @@ public final class Replies {
      * each reply costs a signature, whereas replaying an old request costs the sender nothing.
      */
     public void resendCachedReplies(Request request, Effects out) {
-        if (resendTick != state.tick()) {
-            resendTick = state.tick();
+        if (resendCountTick != state.currentTick()) {
+            resendCountTick = state.currentTick();
             resendsByClient.clear();
         }
         if (resendsByClient.merge(request.client(), 1, Integer::sum) > RESENDS_PER_TICK
@@ -64,19 +64,19 @@ public final class Replies {
             state.reportConflictingRequest(request, out);
             return;
         }
-        List<Effect.UnsignedReply> answers = new ArrayList<>();
+        List<Effect.UnsignedReply> replies = new ArrayList<>();
         for (long number = request.firstNumber(); number <= request.lastNumber(); number++) {
             ClientTable.CachedReply reply = state.clientTable.cachedReply(request.client(), request.epoch(), number);
             if (reply != null) {
                 boolean full = sendsFullResult(request, reply);
-                answers.add(buildReply(request.client(), request.epoch(), number, reply, full));
+                replies.add(buildReply(request.client(), request.epoch(), number, reply, full));
                 // The result is hashed again even if only its digest is sent.
                 quota.charge(
                         request.client(), REPLY_OVERHEAD_BYTES + reply.result().size());
             }
         }
-        if (!answers.isEmpty()) {
-            out.add(new Effect.SendReplies(state.view(), answers));
+        if (!replies.isEmpty()) {
+            out.add(new Effect.SendReplies(state.view(), replies));
         }
     }
 
@@ -113,7 +113,7 @@ public final class Replies {
                 number,
                 reply.seq(),
                 reply.timeMillis(),
-                reply.operation(),
+                reply.operationDigest(),
                 reply.outcome(),
                 reply.result(),
                 full);

@@ -47,9 +47,11 @@ final class WaitingReads {
             return null;
         }
         reads.remove();
-        long less = bytes(first);
-        bytes -= less;
-        bytesByClient.computeIfPresent(first.client(), (client, its) -> its == less ? null : its - less);
+        long releasedBytes = bytes(first);
+        bytes -= releasedBytes;
+        bytesByClient.computeIfPresent(
+                first.client(),
+                (client, clientBytes) -> clientBytes == releasedBytes ? null : clientBytes - releasedBytes);
         return first;
     }
 

@@ -16,10 +16,10 @@ final class WriteThrottle {
     private static final int RESERVED_INTERVALS = 2;
 
     /** A batch waits for this fraction of the oldest checkpoint's age, so the delay grows for as long as disks stall. */
-    private static final int AGE_DIVISOR = 8;
+    private static final int CHECKPOINT_AGE_DIVISOR = 8;
 
     /** The delay stays below this fraction of the request timeout, so that no backup gives up on the primary. */
-    private static final int TIMEOUT_DIVISOR = 4;
+    private static final int DELAY_MAX_TIMEOUT_DIVISOR = 4;
 
     private final ReplicaState state;
 
@@ -29,15 +29,15 @@ final class WriteThrottle {
     /** The checkpoints that are not durable yet. */
     private final TreeSet<Long> unwrittenCheckpoints = new TreeSet<>();
 
-    private long admittedTick;
+    private long lastBatchTick;
 
     WriteThrottle(ReplicaState state) {
         this.state = state;
     }
 
     void onCheckpointStarted(long seq) {
-        dropFinished();
-        checkpointStartTicks.put(seq, state.tick());
+        dropFinishedCheckpoints();
+        checkpointStartTicks.put(seq, state.currentTick());
         unwrittenCheckpoints.add(seq);
     }
 
@@ -50,11 +50,11 @@ final class WriteThrottle {
         unwrittenCheckpoints.clear();
     }
 
-    boolean isWriting() {
+    boolean isWritingCheckpoint() {
         return !unwrittenCheckpoints.isEmpty();
     }
 
-    private void dropFinished() {
+    private void dropFinishedCheckpoints() {
         while (!checkpointStartTicks.isEmpty()
                 && checkpointStartTicks.firstKey() <= state.lowWaterMark()
                 && !unwrittenCheckpoints.contains(checkpointStartTicks.firstKey())) {
@@ -64,26 +64,28 @@ final class WriteThrottle {
 
     /** Returns whether the next batch may execute now. If so, the caller must execute it. */
     boolean tryAdmitBatch() {
-        if (state.tick() - admittedTick < delayTicks()) {
+        if (state.currentTick() - lastBatchTick < delayTicks()) {
             return false;
         }
-        admittedTick = state.tick();
+        lastBatchTick = state.currentTick();
         return true;
     }
 
     private long delayTicks() {
         int intervals = state.parameters.window() / state.parameters.checkpointInterval();
-        dropFinished();
+        dropFinishedCheckpoints();
         // After a divergence, waiting does not make a checkpoint stable.
         if (state.statesDiffer() || checkpointStartTicks.size() < Math.max(1, intervals - RESERVED_INTERVALS)) {
             return 0;
         }
-        if (!state.isPrimary() && state.highestKnownStable() >= checkpointStartTicks.firstKey()) {
+        if (!state.isPrimary() && state.highestKnownStableSeq() >= checkpointStartTicks.firstKey()) {
             // A quorum keeps up without this backup, which would only fall further behind.
             return 0;
         }
-        long ageTicks = state.tick() - checkpointStartTicks.firstEntry().getValue();
-        long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
-        return Math.min((ageTicks + AGE_DIVISOR - 1) / AGE_DIVISOR, timeoutTicks / TIMEOUT_DIVISOR);
+        long ageTicks = state.currentTick() - checkpointStartTicks.firstEntry().getValue();
+        long timeoutTicks = state.toTicks(state.parameters.requestTimeoutMillis());
+        return Math.min(
+                (ageTicks + CHECKPOINT_AGE_DIVISOR - 1) / CHECKPOINT_AGE_DIVISOR,
+                timeoutTicks / DELAY_MAX_TIMEOUT_DIVISOR);
     }
 }

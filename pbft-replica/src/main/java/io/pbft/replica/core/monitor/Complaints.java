@@ -16,14 +16,14 @@ import java.util.TreeMap;
  * non-binding complaint, and leaves the view only when every possible quorum contains a backup that complains.
  *
  * <p>Byzantine replicas can complain about any primary, and all primaries may be slow. A replica therefore helps to
- * replace at most f different primaries within {@link #RETENTION_TIMEOUTS} maximum view-change timeouts.
+ * replace at most f different primaries within {@link #SLOW_VIEW_RETENTION_TIMEOUTS} maximum view-change timeouts.
  */
 public final class Complaints {
     /** How long the replacement of a slow primary is counted and reported, in maximum view-change timeouts. */
-    static final int RETENTION_TIMEOUTS = 10;
+    static final int SLOW_VIEW_RETENTION_TIMEOUTS = 10;
 
     /** The number of status intervals after which a complaint expires unless it is repeated. */
-    static final int VALID_INTERVALS = 3;
+    static final int EXPIRY_STATUS_INTERVALS = 3;
 
     /** The logged reason for leaving the view. */
     static final String VIEW_CHANGE_REASON = "backups complain that the primary is slow";
@@ -35,7 +35,7 @@ public final class Complaints {
     private final TurnaroundMonitor turnaround;
 
     /** When each backup, including this one, last complained in this view. */
-    private final Map<Integer, Long> complainedTick = new TreeMap<>();
+    private final Map<Integer, Long> lastComplaintTicks = new TreeMap<>();
 
     /** For each primary, the last view that this replica left because that primary was slow. */
     private final Map<Integer, SlowView> slowViewByPrimary = new TreeMap<>();
@@ -47,31 +47,35 @@ public final class Complaints {
     }
 
     void onViewStarted() {
-        complainedTick.clear();
+        lastComplaintTicks.clear();
     }
 
     /** Returns whether this replica should send a complaint. */
     public boolean shouldComplain() {
-        return state.isNormal() && !state.isTransferringState() && turnaround.isTooLong() && mayAccuse(state.primary());
+        return state.isNormal()
+                && !state.isTransferringState()
+                && turnaround.isPrimarySlow()
+                && mayComplainAbout(state.primary());
     }
 
     /**
      * A primary that was replaced before can be accused again, so a Byzantine replica gains nothing from its next turn.
      */
-    private boolean mayAccuse(int primary) {
-        List<Integer> slow = concerns().stream().map(Concern::replica).toList();
+    private boolean mayComplainAbout(int primary) {
+        List<Integer> slow =
+                slowPrimaryConcerns().stream().map(Concern::replica).toList();
         return slow.contains(primary) || slow.size() < state.quorum.faulty();
     }
 
     /** Records a complaint from {@code replica} about the primary of {@code view}. */
     public void add(int replica, long view) {
         if (view == state.view()) {
-            complainedTick.put(replica, state.tick());
+            lastComplaintTicks.put(replica, state.currentTick());
         }
     }
 
     /** Returns whether there are enough complaints for this replica to leave its view. */
-    boolean justifyViewChange() {
+    boolean areEnoughForViewChange() {
         // Use the recorded complaint, so that this replica honors it for as long as its peers may count it.
         if (!isComplaining(state.self)) {
             return false;
@@ -83,9 +87,9 @@ public final class Complaints {
     }
 
     private boolean isComplaining(int replica) {
-        Long tick = complainedTick.get(replica);
-        long validTicks = (long) VALID_INTERVALS * state.ticks(state.parameters.statusIntervalMillis());
-        return tick != null && state.tick() - tick < validTicks;
+        Long tick = lastComplaintTicks.get(replica);
+        long validTicks = (long) EXPIRY_STATUS_INTERVALS * state.toTicks(state.parameters.statusIntervalMillis());
+        return tick != null && state.currentTick() - tick < validTicks;
     }
 
     /**
@@ -99,15 +103,15 @@ public final class Complaints {
 
     /** Records that this replica is leaving its view because the primary is slow. */
     void recordSlowPrimary() {
-        slowViewByPrimary.put(state.primary(), new SlowView(state.view(), state.tick()));
+        slowViewByPrimary.put(state.primary(), new SlowView(state.view(), state.currentTick()));
     }
 
     private boolean isRecent(SlowView view) {
-        return state.tick() - view.tick()
-                < (long) RETENTION_TIMEOUTS * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
+        return state.currentTick() - view.tick()
+                < (long) SLOW_VIEW_RETENTION_TIMEOUTS * state.toTicks(state.parameters.viewChangeTimeoutMaxMillis());
     }
 
-    public List<Concern> concerns() {
+    public List<Concern> slowPrimaryConcerns() {
         return slowViewByPrimary.values().stream()
                 .filter(this::isRecent)
                 .map(ended -> new Concern(Concern.Kind.SLOW, state.members.primary(ended.view()), ended.view()))

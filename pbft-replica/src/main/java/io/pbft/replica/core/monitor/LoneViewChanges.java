@@ -49,8 +49,8 @@ public final class LoneViewChanges {
             if (!hasLeftViewAlone(replica)) {
                 aloneSinceTick[replica] = NEVER;
             } else if (aloneSinceTick[replica] == NEVER) {
-                aloneSinceTick[replica] = state.tick();
-            } else if (state.tick() - aloneSinceTick[replica] == timeoutTicks()) {
+                aloneSinceTick[replica] = state.currentTick();
+            } else if (state.currentTick() - aloneSinceTick[replica] == timeoutTicks()) {
                 state.reportEvent(
                         out,
                         CoreEvent.LEFT_ALONE,
@@ -69,12 +69,12 @@ public final class LoneViewChanges {
     }
 
     private boolean isAlonePastTimeout(int replica) {
-        return aloneSinceTick[replica] != NEVER && state.tick() - aloneSinceTick[replica] >= timeoutTicks();
+        return aloneSinceTick[replica] != NEVER && state.currentTick() - aloneSinceTick[replica] >= timeoutTicks();
     }
 
     /** Returns the time within which an ordinary view change is expected to finish. */
     private long timeoutTicks() {
-        return state.ticks(state.parameters.fairnessTimeoutMillis());
+        return state.toTicks(state.parameters.fairnessTimeoutMillis());
     }
 
     /**
@@ -82,11 +82,12 @@ public final class LoneViewChanges {
      * recorded.
      */
     public boolean tryResignForPeer() {
-        long againTicks = (long) RESIGN_BACKOFF_TIMEOUTS * state.ticks(state.parameters.viewChangeTimeoutMaxMillis());
+        long againTicks = (long) RESIGN_BACKOFF_TIMEOUTS * state.toTicks(state.parameters.viewChangeTimeoutMaxMillis());
         for (int replica = 0; replica < aloneSinceTick.length; replica++) {
-            boolean may = resignedTick[replica] == NEVER || state.tick() - resignedTick[replica] >= againTicks;
-            if (state.isPrimary() && may && isAlonePastTimeout(replica) && hasCaughtUp(replica)) {
-                resignedTick[replica] = state.tick();
+            boolean mayResign =
+                    resignedTick[replica] == NEVER || state.currentTick() - resignedTick[replica] >= againTicks;
+            if (state.isPrimary() && mayResign && isAlonePastTimeout(replica) && hasCaughtUp(replica)) {
+                resignedTick[replica] = state.currentTick();
                 return true;
             }
         }

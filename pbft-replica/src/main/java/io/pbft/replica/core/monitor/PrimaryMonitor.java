@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>A primary that has not connected since this replica started, or that has no quorum to lead yet, gets {@link
- * #UNCONNECTED_TIMEOUTS} request timeouts. Once it arrives, it gets one request timeout from that moment.
- *   <li>A lagging replica waits {@link #LAGGING_TIMEOUTS} request timeouts, so that it can catch up first.
+ * #UNCONNECTED_TIMEOUT_FACTOR} request timeouts. Once it arrives, it gets one request timeout from that moment.
+ *   <li>A lagging replica waits {@link #LAGGING_TIMEOUT_FACTOR} request timeouts, so that it can catch up first.
  *   <li>The primary waits equally long. If nothing is executed in that time, a different primary may do better.
  *   <li>A replica in a state transfer waits at least the maximum view-change timeout.
  * </ul>
@@ -33,10 +33,10 @@ public final class PrimaryMonitor {
      * The number of request timeouts granted to a primary that has not connected since this replica started. Replicas
      * do not start simultaneously, and connecting takes time. A primary that never connects is still replaced.
      */
-    public static final int UNCONNECTED_TIMEOUTS = 2;
+    public static final int UNCONNECTED_TIMEOUT_FACTOR = 2;
 
     /** The number of request timeouts that a lagging replica or the primary waits. */
-    public static final int LAGGING_TIMEOUTS = 4;
+    public static final int LAGGING_TIMEOUT_FACTOR = 4;
 
     private final ReplicaState state;
     private final PeerProgress peers;
@@ -55,30 +55,30 @@ public final class PrimaryMonitor {
     }
 
     public void onViewStarted() {
-        idleSinceTick = state.tick();
+        idleSinceTick = state.currentTick();
         slowPrimary.onViewStarted();
         complaints.onViewStarted();
     }
 
     /** Advances one tick in the normal case. Returns the reason to leave the view, or null to stay. */
     public @Nullable String tick() {
-        if (monitorsPrimary() && slowPrimary.tick()) {
+        if (isMonitoringBackup() && slowPrimary.tick()) {
             complaints.recordSlowPrimary();
             return "the primary orders requests too slowly";
         }
-        if (monitorsPrimary() && complaints.justifyViewChange()) {
+        if (isMonitoringBackup() && complaints.areEnoughForViewChange()) {
             complaints.recordSlowPrimary();
             return Complaints.VIEW_CHANGE_REASON;
         }
         // A request that another request has settled must not run the timer, or it would use up the next request's
         // time.
-        state.queue.dropSettledHeads(state.clientTable);
+        state.queue.dropLeadingSettled(state.clientTable);
         if (!hasPendingWork()) {
-            idleSinceTick = state.tick();
+            idleSinceTick = state.currentTick();
             return null;
         }
         if (awaitsCheckpoint()) {
-            idleSinceTick = state.tick();
+            idleSinceTick = state.currentTick();
         }
         return viewChangeReason();
     }
@@ -88,29 +88,32 @@ public final class PrimaryMonitor {
      * links).
      */
     private boolean awaitsCheckpoint() {
-        return state.log.size().isFull(0)
+        return state.log.logSize().isFull(0)
                 && state.lastExecuted() >= state.config.checkpointFrom(state.lowWaterMark() + 1)
-                && state.tick() - state.progress.lastProgressTick()
-                        < LAGGING_TIMEOUTS * state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+                && state.currentTick() - state.progress.lastProgressTick()
+                        < LAGGING_TIMEOUT_FACTOR
+                                * state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
     }
 
-    private boolean monitorsPrimary() {
+    private boolean isMonitoringBackup() {
         return !state.isPrimary() && !state.isTransferringState();
     }
 
     private @Nullable String viewChangeReason() {
         boolean late = peers.isAheadOfSelf();
-        long waitedTicks = state.tick() - timerStartTick();
-        if (monitorsPrimary()) {
-            long fairnessTicks = state.progress.timeoutTicks(state.parameters.fairnessTimeoutMillis());
+        long waitedTicks = state.currentTick() - timerStartTick();
+        if (isMonitoringBackup()) {
+            long fairnessTicks = state.progress.backoffTimeoutTicks(state.parameters.fairnessTimeoutMillis());
             if (state.queue.hasStarvedClient(
-                    state.tick(), late ? LAGGING_TIMEOUTS * fairnessTicks : fairnessTicks, state.clientTable)) {
+                    state.currentTick(),
+                    late ? LAGGING_TIMEOUT_FACTOR * fairnessTicks : fairnessTicks,
+                    state.clientTable)) {
                 return "the primary skipped a request until the fairness timeout expired";
             }
             // If the peers make progress without this replica, the fault lies with its own connection.
             if (!late
-                    && state.connections.hasTimedOut(state.primary())
-                    && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis())) {
+                    && state.connections.isClosedPastTimeout(state.primary())
+                    && waitedTicks >= state.toTicks(state.parameters.disconnectedTimeoutMillis())) {
                 return "the primary is disconnected";
             }
         }
@@ -123,26 +126,27 @@ public final class PrimaryMonitor {
         // of this replica.
         long arrivedTick = state.arrivals.readyToLeadTick(state.primary());
         long sinceTick = Math.max(arrivedTick, Math.max(idleSinceTick, state.progress.lastProgressTick()));
-        return hasExtendedTimeout() ? Math.max(sinceTick, peers.progressTick()) : sinceTick;
+        return hasExtendedTimeout() ? Math.max(sinceTick, peers.lastProgressTick()) : sinceTick;
     }
 
     private long timeoutTicks() {
-        long ticks = state.progress.timeoutTicks(state.parameters.requestTimeoutMillis());
+        long ticks = state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis());
         if (state.isTransferringState()) {
-            return Math.max(LAGGING_TIMEOUTS * ticks, state.ticks(state.parameters.viewChangeTimeoutMaxMillis()));
+            return Math.max(
+                    LAGGING_TIMEOUT_FACTOR * ticks, state.toTicks(state.parameters.viewChangeTimeoutMaxMillis()));
         }
         if (hasExtendedTimeout()) {
-            return LAGGING_TIMEOUTS * ticks;
+            return LAGGING_TIMEOUT_FACTOR * ticks;
         }
-        return state.arrivals.isPrimaryOrQuorumAbsent(state.primary()) ? UNCONNECTED_TIMEOUTS * ticks : ticks;
+        return state.arrivals.isPrimaryOrQuorumAbsent(state.primary()) ? UNCONNECTED_TIMEOUT_FACTOR * ticks : ticks;
     }
 
     private boolean hasExtendedTimeout() {
-        return !monitorsPrimary() || peers.isAheadOfSelf();
+        return !isMonitoringBackup() || peers.isAheadOfSelf();
     }
 
     /** Returns the running timer, for monitoring. */
-    public Optional<ReplicaReport.Timer> timer() {
+    public Optional<ReplicaReport.Timer> timerReport() {
         return hasPendingWork()
                 ? Optional.of(
                         new ReplicaReport.Timer(ReplicaReport.TimerKind.REQUEST, timerStartTick(), timeoutTicks()))
@@ -157,7 +161,7 @@ public final class PrimaryMonitor {
             return !state.isAtEraBoundary();
         }
         for (Slot slot : state.log.unexecutedSlots()) {
-            if (slot.acceptedIn(state.view()) != null) {
+            if (slot.prePrepareAcceptedIn(state.view()) != null) {
                 return true;
             }
         }

@@ -54,11 +54,11 @@ public final class SlowPrimaryDetector {
     private long periodStartTick;
     private int sampleCount;
     private int slowSampleCount;
-    private long operations;
-    private long bytes;
+    private long proposedOperations;
+    private long proposedBytes;
 
     /** Consecutive views whose primary this replica found slow. */
-    private int slowViews;
+    private int consecutiveSlowViews;
 
     public SlowPrimaryDetector(ReplicaState state, PeerProgress peers, TurnaroundMonitor turnaround) {
         this.state = state;
@@ -72,17 +72,17 @@ public final class SlowPrimaryDetector {
         // that view anyway. Otherwise this replica could accuse one more primary than its peers and leave the view
         // alone.
         if (state.members.primary(state.view() - 1) == state.self) {
-            slowViews = Math.min(slowViews + 1, state.quorum.faulty());
+            consecutiveSlowViews = Math.min(consecutiveSlowViews + 1, state.quorum.faulty());
         }
-        startPeriod();
+        startSamplingPeriod();
     }
 
-    private void startPeriod() {
-        periodStartTick = state.tick();
+    private void startSamplingPeriod() {
+        periodStartTick = state.currentTick();
         sampleCount = 0;
         slowSampleCount = 0;
-        operations = 0;
-        bytes = 0;
+        proposedOperations = 0;
+        proposedBytes = 0;
     }
 
     /** Records that {@code request} was forwarded to the primary. It does not count if the primary is disconnected. */
@@ -105,21 +105,21 @@ public final class SlowPrimaryDetector {
 
     private void onProposed(Request request) {
         if (!state.clientTable.isSettled(request)) {
-            operations += request.operations().size();
-            bytes += request.operationBytes();
+            proposedOperations += request.operations().size();
+            proposedBytes += request.operationBytes();
             turnaround.onProposed(request);
         }
-        long toldAt = state.queue.onProposed(request);
-        if (toldAt >= 0) {
+        long noticedAt = state.queue.onProposed(request);
+        if (noticedAt >= 0) {
             sampleCount++;
-            if (idlePipelineTicks - toldAt >= slowThresholdTicks()) {
+            if (idlePipelineTicks - noticedAt >= slowThresholdTicks()) {
                 slowSampleCount++;
             }
         }
     }
 
     private long slowThresholdTicks() {
-        return Math.max(1, state.progress.timeoutTicks(state.parameters.requestTimeoutMillis()) / 2);
+        return Math.max(1, state.progress.backoffTimeoutTicks(state.parameters.requestTimeoutMillis()) / 2);
     }
 
     /** Advances one tick on a backup in the normal case, and returns whether the primary should be replaced. */
@@ -130,34 +130,34 @@ public final class SlowPrimaryDetector {
             idlePipelineTicks++;
         }
         turnaround.tick(empty);
-        long elapsed = state.tick() - periodStartTick;
-        long periodTicks = state.ticks(state.parameters.fairnessTimeoutMillis());
+        long elapsed = state.currentTick() - periodStartTick;
+        long periodTicks = state.toTicks(state.parameters.fairnessTimeoutMillis());
         if (elapsed < periodTicks) {
             return false;
         }
         if (sampleCount >= SAMPLES_MIN) {
             boolean isSlow = 4 * slowSampleCount >= 3 * sampleCount && isThroughputLow(elapsed, periodTicks);
-            startPeriod();
+            startSamplingPeriod();
             if (!isSlow) {
-                slowViews = 0;
+                consecutiveSlowViews = 0;
                 return false;
             }
-            return slowViews++ < state.quorum.faulty();
+            return consecutiveSlowViews++ < state.quorum.faulty();
         }
         if (slowSampleCount == 0) {
-            if (operations > 0) {
-                slowViews = 0;
+            if (proposedOperations > 0) {
+                consecutiveSlowViews = 0;
             }
-            startPeriod();
+            startSamplingPeriod();
         } else if (elapsed >= PERIODS_MAX * periodTicks) {
-            startPeriod();
+            startSamplingPeriod();
         }
         return false;
     }
 
     private boolean isThroughputLow(long elapsed, long periodTicks) {
-        return operations * periodTicks <= state.parameters.batchOperationsMax() * elapsed
-                && bytes * periodTicks <= state.parameters.batchBytesMax() * elapsed;
+        return proposedOperations * periodTicks <= state.parameters.batchOperationsMax() * elapsed
+                && proposedBytes * periodTicks <= state.parameters.batchBytesMax() * elapsed;
     }
 
     /**
@@ -166,8 +166,9 @@ public final class SlowPrimaryDetector {
      */
     private boolean hasBatchInFlight() {
         for (Slot slot : state.log.unexecutedSlots()) {
-            Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
-            if (accepted != null && hasWork(slot, slot.proposal(accepted).batch())) {
+            Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
+            if (accepted != null
+                    && hasUnsettledRequest(slot, slot.proposal(accepted).batch())) {
                 return true;
             }
         }
@@ -178,7 +179,7 @@ public final class SlowPrimaryDetector {
      * Resumes at the position of the previous call, because rescanning a window of settled requests on every tick would
      * be too slow.
      */
-    private boolean hasWork(Slot slot, Batch batch) {
+    private boolean hasUnsettledRequest(Slot slot, Batch batch) {
         List<Signed<Request>> requests = batch.requests();
         while (slot.settledRequestCount() < requests.size()) {
             if (state.registry.isSignedWithCurrentKey(slot.seq, batch, slot.settledRequestCount())

@@ -31,8 +31,8 @@ public final class TurnaroundMonitor {
     static final int SLACK_TICKS_MIN = 3;
 
     // The estimated cost of work on a slow machine. The primary counts as busy if the costs add up to the elapsed time.
-    private static final long REQUEST_MICROS = 2_000;
-    private static final long OPERATION_MICROS = 100;
+    private static final long REQUEST_COST_MICROS = 2_000;
+    private static final long OPERATION_COST_MICROS = 100;
     private static final long BYTES_PER_MICRO = 4;
 
     private final ReplicaState state;
@@ -46,11 +46,11 @@ public final class TurnaroundMonitor {
     private final List<Integer> turnaroundSamples = new ArrayList<>();
 
     private final List<Integer> agreementSamples = new ArrayList<>();
-    private long workMicros;
+    private long estimatedWorkMicros;
     private long periodStartTick;
 
     /** The tick until which the last finding that the primary is slow remains valid. */
-    private long tooLongUntilTick;
+    private long primarySlowUntilTick;
 
     public TurnaroundMonitor(ReplicaState state) {
         this.state = state;
@@ -58,13 +58,13 @@ public final class TurnaroundMonitor {
 
     void onViewStarted() {
         trackedRequest = null;
-        tooLongUntilTick = 0;
-        startPeriod();
+        primarySlowUntilTick = 0;
+        startSamplingPeriod();
     }
 
-    private void startPeriod() {
-        periodStartTick = state.tick();
-        workMicros = 0;
+    private void startSamplingPeriod() {
+        periodStartTick = state.currentTick();
+        estimatedWorkMicros = 0;
         turnaroundSamples.clear();
         agreementSamples.clear();
     }
@@ -72,7 +72,7 @@ public final class TurnaroundMonitor {
     /** Records that a queued request was forwarded to the primary. */
     void onForwarded(Request request) {
         // The transmission time of a large request is not comparable with that of small votes.
-        if (trackedRequest == null && !state.isLarge(request.operationBytes())) {
+        if (trackedRequest == null && !state.isLargeMessage(request.operationBytes())) {
             trackedRequest = request;
             sawProposal = false;
             turnaroundTicks = 0;
@@ -83,8 +83,8 @@ public final class TurnaroundMonitor {
     /** Records that the primary proposed an unsettled request. */
     void onProposed(Request request) {
         sawProposal |= trackedRequest != null && trackedRequest.digest().equals(request.digest());
-        workMicros += REQUEST_MICROS
-                + OPERATION_MICROS * request.operations().size()
+        estimatedWorkMicros += REQUEST_COST_MICROS
+                + OPERATION_COST_MICROS * request.operations().size()
                 + request.operationBytes() / BYTES_PER_MICRO;
     }
 
@@ -95,23 +95,24 @@ public final class TurnaroundMonitor {
      */
     void tick(boolean empty) {
         if (trackedRequest != null) {
-            trackRequest(trackedRequest, empty);
+            advanceTrackedRequest(trackedRequest, empty);
         }
-        long elapsed = state.tick() - periodStartTick;
-        long periodTicks = state.ticks(state.parameters.fairnessTimeoutMillis());
+        long elapsed = state.currentTick() - periodStartTick;
+        long periodTicks = state.toTicks(state.parameters.fairnessTimeoutMillis());
         if (elapsed < periodTicks) {
             return;
         }
         boolean enough = turnaroundSamples.size() >= SlowPrimaryDetector.SAMPLES_MIN;
         if (enough || elapsed >= SlowPrimaryDetector.PERIODS_MAX * periodTicks || isPrimaryBusy(elapsed)) {
-            boolean tooLong = enough && !isPrimaryBusy(elapsed) && quartile(turnaroundSamples, 1) >= allowedTicks();
+            boolean tooLong =
+                    enough && !isPrimaryBusy(elapsed) && quartile(turnaroundSamples, 1) >= allowedTurnaroundTicks();
             // Keep the finding until the other backups have finished their periods.
-            tooLongUntilTick = tooLong ? state.tick() + 2 * periodTicks : 0;
-            startPeriod();
+            primarySlowUntilTick = tooLong ? state.currentTick() + 2 * periodTicks : 0;
+            startSamplingPeriod();
         }
     }
 
-    private void trackRequest(Request request, boolean empty) {
+    private void advanceTrackedRequest(Request request, boolean empty) {
         switch (state.clientTable.isSettled(request) ? RequestQueue.Stage.REMOVED : state.queue.stage(request)) {
             // Busy ticks are subtracted. Otherwise the gaps between batches would add up for a request behind a queue,
             // although each gap is only one proposal's transit time and is shorter than its agreement.
@@ -120,7 +121,7 @@ public final class TurnaroundMonitor {
             case REMOVED -> {
                 if (turnaroundSamples.isEmpty()) {
                     // Exclude the idle time before the first sample from the period.
-                    startPeriod();
+                    startSamplingPeriod();
                 }
                 // If no proposal was seen, the request was proposed before it arrived here, or its client made it
                 // obsolete.
@@ -133,25 +134,25 @@ public final class TurnaroundMonitor {
 
     /** Returns whether the window or the log is full, in which case no primary may propose a request. */
     private boolean awaitsCheckpoint() {
-        return state.lastExecuted() >= DivergenceRecovery.proposalLimit(state)
-                || state.log.size().isFull(0);
+        return state.lastExecuted() >= DivergenceRecovery.proposalLimitSeq(state)
+                || state.log.logSize().isFull(0);
     }
 
     private boolean isPrimaryBusy(long elapsedTicks) {
-        return workMicros >= 1_000 * elapsedTicks * state.parameters.tickMillis();
+        return estimatedWorkMicros >= 1_000 * elapsedTicks * state.parameters.tickMillis();
     }
 
-    private long allowedTicks() {
-        long slack = state.ticks(state.parameters.requestTimeoutMillis()) / SLACK_DIVISOR;
+    private long allowedTurnaroundTicks() {
+        long slack = state.toTicks(state.parameters.requestTimeoutMillis()) / SLACK_DIVISOR;
         return Math.max(SLACK_TICKS_MIN, slack) + (long) TURNAROUND_RATIO_MAX * quartile(agreementSamples, 2);
     }
 
-    private static int quartile(List<Integer> samples, int which) {
-        return samples.stream().sorted().toList().get(which * samples.size() / 4);
+    private static int quartile(List<Integer> samples, int quarter) {
+        return samples.stream().sorted().toList().get(quarter * samples.size() / 4);
     }
 
     /** Returns whether three quarters of the turnarounds were too long in the most recent period of this view. */
-    boolean isTooLong() {
-        return state.tick() < tooLongUntilTick;
+    boolean isPrimarySlow() {
+        return state.currentTick() < primarySlowUntilTick;
     }
 }

@@ -44,8 +44,8 @@ import java.util.Optional;
  */
 public final class Agreement {
     private final ReplicaState state;
-    private final ClockEstimator clocks;
-    private final SlowPrimaryDetector slowPrimary;
+    private final ClockEstimator clockEstimator;
+    private final SlowPrimaryDetector slowPrimaryDetector;
     private final RequestForwarder forwarder;
     private final PendingProposals pendingProposals;
     private final DeferredProposals deferredProposals;
@@ -53,15 +53,15 @@ public final class Agreement {
 
     public Agreement(
             ReplicaState state,
-            ClockEstimator clocks,
-            SlowPrimaryDetector slowPrimary,
+            ClockEstimator clockEstimator,
+            SlowPrimaryDetector slowPrimaryDetector,
             RequestForwarder forwarder,
             PendingProposals pendingProposals,
             DeferredProposals deferredProposals,
             EquivocationDetector equivocation) {
         this.state = state;
-        this.clocks = clocks;
-        this.slowPrimary = slowPrimary;
+        this.clockEstimator = clockEstimator;
+        this.slowPrimaryDetector = slowPrimaryDetector;
         this.forwarder = forwarder;
         this.pendingProposals = pendingProposals;
         this.deferredProposals = deferredProposals;
@@ -76,7 +76,7 @@ public final class Agreement {
     public boolean onRequest(NodeId from, Signed<Request> request, Effects out) {
         Request statement = request.statement();
         int source = from.isReplica() ? from.index() : RequestQueue.FROM_CLIENT;
-        RequestQueue.OfferResult offer = state.queue.offer(request, source, state.tick());
+        RequestQueue.OfferResult offer = state.queue.offer(request, source, state.currentTick());
         switch (offer) {
             case DUPLICATE -> state.countIgnored(IgnoreReason.REQUEST_ALREADY_QUEUED);
             case CONFLICT -> state.reportConflictingRequest(statement, out);
@@ -105,10 +105,10 @@ public final class Agreement {
     void sendPrePrepare(long seq, Batch batch, Effects out) {
         InvariantViolation.check(state.isPrimary(), "a backup tried to send a PRE-PREPARE");
         PrePrepare prePrepare = new PrePrepare(state.view(), seq, Codec.digest(batch), state.self);
-        state.log.slot(seq).recordPrePrepareSent(state.view());
+        state.log.getOrCreateSlot(seq).recordPrePrepareSent(state.view());
         pendingProposals.add(seq, batch);
         out.add(new Effect.JournalAndSend(
-                new Promise.SendPrePrepare(prePrepare, batch, state.broadcastAcks.heldByBackup(batch))));
+                new Promise.SendPrePrepare(prePrepare, batch, state.broadcastAcks.heldRequestsByBackup(batch))));
     }
 
     /**
@@ -126,8 +126,8 @@ public final class Agreement {
             state.countIgnored(IgnoreReason.PRE_PREPARE_OUTSIDE_WINDOW);
             return;
         }
-        Slot slot = state.log.slot(prePrepare.seq());
-        Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
+        Slot slot = state.log.getOrCreateSlot(prePrepare.seq());
+        Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
         Signed<PrePrepare> inNewView = state.newViewPrePrepare(prePrepare.seq());
         Signed<PrePrepare> earlier = accepted == null ? inNewView : accepted;
         if (earlier != null && !earlier.statement().digest().equals(prePrepare.digest())) {
@@ -136,44 +136,46 @@ public final class Agreement {
             state.countIgnored(IgnoreReason.PRE_PREPARE_DUPLICATE);
         } else if (inNewView != null) {
             // A re-proposed batch passed the remaining checks when it was first prepared.
-            accept(slot, proposal, out);
-        } else if (!state.log.size().hasCapacity(proposal.batch())) {
+            acceptPrePrepare(slot, proposal, out);
+        } else if (!state.log.logSize().hasCapacity(proposal.batch())) {
             state.countIgnored(IgnoreReason.PRE_PREPARE_LOG_FULL);
-        } else if (deferredProposals.isEarly(proposal)) {
-            slot.storeUnaccepted(prePrepare.digest(), proposal.batch());
+        } else if (deferredProposals.mustDefer(proposal)) {
+            slot.storeUnacceptedBatch(prePrepare.digest(), proposal.batch());
             deferredProposals.add(proposal);
             state.countIgnored(IgnoreReason.PRE_PREPARE_DEFERRED);
         } else if (!hasAcceptableTime(proposal)) {
-            slot.storeUnaccepted(prePrepare.digest(), proposal.batch());
+            slot.storeUnacceptedBatch(prePrepare.digest(), proposal.batch());
             state.countIgnored(IgnoreReason.PRE_PREPARE_CLOCK_SKEW);
         } else {
-            accept(slot, proposal, out);
+            acceptPrePrepare(slot, proposal, out);
         }
     }
 
     /** Returns whether the proposed timestamp is acceptable. A primary always accepts its own. */
     private boolean hasAcceptableTime(Proposal proposal) {
         long time = proposal.batch().timeMillis();
-        return time == 0 || proposal.prePrepare().statement().replica() == state.self || clocks.isAcceptableTime(time);
+        return time == 0
+                || proposal.prePrepare().statement().replica() == state.self
+                || clockEstimator.isAcceptableTime(time);
     }
 
     /** Accepts a PRE-PREPARE of the current view. A backup also votes for it with a PREPARE. */
-    public void accept(Slot slot, Proposal proposal, Effects out) {
+    public void acceptPrePrepare(Slot slot, Proposal proposal, Effects out) {
         slot.accept(proposal);
         state.broadcastRequests.removeProposed(proposal.batch());
         if (slot.seq > state.lastExecuted()) {
             // A re-proposed batch that is already executed locally is not in flight. One of its requests may have been
             // queued again since, and then needs a new batch.
-            slowPrimary.onProposed(slot.seq, proposal.batch());
+            slowPrimaryDetector.onProposed(slot.seq, proposal.batch());
         }
         PrePrepare prePrepare = proposal.prePrepare().statement();
         if (prePrepare.replica() != state.self) {
             sendPrepare(slot, proposal, out);
         }
         for (Vote vote : slot.votesIn(prePrepare.view())) {
-            equivocation.onVote(slot, vote, out);
+            equivocation.sendEvidenceIfVoteDiffers(slot, vote, out);
         }
-        checkPrepared(slot, out);
+        sendCommitIfPrepared(slot, out);
     }
 
     /** Sends a PREPARE, unless this replica may have sent one before it restarted (rule: reserved votes). */
@@ -195,13 +197,13 @@ public final class Agreement {
         } else if (prepare.view() < state.view()) {
             state.countIgnored(IgnoreReason.PREPARE_EARLIER_VIEW);
         } else {
-            Slot slot = state.log.slot(prepare.seq());
+            Slot slot = state.log.getOrCreateSlot(prepare.seq());
             Signed<Prepare> earlier = slot.addPrepare(vote);
             if (earlier != null) {
                 state.reportEquivocation(earlier, vote, out);
             } else {
-                equivocation.onVote(slot, prepare, out);
-                checkPrepared(slot, out);
+                equivocation.sendEvidenceIfVoteDiffers(slot, prepare, out);
+                sendCommitIfPrepared(slot, out);
             }
         }
     }
@@ -210,9 +212,9 @@ public final class Agreement {
      * Sends a COMMIT once prepared(m, v, n, i) is true, which requires the PRE-PREPARE and matching PREPAREs from
      * enough backups (TOCS'02, section 2.3.2).
      */
-    private void checkPrepared(Slot slot, Effects out) {
-        Signed<PrePrepare> accepted = slot.acceptedIn(state.view());
-        if (!state.isNormal() || accepted == null || slot.commitView() >= state.view()) {
+    private void sendCommitIfPrepared(Slot slot, Effects out) {
+        Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(state.view());
+        if (!state.isNormal() || accepted == null || slot.lastCommitView() >= state.view()) {
             return;
         }
         Digest digest = accepted.statement().digest();
@@ -237,14 +239,15 @@ public final class Agreement {
             state.countIgnored(IgnoreReason.COMMIT_OUTSIDE_WINDOW);
             return;
         }
-        Slot slot = state.log.slot(commit.seq());
+        Slot slot = state.log.getOrCreateSlot(commit.seq());
         Signed<Commit> earlier = slot.addCommit(vote);
         if (earlier != null) {
             state.reportEquivocation(earlier, vote, out);
             return;
         }
-        equivocation.onVote(slot, commit, out);
-        if (slot.committed() == null && slot.commits.count(commit.view(), commit.digest()) >= state.quorum.quorum()) {
+        equivocation.sendEvidenceIfVoteDiffers(slot, commit, out);
+        if (slot.commitCertificate() == null
+                && slot.commits.count(commit.view(), commit.digest()) >= state.quorum.quorum()) {
             slot.markCommitted(new CommitCertificate(
                     commit.view(),
                     commit.seq(),

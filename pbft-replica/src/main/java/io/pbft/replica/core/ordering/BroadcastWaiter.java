@@ -24,7 +24,7 @@ public final class BroadcastWaiter {
 
     private final ReplicaState state;
     private final BiConsumer<Verified<?>, Effects> requestHandler;
-    private final TreeMap<Digest, Wait> waits = new TreeMap<>();
+    private final TreeMap<Digest, Wait> waitsByRequest = new TreeMap<>();
 
     private record Wait(long sinceTick, long dueTick) {}
 
@@ -44,8 +44,8 @@ public final class BroadcastWaiter {
      */
     public void onRequestStored(Digest request, Effects out) {
         if (state.isPrimary()) {
-            long patience = Math.max(1, state.ticks(state.parameters.requestTimeoutMillis()) / TIMEOUT_DIVISOR);
-            waits.put(request, new Wait(state.tick(), state.tick() + patience));
+            long timeoutTicks = Math.max(1, state.toTicks(state.parameters.requestTimeoutMillis()) / TIMEOUT_DIVISOR);
+            waitsByRequest.put(request, new Wait(state.currentTick(), state.currentTick() + timeoutTicks));
             enqueueIfReady(request, out);
         } else if (state.primary() != state.self) {
             out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), new BroadcastAck(request)));
@@ -59,35 +59,35 @@ public final class BroadcastWaiter {
 
     public void tick(Effects out) {
         state.broadcastRequests.tick();
-        for (Digest request : List.copyOf(waits.keySet())) {
+        for (Digest request : List.copyOf(waitsByRequest.keySet())) {
             enqueueIfReady(request, out);
         }
     }
 
     private void enqueueIfReady(Digest request, Effects out) {
-        Wait wait = waits.get(request);
+        Wait wait = waitsByRequest.get(request);
         if (wait == null) {
             return;
         }
         int holding = 0;
-        int lacking = 0;
+        int missingCount = 0;
         for (int backup : state.members.ids()) {
             if (state.broadcastAcks.hasRequest(backup, request)) {
                 holding++;
             } else if (backup != state.self && state.connections.isOpen(backup)) {
-                lacking++;
+                missingCount++;
             }
         }
-        if (lacking == 0
-                || state.tick() >= wait.dueTick()
+        if (missingCount == 0
+                || state.currentTick() >= wait.dueTick()
                 || !state.isPrimary()
                 || state.broadcastRequests.find(request).isEmpty()) {
-            waits.remove(request);
-            state.broadcastRequests.take(request).ifPresent(spread -> requestHandler.accept(spread, out));
+            waitsByRequest.remove(request);
+            state.broadcastRequests.take(request).ifPresent(broadcast -> requestHandler.accept(broadcast, out));
         } else if (holding >= state.quorum.prepares()) {
             // The remaining backups may be faulty, so give them only as much additional time as the first ones took.
-            long dueTick = Math.min(wait.dueTick(), 2 * state.tick() - wait.sinceTick() + 1);
-            waits.put(request, new Wait(wait.sinceTick(), dueTick));
+            long dueTick = Math.min(wait.dueTick(), 2 * state.currentTick() - wait.sinceTick() + 1);
+            waitsByRequest.put(request, new Wait(wait.sinceTick(), dueTick));
         }
     }
 }

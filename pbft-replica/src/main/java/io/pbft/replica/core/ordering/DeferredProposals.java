@@ -26,14 +26,14 @@ public final class DeferredProposals {
     }
 
     /** Returns whether, judging by the checkpoints known locally, a correct primary cannot have made this proposal yet. */
-    boolean isEarly(Proposal proposal) {
+    boolean mustDefer(Proposal proposal) {
         PrePrepare prePrepare = proposal.prePrepare().statement();
         if (prePrepare.replica() == state.self
-                || prePrepare.seq() <= DivergenceRecovery.proposalLimit(state, state.highestKnownStable())) {
+                || prePrepare.seq() <= DivergenceRecovery.proposalLimitSeq(state, state.highestKnownStableSeq())) {
             return false;
         }
-        boolean granted = DivergenceRecovery.isLastIntervalOfEra(state, state.highestKnownStable())
-                || idleCheckpoints.tryGrant(prePrepare.seq());
+        boolean granted = DivergenceRecovery.isLastIntervalOfEra(state, state.highestKnownStableSeq())
+                || idleCheckpoints.tryGrantReservedSeq(prePrepare.seq());
         return !(proposal.batch().requests().isEmpty() && granted);
     }
 
@@ -42,9 +42,9 @@ public final class DeferredProposals {
     }
 
     /** Passes the proposals that are no longer early to {@code handler}, in ascending order. */
-    public void release(Consumer<Proposal> handler) {
+    public void releaseReady(Consumer<Proposal> handler) {
         for (Proposal proposal : List.copyOf(bySeq.values())) {
-            if (!isEarly(proposal)) {
+            if (!mustDefer(proposal)) {
                 bySeq.remove(proposal.prePrepare().statement().seq());
                 handler.accept(proposal);
             }

@@ -26,8 +26,8 @@ public final class EquivocationDetector {
      * The message is no larger than the vote and is sent once per replica, view and sequence number, so it cannot be
      * used for amplification.
      */
-    void onVote(Slot slot, Vote vote, Effects out) {
-        Signed<PrePrepare> accepted = slot.acceptedIn(vote.view());
+    void sendEvidenceIfVoteDiffers(Slot slot, Vote vote, Effects out) {
+        Signed<PrePrepare> accepted = slot.prePrepareAcceptedIn(vote.view());
         if (accepted == null) {
             return;
         }

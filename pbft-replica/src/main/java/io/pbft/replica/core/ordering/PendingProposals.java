@@ -20,7 +20,7 @@ public final class PendingProposals {
     }
 
     void add(long seq, Batch batch) {
-        long batchBytes = LogSize.bytes(batch);
+        long batchBytes = LogSize.batchBytes(batch);
         bytesBySeq.put(seq, batchBytes);
         bytes += batchBytes;
     }

@@ -44,12 +44,12 @@ public final class Pipeline {
      */
     private static final int SAMPLES_PER_GROUP = 4;
 
-    private static final long NONE = -1;
+    private static final long NO_SEQ = -1;
 
     private final int depth;
-    private final int operationsMax;
-    private final int bytesMax;
-    private final int queueTicks;
+    private final int batchOperationsMax;
+    private final int batchBytesMax;
+    private final int queueDelayTicksMax;
 
     private record InFlightBatch(int operations, long bytes, long tick) {}
 
@@ -64,7 +64,7 @@ public final class Pipeline {
     private long lastProposalTick;
 
     /** The sequence number of the batch in flight that has not overlapped with any other so far. */
-    private long loneBatchSeq = NONE;
+    private long loneBatchSeq = NO_SEQ;
 
     private int batchesSinceLone;
 
@@ -72,28 +72,28 @@ public final class Pipeline {
      * The shortest duration of a lone batch, in ticks, in the last complete group of {@value #SAMPLES_PER_GROUP} samples and
      * in the current group.
      */
-    private long previousMinTicks = Long.MAX_VALUE;
+    private long previousMinLatencyTicks = Long.MAX_VALUE;
 
-    private long currentMinTicks = Long.MAX_VALUE;
+    private long currentMinLatencyTicks = Long.MAX_VALUE;
     private int sampleCount;
 
     /**
      * Creates an empty pipeline.
      *
-     * @param queueTicks how long a batch may queue behind other batches on the network
+     * @param queueDelayTicksMax how long a batch may queue behind other batches on the network
      */
-    Pipeline(int depth, int operationsMax, int bytesMax, int queueTicks) {
-        this.queueTicks = queueTicks;
+    Pipeline(int depth, int batchOperationsMax, int batchBytesMax, int queueDelayTicksMax) {
+        this.queueDelayTicksMax = queueDelayTicksMax;
         this.depth = depth;
-        this.operationsMax = operationsMax;
-        this.bytesMax = bytesMax;
+        this.batchOperationsMax = batchOperationsMax;
+        this.batchBytesMax = batchBytesMax;
     }
 
     void onProposed(long seq, Batch batch, long tick) {
-        loneBatchSeq = inFlight.isEmpty() ? seq : NONE;
+        loneBatchSeq = inFlight.isEmpty() ? seq : NO_SEQ;
         batchesSinceLone++;
-        inFlight.put(seq, new InFlightBatch(batch.operationCount(), LogSize.bytes(batch), tick));
-        inFlightBytes += LogSize.bytes(batch);
+        inFlight.put(seq, new InFlightBatch(batch.operationCount(), LogSize.batchBytes(batch), tick));
+        inFlightBytes += LogSize.batchBytes(batch);
         inFlightOperations += batch.operationCount();
         lastProposalTick = tick;
     }
@@ -111,17 +111,17 @@ public final class Pipeline {
             }
         }
         while (!executedBytesByTick.isEmpty()
-                && executedBytesByTick.firstKey() < tick - loneBatchTicks() - queueTicks) {
+                && executedBytesByTick.firstKey() < tick - loneBatchLatencyTicks() - queueDelayTicksMax) {
             recentlyExecutedBytes -= executedBytesByTick.pollFirstEntry().getValue();
         }
     }
 
     private void recordLoneBatch(long ticks) {
         batchesSinceLone = 0;
-        currentMinTicks = Math.min(currentMinTicks, ticks);
+        currentMinLatencyTicks = Math.min(currentMinLatencyTicks, ticks);
         if (++sampleCount == SAMPLES_PER_GROUP) {
-            previousMinTicks = currentMinTicks;
-            currentMinTicks = Long.MAX_VALUE;
+            previousMinLatencyTicks = currentMinLatencyTicks;
+            currentMinLatencyTicks = Long.MAX_VALUE;
             sampleCount = 0;
         }
     }
@@ -131,7 +131,7 @@ public final class Pipeline {
         inFlight.clear();
         inFlightOperations = 0;
         inFlightBytes = 0;
-        loneBatchSeq = NONE;
+        loneBatchSeq = NO_SEQ;
     }
 
     /** Returns whether the queued requests should be proposed now. The queue must not be empty. */
@@ -142,8 +142,9 @@ public final class Pipeline {
         }
         return batchesSinceLone < LONE_BATCH_INTERVAL
                 && inFlightBytes < Math.max(fullBatchBytes(), recentlyExecutedBytes)
-                && (waitingOperations >= Math.min(operationsMax, Math.max(OVERLAP_OPERATIONS_MIN, inFlightOperations))
-                        || waitingBytes >= bytesMax
+                && (waitingOperations
+                                >= Math.min(batchOperationsMax, Math.max(OVERLAP_OPERATIONS_MIN, inFlightOperations))
+                        || waitingBytes >= batchBytesMax
                         || isPacedBatchDue(tick));
     }
 
@@ -152,16 +153,17 @@ public final class Pipeline {
      * transmission and processing overlap.
      */
     private int fullBatchBytes() {
-        return bytesMax + bytesMax / 8;
+        return batchBytesMax + batchBytesMax / 8;
     }
 
     private boolean isPacedBatchDue(long tick) {
-        return loneBatchTicks() >= HIGH_LATENCY_TICKS && (tick - lastProposalTick) * depth >= loneBatchTicks();
+        return loneBatchLatencyTicks() >= HIGH_LATENCY_TICKS
+                && (tick - lastProposalTick) * depth >= loneBatchLatencyTicks();
     }
 
     /** Returns the estimated duration of a lone batch in ticks, or 0 if there is no sample yet. */
-    private long loneBatchTicks() {
-        long loneBatchTicks = Math.min(currentMinTicks, previousMinTicks);
+    private long loneBatchLatencyTicks() {
+        long loneBatchTicks = Math.min(currentMinLatencyTicks, previousMinLatencyTicks);
         return loneBatchTicks == Long.MAX_VALUE ? 0 : loneBatchTicks;
     }
 }

@@ -42,7 +42,7 @@ public final class Proposer {
                 state.parameters.pipelineDepth(),
                 state.parameters.batchOperationsMax(),
                 state.parameters.batchBytesMax(),
-                state.ticks(state.parameters.requestTimeoutMillis() / 8));
+                state.toTicks(state.parameters.requestTimeoutMillis() / 8));
     }
 
     /**
@@ -50,7 +50,7 @@ public final class Proposer {
      * are due.
      */
     public void propose(Effects out) {
-        pipeline.onExecuted(state.lastExecuted(), state.tick());
+        pipeline.onExecuted(state.lastExecuted(), state.currentTick());
         proposeBatches(out);
         proposeNullRequests(out);
     }
@@ -62,7 +62,7 @@ public final class Proposer {
             if (requests.isEmpty()) {
                 break;
             }
-            propose(state.registry.buildBatch(nextSeq, clocks.proposalMillis(), requests), out);
+            propose(state.registry.buildBatch(nextSeq, clocks.proposalTimeMillis(), requests), out);
         }
     }
 
@@ -70,7 +70,7 @@ public final class Proposer {
         while (mayProposeInWindow() && isLogFull() && !hasProposedUpToCheckpoint()) {
             propose(Batch.NULL, out);
         }
-        while (isAwaitedSeqAhead()) {
+        while (shouldPadToBoundary()) {
             propose(Batch.NULL, out);
         }
         while (mayProposeInWindow() && idleCheckpoints.tryGrantNullRequest(nextSeq)) {
@@ -93,17 +93,17 @@ public final class Proposer {
 
     private void propose(Batch batch, Effects out) {
         long seq = nextSeq++;
-        pipeline.onProposed(seq, batch, state.tick());
+        pipeline.onProposed(seq, batch, state.currentTick());
         agreement.sendPrePrepare(seq, batch, out);
     }
 
     private boolean shouldProposeBatch() {
         RequestQueue.EligibleWork ready = state.queue.eligibleWork();
-        return pipeline.shouldPropose(ready.operations(), ready.bytes(), state.tick());
+        return pipeline.shouldPropose(ready.operations(), ready.bytes(), state.currentTick());
     }
 
     private boolean isLogFull() {
-        return state.log.size().isFull(pendingProposals.bytes());
+        return state.log.logSize().isFull(pendingProposals.bytes());
     }
 
     /**
@@ -116,7 +116,7 @@ public final class Proposer {
     }
 
     /** Returns whether a null request is needed to reach the era boundary or the activation of the registry. */
-    private boolean isAwaitedSeqAhead() {
+    private boolean shouldPadToBoundary() {
         if (DivergenceRecovery.isLastIntervalOfEra(state, state.lowWaterMark())) {
             // Propose the whole last interval at once. No client is served until it is executed, and there is nothing
             // to batch in the meantime.
@@ -128,7 +128,7 @@ public final class Proposer {
     private boolean mayProposeInWindow() {
         // Leave the last checkpoint interval of the window free, so that a backup whose window advances slightly later
         // than the primary's can still accept every proposal.
-        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.proposalLimit(state);
+        return hasPipelineCapacity() && nextSeq <= DivergenceRecovery.proposalLimitSeq(state);
     }
 
     private boolean hasPipelineCapacity() {
@@ -144,7 +144,7 @@ public final class Proposer {
         nextSeq = Math.max(nextSeq, seq + 1);
     }
 
-    public long lastAssigned() {
+    public long lastAssignedSeq() {
         return nextSeq - 1;
     }
 

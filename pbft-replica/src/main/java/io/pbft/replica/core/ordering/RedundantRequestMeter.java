@@ -13,7 +13,7 @@ public final class RedundantRequestMeter {
     public static final int DECAY_PER_SECOND = 500;
 
     /** Counts are stored in thousandths of a request, so that they can decay gradually. */
-    private static final int THOUSANDTHS = 1_000;
+    private static final int THOUSANDTHS_PER_REQUEST = 1_000;
 
     private final ReplicaState state;
     private final TreeMap<Integer, DecayingCount> byClient = new TreeMap<>();
@@ -26,19 +26,20 @@ public final class RedundantRequestMeter {
     }
 
     public void add(int client) {
-        byClient.put(client, new DecayingCount(thousandths(client) + THOUSANDTHS, state.tick()));
+        byClient.put(
+                client, new DecayingCount(decayedThousandths(client) + THOUSANDTHS_PER_REQUEST, state.currentTick()));
     }
 
     public int count(int client) {
-        return (int) (thousandths(client) / THOUSANDTHS);
+        return (int) (decayedThousandths(client) / THOUSANDTHS_PER_REQUEST);
     }
 
-    private long thousandths(int client) {
+    private long decayedThousandths(int client) {
         DecayingCount before = byClient.get(client);
         if (before == null) {
             return 0;
         }
-        long millis = (state.tick() - before.tick()) * state.parameters.tickMillis();
+        long millis = (state.currentTick() - before.tick()) * state.parameters.tickMillis();
         // One request per second equals one thousandth per millisecond.
         return Math.max(0, before.thousandths() - millis * DECAY_PER_SECOND);
     }

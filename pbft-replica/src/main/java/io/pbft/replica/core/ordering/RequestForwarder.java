@@ -62,8 +62,8 @@ public final class RequestForwarder {
         if (state.queue.size() == 1 || !isLarge(request)) {
             forwardInFull(request, out);
         } else {
-            long ticks = state.ticks(state.parameters.requestTimeoutMillis() / NOTICE_DELAY_DIVISOR);
-            delayedNotices.add(new DelayedNotice(RequestNotice.of(request.statement()), state.tick() + ticks));
+            long ticks = state.toTicks(state.parameters.requestTimeoutMillis() / NOTICE_DELAY_DIVISOR);
+            delayedNotices.add(new DelayedNotice(RequestNotice.of(request.statement()), state.currentTick() + ticks));
         }
     }
 
@@ -71,7 +71,7 @@ public final class RequestForwarder {
     public void forwardToNewPrimary(Effects out) {
         forwardedTicks.clear();
         if (isBackup()) {
-            announce(state.queue.unproposedRequests(), 1, out);
+            forwardOrNotify(state.queue.unproposedRequests(), 1, out);
         }
     }
 
@@ -83,24 +83,24 @@ public final class RequestForwarder {
         if (isBackup()) {
             boolean isQuiet = forwardedTicks.isEmpty()
                     && noticeSentTicks.isEmpty()
-                    && state.tick() - state.progress.lastProgressTick() >= ticks;
-            announce(requests, isQuiet ? 1 : 0, out);
+                    && state.currentTick() - state.progress.lastProgressTick() >= ticks;
+            forwardOrNotify(requests, isQuiet ? 1 : 0, out);
         }
     }
 
-    private void announce(List<Signed<Request>> requests, int whole, Effects out) {
+    private void forwardOrNotify(List<Signed<Request>> requests, int whole, Effects out) {
         requests.stream().limit(whole).forEach(request -> forwardInFull(request, out));
-        requests.stream().skip(whole).forEach(request -> announce(request, out));
+        requests.stream().skip(whole).forEach(request -> forwardOrNotify(request, out));
     }
 
     public void tick(Effects out) {
-        long timeoutTicks = state.ticks(state.parameters.requestTimeoutMillis());
-        forwardedTicks.values().removeIf(tick -> state.tick() - tick >= timeoutTicks / 2);
-        noticeSentTicks.values().removeIf(tick -> state.tick() - tick >= timeoutTicks);
-        while (!delayedNotices.isEmpty() && delayedNotices.element().dueTick() <= state.tick()) {
+        long timeoutTicks = state.toTicks(state.parameters.requestTimeoutMillis());
+        forwardedTicks.values().removeIf(tick -> state.currentTick() - tick >= timeoutTicks / 2);
+        noticeSentTicks.values().removeIf(tick -> state.currentTick() - tick >= timeoutTicks);
+        while (!delayedNotices.isEmpty() && delayedNotices.element().dueTick() <= state.currentTick()) {
             Signed<Request> request = findUnproposed(delayedNotices.remove().notice());
             if (request != null && isBackup()) {
-                announce(request, out);
+                forwardOrNotify(request, out);
             }
         }
     }
@@ -134,9 +134,9 @@ public final class RequestForwarder {
                 : null;
     }
 
-    private void announce(Signed<Request> request, Effects out) {
+    private void forwardOrNotify(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            noticeSentTicks.put(request.statement().digest(), state.tick());
+            noticeSentTicks.put(request.statement().digest(), state.currentTick());
             slowPrimary.onForwarded(request.statement());
             out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), RequestNotice.of(request.statement())));
         } else {
@@ -146,13 +146,13 @@ public final class RequestForwarder {
 
     private void forwardInFull(Signed<Request> request, Effects out) {
         if (isLarge(request)) {
-            forwardedTicks.put(request.statement().digest(), state.tick());
+            forwardedTicks.put(request.statement().digest(), state.currentTick());
         }
         slowPrimary.onForwarded(request.statement());
         out.add(new Effect.Send(ReplicaState.replicaNode(state.primary()), request));
     }
 
     private boolean isLarge(Signed<Request> request) {
-        return state.isLarge(request.statement().operationBytes()) && state.isPastVersion1();
+        return state.isLargeMessage(request.statement().operationBytes()) && state.supportsProtocolVersion2();
     }
 }

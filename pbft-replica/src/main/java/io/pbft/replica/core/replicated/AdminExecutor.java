@@ -6,11 +6,11 @@ import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.Change;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.core.GenesisRegistry;
 import io.pbft.replica.core.InvariantViolation;
@@ -27,7 +27,7 @@ final class AdminExecutor {
     private final RegistryActivation activation;
     private final Registrations registrations;
     private final ConfigurationHistory history;
-    private final ReconfigurationState plans;
+    private final ReconfigurationState reconfiguration;
     private final RenewalHistory renewals;
     private final AdminRules rules;
 
@@ -36,34 +36,34 @@ final class AdminExecutor {
             RegistryActivation activation,
             Registrations registrations,
             ConfigurationHistory history,
-            ReconfigurationState plans,
+            ReconfigurationState reconfiguration,
             RenewalHistory renewals) {
         this.requiredApprovals = requiredApprovals;
         this.activation = activation;
         this.registrations = registrations;
         this.history = history;
-        this.plans = plans;
+        this.reconfiguration = reconfiguration;
         this.renewals = renewals;
-        this.rules = new AdminRules(requiredApprovals, registrations, history, plans);
+        this.rules = new AdminRules(requiredApprovals, registrations, history, reconfiguration);
     }
 
     AdminOutcome execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
-        AdminOperation asked;
+        AdminOperation adminOperation;
         try {
-            asked = AdminOperation.decode(operation);
+            adminOperation = AdminOperation.decode(operation);
         } catch (MalformedMessage e) {
             // The empty operation is the only malformed one that passes the verifier.
             return new AdminOutcome(Bytes.EMPTY, OptionalInt.empty());
         }
-        if (Learners.isLearner(client) || asked instanceof AdminOperation.LearnerReady) {
-            boolean isReady = Learners.isLearner(client) && asked instanceof AdminOperation.LearnerReady;
+        if (LearnerIds.isLearner(client) || adminOperation instanceof AdminOperation.LearnerReady) {
+            boolean isReady = LearnerIds.isLearner(client) && adminOperation instanceof AdminOperation.LearnerReady;
             AdminResult.Verdict verdict = isReady
-                    ? plans.markLearnerReady(seq, Learners.replicaId(client))
+                    ? reconfiguration.markLearnerReady(seq, LearnerIds.replicaId(client))
                     : AdminResult.Verdict.NOT_POSSIBLE;
             return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.ActivateRegistry) {
-            activation.schedule(seq);
+        if (adminOperation instanceof AdminOperation.ActivateRegistry) {
+            activation.scheduleActivation(seq);
             return new AdminOutcome(
                     new AdminResult.ChangeResult(AdminResult.Verdict.DONE, activation.activeAfterSeq()));
         }
@@ -71,75 +71,77 @@ final class AdminExecutor {
             return new AdminOutcome(
                     new AdminResult.ChangeResult(AdminResult.Verdict.NOT_POSSIBLE, history.currentNumber()));
         }
-        AdminResult.Verdict forService = rules.validateForService(asked, timeMillis);
-        if (forService == AdminResult.Verdict.DONE && activatesPruning(asked)) {
+        AdminResult.Verdict forService = rules.validateServiceOperation(adminOperation, timeMillis);
+        if (forService == AdminResult.Verdict.DONE && activatesPruning(adminOperation)) {
             renewals.activatePruning();
         }
         if (forService != null) {
             // Any other accepted operation was executed by the application.
             return new AdminOutcome(new AdminResult.ChangeResult(forService, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.ChangeRegistration make) {
+        if (adminOperation instanceof AdminOperation.ChangeRegistration make) {
             AdminResult.Verdict verdict = rules.validate(make.change(), timeMillis);
             OptionalInt changed =
                     verdict == AdminResult.Verdict.DONE ? applyChange(make.change()) : OptionalInt.empty();
             return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()).encode(), changed);
         }
-        if (asked instanceof AdminOperation.AdoptPlan adopt) {
-            AdminResult.Verdict verdict = RecoveryAgents.isAgent(client)
-                    ? rules.validateRenewal(RecoveryAgents.replicaId(client), adopt.plan(), timeMillis)
+        if (adminOperation instanceof AdminOperation.AdoptPlan adopt) {
+            AdminResult.Verdict verdict = RecoveryAgentIds.isAgent(client)
+                    ? rules.validateRenewal(RecoveryAgentIds.replicaId(client), adopt.plan(), timeMillis)
                     : rules.validate(adopt.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
-                adopt(seq, adopt.plan(), operation);
+                adoptPlan(seq, adopt.plan(), operation);
             }
             return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.AwaitLearners await) {
+        if (adminOperation instanceof AdminOperation.StagePlanForLearners await) {
             AdminResult.Verdict verdict = rules.validate(await.plan(), timeMillis);
             if (verdict == AdminResult.Verdict.DONE) {
-                plans.awaitLearners(seq, await.plan());
+                reconfiguration.setWaitingPlan(seq, await.plan());
                 history.append(operation);
             }
             return new AdminOutcome(new AdminResult.ChangeResult(verdict, history.currentNumber()));
         }
-        if (asked instanceof AdminOperation.ListRegistrations registered) {
-            return new AdminOutcome(
-                    page(history.currentNumber(), registrations.fromId(registered.fromId()), pageBytes));
+        if (adminOperation instanceof AdminOperation.ListRegistrations registered) {
+            return new AdminOutcome(buildRegistrationPage(
+                    history.currentNumber(), registrations.startingAtId(registered.fromId()), pageBytes));
         }
-        if (asked instanceof AdminOperation.ListRegistrationsAt then) {
-            return new AdminOutcome(
-                    page(then.configuration(), registrationsAt(then.configuration(), then.fromId()), pageBytes));
+        if (adminOperation instanceof AdminOperation.ListRegistrationsAt then) {
+            return new AdminOutcome(buildRegistrationPage(
+                    then.configuration(), registrationsAt(then.configuration(), then.fromId()), pageBytes));
         }
-        if (asked instanceof AdminOperation.ReadEraStatus) {
-            return new AdminOutcome(plans.eraStatus());
+        if (adminOperation instanceof AdminOperation.ReadEraStatus) {
+            return new AdminOutcome(reconfiguration.eraStatus());
         }
-        return new AdminOutcome(history.proof(((AdminOperation.ReadProof) asked).configuration()));
+        return new AdminOutcome(
+                history.proofOfChange(((AdminOperation.ReadChangeProof) adminOperation).configuration()));
     }
 
-    boolean isForService(long seq, Bytes operation, long timeMillis) {
+    boolean isRunByStateMachine(long seq, Bytes operation, long timeMillis) {
         if (!activation.isActiveAt(seq)) {
             return false;
         }
         try {
-            AdminOperation asked = AdminOperation.decode(operation);
-            return !activatesPruning(asked) && rules.validateForService(asked, timeMillis) == AdminResult.Verdict.DONE;
+            AdminOperation adminOperation = AdminOperation.decode(operation);
+            return !activatesPruning(adminOperation)
+                    && rules.validateServiceOperation(adminOperation, timeMillis) == AdminResult.Verdict.DONE;
         } catch (MalformedMessage e) {
             return false;
         }
     }
 
-    private static boolean activatesPruning(AdminOperation asked) {
-        return asked instanceof AdminOperation.ActivateService serve
-                && serve.change().change().service().equals(Renewal.PRUNING_SERVICE);
+    private static boolean activatesPruning(AdminOperation adminOperation) {
+        return adminOperation instanceof AdminOperation.ActivateService serve
+                && serve.change().change().service().equals(KeyRenewal.PRUNING_SERVICE);
     }
 
-    private void adopt(long seq, Plan.Approved plan, Bytes operation) {
-        plans.adopt(seq, plan);
+    private void adoptPlan(long seq, Plan.Approved plan, Bytes operation) {
+        reconfiguration.adoptPlan(seq, plan);
         history.append(operation);
-        renewals.add(history.currentNumber(), plan);
+        renewals.addIfRenewal(history.currentNumber(), plan);
         renewals.removeExpired().forEach((configuration, era) -> {
             history.remove(configuration);
-            plans.remove(era);
+            reconfiguration.removePlan(era);
         });
     }
 
@@ -154,7 +156,7 @@ final class AdminExecutor {
                 : OptionalInt.of(next.id());
     }
 
-    private AdminResult.RegistrationPage page(long at, Iterable<Registration> registered, long bytes) {
+    private AdminResult.RegistrationPage buildRegistrationPage(long at, Iterable<Registration> registered, long bytes) {
         List<Registration> page = new ArrayList<>();
         WireWriter size = new WireWriter();
         for (Registration next : registered) {
@@ -171,13 +173,13 @@ final class AdminExecutor {
     /** Returns enough registrations to fill a page, starting at ID {@code from}, as of configuration {@code then}. */
     private List<Registration> registrationsAt(long then, int from) {
         List<Registration> found = new ArrayList<>();
-        if (then < GenesisRegistry.FIRST_CONFIGURATION || then > history.currentNumber()) {
+        if (then < GenesisRegistry.FIRST_CONFIGURATION_NUMBER || then > history.currentNumber()) {
             return found;
         }
-        for (Registration now : registrations.fromId(from)) {
+        for (Registration now : registrations.startingAtId(from)) {
             int id = now.id();
-            Long last = history.lastChange(id, then);
-            Registration founder = history.hasChanged(id) ? registrations.initial(id) : now;
+            Long last = history.lastChangeNumber(id, then);
+            Registration founder = history.hasNodeChanged(id) ? registrations.initialRegistration(id) : now;
             if (last != null) {
                 found.add(withConfiguration(
                         InvariantViolation.checkNotNull(

@@ -18,17 +18,17 @@ final class AdminRules {
 
     private final Registrations registrations;
     private final ConfigurationHistory history;
-    private final ReconfigurationState plans;
+    private final ReconfigurationState reconfiguration;
 
     AdminRules(
             int requiredApprovals,
             Registrations registrations,
             ConfigurationHistory history,
-            ReconfigurationState plans) {
+            ReconfigurationState reconfiguration) {
         this.requiredApprovals = requiredApprovals;
         this.registrations = registrations;
         this.history = history;
-        this.plans = plans;
+        this.reconfiguration = reconfiguration;
     }
 
     AdminResult.Verdict validate(Change.Approved approved, long timeMillis) {
@@ -44,9 +44,9 @@ final class AdminRules {
                 || (before != null && !before.active())) {
             return AdminResult.Verdict.OUTDATED;
         }
-        Integer owner = registrations.owner(next.key());
-        boolean own = owner != null && owner == next.id();
-        if (next.active() && (plans.isKeyReserved(next.key()) || (owner != null && !own))) {
+        Integer owner = registrations.ownerIdOf(next.key());
+        boolean isOwnKey = owner != null && owner == next.id();
+        if (next.active() && (reconfiguration.isKeyReserved(next.key()) || (owner != null && !isOwnKey))) {
             return AdminResult.Verdict.KEY_IN_USE;
         }
         if (before != null && !next.active() && !before.key().equals(next.key())) {
@@ -72,39 +72,42 @@ final class AdminRules {
         if (history.wasExecuted(approved.plan())) {
             return AdminResult.Verdict.OUTDATED;
         }
-        return hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : plans.validatePlan(approved.plan());
+        return hasRegisteredKey(approved.plan())
+                ? AdminResult.Verdict.KEY_IN_USE
+                : reconfiguration.validatePlan(approved.plan());
     }
 
     AdminResult.Verdict validateRenewal(int replica, Plan.Approved approved, long timeMillis) {
-        AdminResult.Verdict verdict = plans.validateRenewal(replica, approved, timeMillis);
+        AdminResult.Verdict verdict = reconfiguration.validateRenewal(replica, approved, timeMillis);
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
         // A former key may have been rotated because it leaked.
         boolean reusesKey = approved.plan().replicas().stream()
-                .anyMatch(one -> one.id() == replica && registrations.isHistoricalKey(one.publicKey()));
+                .anyMatch(member -> member.id() == replica && registrations.isHistoricalKey(member.publicKey()));
         return reusesKey || hasRegisteredKey(approved.plan()) ? AdminResult.Verdict.KEY_IN_USE : verdict;
     }
 
     /** Returns whether the plan gives a client's or administrator's key to a replica or recovery agent. */
     private boolean hasRegisteredKey(Plan plan) {
-        return plan.keys().stream().anyMatch(key -> registrations.owner(key) != null);
+        return plan.keys().stream().anyMatch(key -> registrations.ownerIdOf(key) != null);
     }
 
     /** Decides whether an operation may access the application's state. Returns null for other kinds of operation. */
-    AdminResult.@Nullable Verdict validateForService(AdminOperation asked, long timeMillis) {
-        if (asked instanceof AdminOperation.ActivateService serve) {
+    AdminResult.@Nullable Verdict validateServiceOperation(AdminOperation operation, long timeMillis) {
+        if (operation instanceof AdminOperation.ActivateService serve) {
             return validate(serve.change().approvals(), serve.change().change().validUntilMillis(), timeMillis);
         }
-        if (asked instanceof AdminOperation.CancelTimers cancel) {
+        if (operation instanceof AdminOperation.CancelTimers cancel) {
             TimerCancellation.Approved approved = cancel.cancellation();
             return validate(approved.approvals(), approved.cancellation().validUntilMillis(), timeMillis);
         }
-        if (asked instanceof AdminOperation.ChangeSettings settings) {
+        if (operation instanceof AdminOperation.ChangeSettings settings) {
             return validate(
                     settings.change().approvals(), settings.change().change().validUntilMillis(), timeMillis);
         }
-        boolean reads = asked instanceof AdminOperation.ListTimers || asked instanceof AdminOperation.ReadSettings;
+        boolean reads =
+                operation instanceof AdminOperation.ListTimers || operation instanceof AdminOperation.ReadSettings;
         return reads ? AdminResult.Verdict.DONE : null;
     }
 
@@ -117,7 +120,7 @@ final class AdminRules {
 
     private boolean isApproved(List<Change.Approval> approvals) {
         return approvals.stream()
-                        .map(approval -> registrations.owner(approval.signerKey()))
+                        .map(approval -> registrations.ownerIdOf(approval.signerKey()))
                         .filter(id -> id != null && id >= Administrators.FIRST_ID)
                         .count()
                 >= requiredApprovals;

@@ -23,22 +23,23 @@ public final class ByteQueue {
      */
     private final ArrayDeque<byte[]> spareChunks = new ArrayDeque<>();
 
-    private long end;
-    private long endAtRemoval;
+    private long endPosition;
+    private long endAtLastRemoval;
 
     /** Returns the position of the next byte to be added. */
-    public long end() {
-        return end;
+    public long endPosition() {
+        return endPosition;
     }
 
     public void add(ByteBuffer more) {
         while (more.hasRemaining()) {
-            int offset = (int) (end % CHUNK_BYTES);
+            int offset = (int) (endPosition % CHUNK_BYTES);
             byte[] chunk = chunks.computeIfAbsent(
-                    end / CHUNK_BYTES, number -> spareChunks.isEmpty() ? new byte[CHUNK_BYTES] : spareChunks.pop());
+                    endPosition / CHUNK_BYTES,
+                    number -> spareChunks.isEmpty() ? new byte[CHUNK_BYTES] : spareChunks.pop());
             int count = Math.min(more.remaining(), CHUNK_BYTES - offset);
             more.get(chunk, offset, count);
-            end += count;
+            endPosition += count;
         }
     }
 
@@ -60,12 +61,12 @@ public final class ByteQueue {
 
     /** Releases the bytes before {@code position}. */
     public void removeBefore(long position) {
-        Map<Long, byte[]> gone = chunks.headMap(position / CHUNK_BYTES);
-        gone.values().forEach(spareChunks::push);
-        gone.clear();
-        long came = (end - endAtRemoval) / CHUNK_BYTES;
-        endAtRemoval = end;
-        while (spareChunks.size() > Math.max(chunks.size(), came)) {
+        Map<Long, byte[]> removed = chunks.headMap(position / CHUNK_BYTES);
+        removed.values().forEach(spareChunks::push);
+        removed.clear();
+        long addedChunks = (endPosition - endAtLastRemoval) / CHUNK_BYTES;
+        endAtLastRemoval = endPosition;
+        while (spareChunks.size() > Math.max(chunks.size(), addedChunks)) {
             spareChunks.pop();
         }
     }

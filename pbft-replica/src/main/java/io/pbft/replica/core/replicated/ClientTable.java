@@ -45,8 +45,8 @@ import org.jspecify.annotations.Nullable;
  * effect.
  *
  * <p>A finished session leaves its last results unacknowledged, so idle sessions are evicted under memory pressure. A
- * request evicts its own client's sessions that were idle for {@link #IDLE_MILLIS} if more than half of the client's
- * limit or of the pool is in use. A checkpoint evicts sessions that were idle for {@link #LONG_IDLE_MILLIS} from the
+ * request evicts its own client's sessions that were idle for {@link #SESSION_IDLE_MILLIS} if more than half of the client's
+ * limit or of the pool is in use. A checkpoint evicts sessions that were idle for {@link #SESSION_LONG_IDLE_MILLIS} from the
  * clients that exceed their shares, if more than half of the pool is in use.
  *
  * <p>Not thread-safe.
@@ -56,17 +56,17 @@ public final class ClientTable {
     public static final int EPOCH_RANDOM_BITS = 20;
 
     /** A client opens a new session after it has had no outstanding request for this long. */
-    static final long IDLE_MILLIS = 1_000;
+    static final long SESSION_IDLE_MILLIS = 1_000;
 
     /** No client takes this long to collect an available result. */
-    static final long LONG_IDLE_MILLIS = 60_000;
+    static final long SESSION_LONG_IDLE_MILLIS = 60_000;
 
-    static final byte FLOOR_PREFIX = 'F';
+    static final byte EPOCH_FLOOR_PREFIX = 'F';
     private static final byte SESSION_PREFIX = 'S';
     private static final byte REPLY_PREFIX = 'R';
 
     /** The cached reply to an executed operation. */
-    public record CachedReply(long seq, long timeMillis, Digest operation, Outcome outcome, Bytes result) {}
+    public record CachedReply(long seq, long timeMillis, Digest operationDigest, Outcome outcome, Bytes result) {}
 
     /** An operation of an admitted request. It is executed unless {@code rejection} already determines its outcome. */
     public record PlannedOperation(
@@ -80,9 +80,9 @@ public final class ClientTable {
         long lastUsedSeq;
         long lastUsedMillis;
         final TreeMap<Long, CachedReply> replies = new TreeMap<>();
-        final TreeSet<Long> executing = new TreeSet<>();
+        final TreeSet<Long> executingNumbers = new TreeSet<>();
         /** The operation numbers whose replies are stored in the last checkpoint. */
-        final TreeSet<Long> persisted = new TreeSet<>();
+        final TreeSet<Long> checkpointedNumbers = new TreeSet<>();
 
         boolean hasChargedResults() {
             for (CachedReply reply : replies.values()) {
@@ -120,7 +120,7 @@ public final class ClientTable {
     private final TreeSet<SessionKey> changedSessions = new TreeSet<>();
 
     private final TreeMap<SessionKey, TreeSet<Long>> evictedSessions = new TreeMap<>();
-    private final TreeSet<Integer> raisedFloors = new TreeSet<>();
+    private final TreeSet<Integer> clientsWithRaisedFloor = new TreeSet<>();
 
     /** Creates an empty table for at most {@code registered} clients. */
     public ClientTable(ProtocolParameters parameters, int registered) {
@@ -174,7 +174,7 @@ public final class ClientTable {
     }
 
     /** Returns whether the request's session has expired permanently. */
-    public boolean isExpired(Request request) {
+    public boolean isSessionExpired(Request request) {
         ClientSessions sessions = clients.get(request.client());
         return sessions != null
                 && request.epoch() <= sessions.epochFloor
@@ -191,7 +191,7 @@ public final class ClientTable {
         }
         for (int i = 0; i < request.operations().size(); i++) {
             CachedReply reply = session.replies.get(request.firstNumber() + i);
-            if (reply != null && !reply.operation().equals(Digest.of(request.operation(i)))) {
+            if (reply != null && !reply.operationDigest().equals(Digest.of(request.operation(i)))) {
                 return true;
             }
         }
@@ -213,7 +213,7 @@ public final class ClientTable {
      * Determines which operations of {@code request} are executed or rejected at {@code seq}, and marks the former as
      * running.
      */
-    public List<PlannedOperation> admit(long seq, long timeMillis, Request request) {
+    public List<PlannedOperation> planOperations(long seq, long timeMillis, Request request) {
         List<PlannedOperation> planned = new ArrayList<>(request.operations().size());
         ClientSessions sessions = clients.computeIfAbsent(request.client(), client -> new ClientSessions());
         Outcome refusal = openSession(sessions, request, timeMillis);
@@ -227,19 +227,19 @@ public final class ClientTable {
                 sessions.byEpoch.get(request.epoch()), "an admitted request has no session");
         session.lastUsedSeq = seq;
         session.lastUsedMillis = timeMillis;
-        acknowledge(request, sessions, session);
+        dropAcknowledgedReplies(request, sessions, session);
         evictForRequest(request, sessions, timeMillis);
         changedSessions.add(new SessionKey(request.client(), request.epoch()));
         for (int i = 0; i < request.operations().size(); i++) {
             long number = request.firstNumber() + i;
             if (number < session.lowWaterMark
                     || session.replies.containsKey(number)
-                    || session.executing.contains(number)) {
+                    || session.executingNumbers.contains(number)) {
                 continue;
             }
             boolean within = number - session.lowWaterMark < executionParameters.sessionWindow();
             if (within) {
-                session.executing.add(number);
+                session.executingNumbers.add(number);
                 sessions.replyCount++;
             }
             planned.add(
@@ -278,7 +278,7 @@ public final class ClientTable {
     }
 
     /** Discards the results that the client has acknowledged. */
-    private void acknowledge(Request request, ClientSessions sessions, Session session) {
+    private void dropAcknowledgedReplies(Request request, ClientSessions sessions, Session session) {
         session.lowWaterMark = Math.max(session.lowWaterMark, request.lowestUnacked());
         // Usually all results are acknowledged, and clearing the whole map takes constant time.
         boolean all = session.replies.ceilingKey(session.lowWaterMark) == null;
@@ -296,19 +296,19 @@ public final class ClientTable {
 
     /** Evicts other sessions of the same client to make room for this request's replies. */
     private void evictForRequest(Request request, ClientSessions sessions, long timeMillis) {
-        Session own = sessions.byEpoch.get(request.epoch());
-        int answersMax = 2 * executionParameters.sessionWindow();
+        Session ownSession = sessions.byEpoch.get(request.epoch());
+        int repliesMax = 2 * executionParameters.sessionWindow();
         boolean more = true;
-        while (more && sessions.replyCount + request.operations().size() > answersMax) {
-            more = evictOneSession(request.client(), sessions, session -> session != own);
+        while (more && sessions.replyCount + request.operations().size() > repliesMax) {
+            more = evictOneSession(request.client(), sessions, session -> session != ownSession);
         }
         more = true;
         while (more && resultUsage.isUnderPressure(request.client())) {
             more = evictOneSession(
                     request.client(),
                     sessions,
-                    session -> session != own
-                            && session.lastUsedMillis <= timeMillis - IDLE_MILLIS
+                    session -> session != ownSession
+                            && session.lastUsedMillis <= timeMillis - SESSION_IDLE_MILLIS
                             && session.hasChargedResults());
         }
     }
@@ -321,8 +321,8 @@ public final class ClientTable {
         }
     }
 
-    private boolean evictOneSession(int client, ClientSessions sessions, Predicate<Session> which) {
-        OptionalLong epoch = leastRecentlyUsed(sessions, which);
+    private boolean evictOneSession(int client, ClientSessions sessions, Predicate<Session> filter) {
+        OptionalLong epoch = leastRecentlyUsed(sessions, filter);
         epoch.ifPresent(oldest -> evictSession(client, sessions, oldest));
         return epoch.isPresent();
     }
@@ -333,22 +333,22 @@ public final class ClientTable {
         releaseReplies(client, sessions, gone.replies.values());
         SessionKey key = new SessionKey(client, epoch);
         changedSessions.remove(key);
-        evictedSessions.put(key, gone.persisted);
+        evictedSessions.put(key, gone.checkpointedNumbers);
         raiseEpochFloor(client, sessions, epoch);
     }
 
     private void raiseEpochFloor(int client, ClientSessions sessions, long epoch) {
         sessions.epochFloor = Math.max(sessions.epochFloor, epoch);
-        raisedFloors.add(client);
+        clientsWithRaisedFloor.add(client);
     }
 
-    /** Returns the epoch of the least recently used session that matches {@code which} and has no running operation. */
-    private static OptionalLong leastRecentlyUsed(ClientSessions sessions, Predicate<Session> which) {
+    /** Returns the epoch of the least recently used session that matches {@code filter} and has no running operation. */
+    private static OptionalLong leastRecentlyUsed(ClientSessions sessions, Predicate<Session> filter) {
         OptionalLong epoch = OptionalLong.empty();
         long seq = Long.MAX_VALUE;
         for (Map.Entry<Long, Session> entry : sessions.byEpoch.entrySet()) {
             Session session = entry.getValue();
-            if (session.executing.isEmpty() && session.lastUsedSeq < seq && which.test(session)) {
+            if (session.executingNumbers.isEmpty() && session.lastUsedSeq < seq && filter.test(session)) {
                 seq = session.lastUsedSeq;
                 epoch = OptionalLong.of(entry.getKey());
             }
@@ -367,7 +367,7 @@ public final class ClientTable {
                 findSession(planned.request().client(), planned.request().epoch()),
                 "an executed operation has no session");
         InvariantViolation.check(
-                session.executing.remove(planned.number()), "an executed operation was never admitted");
+                session.executingNumbers.remove(planned.number()), "an executed operation was never admitted");
         session.replies.put(planned.number(), reply);
         resultUsage.add(planned.request().client(), reply.result().size());
     }
@@ -376,7 +376,7 @@ public final class ClientTable {
      * Evicts long-idle sessions if the pool is under pressure, and returns the entries changed since the last
      * checkpoint.
      */
-    public Map<Bytes, Optional<Bytes>> checkpoint(long timeMillis) {
+    public Map<Bytes, Optional<Bytes>> evictIdleAndDrainChanges(long timeMillis) {
         for (int client : resultUsage.evictionCandidates()) {
             ClientSessions sessions = sessionsOf(client);
             boolean more = true;
@@ -384,8 +384,8 @@ public final class ClientTable {
                 more = evictOneSession(
                         client,
                         sessions,
-                        session ->
-                                session.lastUsedMillis <= timeMillis - LONG_IDLE_MILLIS && session.hasChargedResults());
+                        session -> session.lastUsedMillis <= timeMillis - SESSION_LONG_IDLE_MILLIS
+                                && session.hasChargedResults());
             }
         }
         return drainChanges();
@@ -404,36 +404,36 @@ public final class ClientTable {
                 changes.put(replyKey(key.client(), key.epoch(), number), Optional.empty());
             }
         }
-        for (int client : raisedFloors) {
-            changes.put(floorKey(client), Optional.of(encodeLongs(sessionsOf(client).epochFloor)));
+        for (int client : clientsWithRaisedFloor) {
+            changes.put(epochFloorKey(client), Optional.of(encodeLongs(sessionsOf(client).epochFloor)));
         }
         for (SessionKey key : changedSessions) {
-            drainSession(key, changes);
+            drainSessionChanges(key, changes);
         }
         evictedSessions.clear();
-        raisedFloors.clear();
+        clientsWithRaisedFloor.clear();
         changedSessions.clear();
         return changes;
     }
 
-    private void drainSession(SessionKey key, Map<Bytes, Optional<Bytes>> changes) {
+    private void drainSessionChanges(SessionKey key, Map<Bytes, Optional<Bytes>> changes) {
         Session session = InvariantViolation.checkNotNull(
                 findSession(key.client(), key.epoch()), "a modified session is missing from the client table");
         changes.put(
                 sessionKey(key.client(), key.epoch()),
                 Optional.of(encodeLongs(session.lowWaterMark, session.lastUsedSeq, session.lastUsedMillis)));
-        for (long number : session.persisted) {
+        for (long number : session.checkpointedNumbers) {
             if (!session.replies.containsKey(number)) {
                 changes.put(replyKey(key.client(), key.epoch(), number), Optional.empty());
             }
         }
         for (Map.Entry<Long, CachedReply> reply : session.replies.entrySet()) {
-            if (!session.persisted.contains(reply.getKey())) {
+            if (!session.checkpointedNumbers.contains(reply.getKey())) {
                 changes.put(replyKey(key.client(), key.epoch(), reply.getKey()), Optional.of(encode(reply.getValue())));
             }
         }
-        session.persisted.clear();
-        session.persisted.addAll(session.replies.keySet());
+        session.checkpointedNumbers.clear();
+        session.checkpointedNumbers.addAll(session.replies.keySet());
     }
 
     /** Replaces the table with the contents of a checkpoint. Unrelated entries are skipped. */
@@ -442,27 +442,27 @@ public final class ClientTable {
         resultUsage.clear();
         changedSessions.clear();
         evictedSessions.clear();
-        raisedFloors.clear();
+        clientsWithRaisedFloor.clear();
         for (StateView.Entry entry : entries) {
             ByteBuffer key = entry.key().asReadOnlyBuffer();
             ByteBuffer value = entry.value().asReadOnlyBuffer();
             byte kind = key.get();
-            if (kind == FLOOR_PREFIX && !entry.key().equals(StoredSettings.KEY)) {
+            if (kind == EPOCH_FLOOR_PREFIX && !entry.key().equals(StoredSettings.KEY)) {
                 sessionsOf(key.getInt()).epochFloor = value.getLong();
             } else if (kind == SESSION_PREFIX) {
-                Session session = session(key.getInt(), key.getLong());
+                Session session = getOrCreateSession(key.getInt(), key.getLong());
                 session.lowWaterMark = value.getLong();
                 session.lastUsedSeq = value.getLong();
                 session.lastUsedMillis = value.getLong();
             } else if (kind == REPLY_PREFIX) {
                 int client = key.getInt();
-                Session session = session(client, key.getLong());
+                Session session = getOrCreateSession(client, key.getLong());
                 long number = key.getLong();
                 CachedReply reply = decode(entry.value());
                 session.replies.put(number, reply);
-                session.persisted.add(number);
+                session.checkpointedNumbers.add(number);
                 sessionsOf(client).replyCount++;
-                resultUsage.addLoaded(client, reply.result().size());
+                resultUsage.addFromCheckpoint(client, reply.result().size());
             }
         }
     }
@@ -471,13 +471,13 @@ public final class ClientTable {
         return clients.computeIfAbsent(client, c -> new ClientSessions());
     }
 
-    private Session session(int client, long epoch) {
+    private Session getOrCreateSession(int client, long epoch) {
         return sessionsOf(client).byEpoch.computeIfAbsent(epoch, e -> new Session());
     }
 
-    private static Bytes floorKey(int client) {
+    private static Bytes epochFloorKey(int client) {
         return Bytes.wrap(
-                ByteBuffer.allocate(5).put(FLOOR_PREFIX).putInt(client).array());
+                ByteBuffer.allocate(5).put(EPOCH_FLOOR_PREFIX).putInt(client).array());
     }
 
     private static Bytes sessionKey(int client, long epoch) {
@@ -505,16 +505,16 @@ public final class ClientTable {
         return Bytes.wrap(buffer.array());
     }
 
-    private static final int CACHED_HEADER_BYTES = 8 + 8 + Digest.SIZE + 1;
+    private static final int CACHED_REPLY_HEADER_BYTES = 8 + 8 + Digest.SIZE + 1;
 
     private static Bytes encode(CachedReply reply) {
         ByteBuffer buffer =
-                ByteBuffer.allocate(CACHED_HEADER_BYTES + reply.result().size());
+                ByteBuffer.allocate(CACHED_REPLY_HEADER_BYTES + reply.result().size());
         buffer.putLong(reply.seq()).putLong(reply.timeMillis());
-        reply.operation().copyTo(buffer.array(), 16);
+        reply.operationDigest().copyTo(buffer.array(), 16);
         buffer.position(16 + Digest.SIZE);
         buffer.put(reply.outcome().code());
-        reply.result().copyTo(buffer.array(), CACHED_HEADER_BYTES);
+        reply.result().copyTo(buffer.array(), CACHED_REPLY_HEADER_BYTES);
         return Bytes.wrap(buffer.array());
     }
 
@@ -532,7 +532,7 @@ public final class ClientTable {
                         timeMillis,
                         Digest.copyOf(digest, 0, digest.length),
                         outcome,
-                        entry.slice(CACHED_HEADER_BYTES, entry.size()));
+                        entry.slice(CACHED_REPLY_HEADER_BYTES, entry.size()));
             }
         }
         throw new InvariantViolation("the client table holds an outcome with code " + code);

@@ -21,13 +21,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Numbers the configurations, and stores the signed change or plan that created each of them. Not thread-safe. */
 final class ConfigurationHistory {
-    private static final byte CONFIGURATION_KEY = 'N';
+    private static final byte CURRENT_NUMBER_KEY = 'N';
     private static final byte HISTORY_PREFIX = 'H';
 
-    private final TreeMap<Long, Bytes> history = new TreeMap<>();
+    private final TreeMap<Long, Bytes> operationByConfiguration = new TreeMap<>();
 
     /** For each changed node, the numbers of the configurations that changed it. */
-    private final TreeMap<Integer, TreeSet<Long>> changesByNode = new TreeMap<>();
+    private final TreeMap<Integer, TreeSet<Long>> configurationsByNode = new TreeMap<>();
 
     /** The numbers of the configurations that were added or removed since the last checkpoint. */
     private final TreeSet<Long> changedConfigurations = new TreeSet<>();
@@ -36,7 +36,7 @@ final class ConfigurationHistory {
 
     /** Starts at the initial configuration. */
     void loadGenesis() {
-        currentNumber = GenesisRegistry.FIRST_CONFIGURATION;
+        currentNumber = GenesisRegistry.FIRST_CONFIGURATION_NUMBER;
     }
 
     /** Returns the number of the current configuration. */
@@ -47,59 +47,59 @@ final class ConfigurationHistory {
     /** Records {@code operation} in the history under the next configuration number. */
     void append(Bytes operation) {
         currentNumber++;
-        history.put(currentNumber, operation);
+        operationByConfiguration.put(currentNumber, operation);
         changedConfigurations.add(currentNumber);
     }
 
     /** Records a change of a registration under the next configuration number. */
     void append(Change.Approved approved) {
         append(new AdminOperation.ChangeRegistration(approved).encode());
-        index(approved.change(), currentNumber);
+        indexChange(approved.change(), currentNumber);
     }
 
-    private void index(Change change, long configuration) {
-        changesByNode
+    private void indexChange(Change change, long configuration) {
+        configurationsByNode
                 .computeIfAbsent(change.registration().id(), id -> new TreeSet<>())
                 .add(configuration);
     }
 
     void remove(long configuration) {
-        history.remove(configuration);
+        operationByConfiguration.remove(configuration);
         changedConfigurations.add(configuration);
     }
 
-    boolean hasChanged(int id) {
-        return changesByNode.containsKey(id);
+    boolean hasNodeChanged(int id) {
+        return configurationsByNode.containsKey(id);
     }
 
     /** Returns the number of the last configuration up to {@code then} that changed a node, or null. */
     @Nullable
-    Long lastChange(int id, long then) {
-        TreeSet<Long> changes = changesByNode.get(id);
+    Long lastChangeNumber(int id, long then) {
+        TreeSet<Long> changes = configurationsByNode.get(id);
         return changes == null ? null : changes.floor(then);
     }
 
     /** Returns the change that created a configuration, or null if a plan created it or it does not exist. */
     @Nullable
     Change changeAt(long of) {
-        Bytes found = history.get(of);
+        Bytes found = operationByConfiguration.get(of);
         return found != null && AdminOperation.decode(found) instanceof AdminOperation.ChangeRegistration make
                 ? make.change().change()
                 : null;
     }
 
-    AdminResult proof(long of) {
-        Bytes found = history.get(of);
+    AdminResult proofOfChange(long of) {
+        Bytes found = operationByConfiguration.get(of);
         if (found == null) {
             return new AdminResult.ChangeProof(Optional.empty());
         }
-        AdminOperation made = AdminOperation.decode(found);
-        if (made instanceof AdminOperation.AdoptPlan adopt) {
+        AdminOperation recorded = AdminOperation.decode(found);
+        if (recorded instanceof AdminOperation.AdoptPlan adopt) {
             return new AdminResult.PlanProof(adopt.plan());
         }
-        return made instanceof AdminOperation.AwaitLearners await
+        return recorded instanceof AdminOperation.StagePlanForLearners await
                 ? new AdminResult.PlanProof(await.plan())
-                : new AdminResult.ChangeProof(Optional.of(((AdminOperation.ChangeRegistration) made).change()));
+                : new AdminResult.ChangeProof(Optional.of(((AdminOperation.ChangeRegistration) recorded).change()));
     }
 
     /**
@@ -108,9 +108,9 @@ final class ConfigurationHistory {
      * removed.
      */
     boolean wasExecuted(Plan plan) {
-        for (Bytes made : history.descendingMap().values()) {
-            AdminOperation operation = AdminOperation.decode(made);
-            Plan before = operation instanceof AdminOperation.AwaitLearners await
+        for (Bytes recorded : operationByConfiguration.descendingMap().values()) {
+            AdminOperation operation = AdminOperation.decode(recorded);
+            Plan before = operation instanceof AdminOperation.StagePlanForLearners await
                     ? await.plan().plan()
                     : operation instanceof AdminOperation.AdoptPlan adopt
                             ? adopt.plan().plan()
@@ -123,15 +123,16 @@ final class ConfigurationHistory {
     }
 
     /** Returns the administrators' key changes in order. The list is empty if they still have their initial keys. */
-    List<Succession> successions() {
+    List<Succession> adminKeySuccessions() {
         TreeMap<Long, Succession> found = new TreeMap<>();
         for (TreeSet<Long> numbers :
-                changesByNode.tailMap(Administrators.FIRST_ID, true).values()) {
-            for (long made : numbers) {
+                configurationsByNode.tailMap(Administrators.FIRST_ID, true).values()) {
+            for (long recorded : numbers) {
                 if (AdminOperation.decode(InvariantViolation.checkNotNull(
-                                history.get(made), "an administrative change is missing from the registry's history"))
+                                operationByConfiguration.get(recorded),
+                                "an administrative change is missing from the registry's history"))
                         instanceof AdminOperation.ChangeRegistration make) {
-                    found.put(made, new Succession(made, make.change()));
+                    found.put(recorded, new Succession(recorded, make.change()));
                 }
             }
         }
@@ -143,9 +144,9 @@ final class ConfigurationHistory {
     }
 
     /** @param needed the number of administrators that must sign a change, which is stored in the same entry */
-    void drainNumber(int needed, Map<Bytes, Optional<Bytes>> changes) {
+    void putCurrentNumber(int needed, Map<Bytes, Optional<Bytes>> changes) {
         changes.put(
-                Bytes.wrap(new byte[] {CONFIGURATION_KEY}),
+                Bytes.wrap(new byte[] {CURRENT_NUMBER_KEY}),
                 Optional.of(Bytes.wrap(ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
                         .putLong(currentNumber)
                         .putInt(needed)
@@ -153,8 +154,8 @@ final class ConfigurationHistory {
     }
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
-        for (long one : changedConfigurations) {
-            changes.put(historyKey(one), Optional.ofNullable(history.get(one)));
+        for (long changed : changedConfigurations) {
+            changes.put(historyKey(changed), Optional.ofNullable(operationByConfiguration.get(changed)));
         }
         changedConfigurations.clear();
     }
@@ -173,23 +174,23 @@ final class ConfigurationHistory {
      * @return whether the checkpoint contains a configuration number
      */
     boolean load(List<StateView.Entry> entries, ObjLongConsumer<AdminOperation> loaded) {
-        history.clear();
-        changesByNode.clear();
+        operationByConfiguration.clear();
+        configurationsByNode.clear();
         changedConfigurations.clear();
         currentNumber = 0;
         boolean found = false;
         for (StateView.Entry entry : entries) {
             ByteBuffer key = entry.key().asReadOnlyBuffer();
             byte kind = key.get();
-            if (kind == CONFIGURATION_KEY) {
+            if (kind == CURRENT_NUMBER_KEY) {
                 found = true;
                 currentNumber = entry.value().asReadOnlyBuffer().getLong();
             } else if (kind == HISTORY_PREFIX) {
                 long configuration = key.getLong();
-                history.put(configuration, entry.value());
+                operationByConfiguration.put(configuration, entry.value());
                 AdminOperation operation = AdminOperation.decode(entry.value());
                 if (operation instanceof AdminOperation.ChangeRegistration make) {
-                    index(make.change().change(), configuration);
+                    indexChange(make.change().change(), configuration);
                 }
                 loaded.accept(operation, configuration);
             }

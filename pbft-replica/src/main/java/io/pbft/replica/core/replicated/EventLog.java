@@ -41,7 +41,7 @@ public final class EventLog {
     static final int BLOCK_OVERHEAD_BYTES = 256;
 
     /** The value of {@link #lastEvictedSeq} if events are disabled and the state contains no log entries. */
-    private static final long DISABLED = -1;
+    private static final long DISABLED_SEQ = -1;
 
     private static final class Block {
         long bytes;
@@ -60,20 +60,20 @@ public final class EventLog {
 
     private final int seqsPerBlock;
     /** The batches by sequence number. */
-    private final TreeMap<Long, BatchRange> batches = new TreeMap<>();
+    private final TreeMap<Long, BatchRange> batchRanges = new TreeMap<>();
 
     /** All batches in encoded form. Events are decoded only for subscribers. */
     private final ByteQueue encodedBatches = new ByteQueue();
 
-    /** The encoded events of the current batch, until it is added to {@link #batches}. */
+    /** The encoded events of the current batch, until it is added to {@link #batchRanges}. */
     private final WireWriter openBatch = new WireWriter();
 
-    private long openSeq;
-    private long openMillis;
-    private int openCount;
+    private long openBatchSeq;
+    private long openBatchMillis;
+    private int openBatchEventCount;
 
     /** The most recently decoded batch, cached because most subscribers read the same one. */
-    private List<Emitted> lastRead = List.of();
+    private List<Emitted> lastDecodedBatch = List.of();
 
     /** The blocks, keyed by the sequence number before their first one. */
     private final TreeMap<Long, Block> blocks = new TreeMap<>();
@@ -88,7 +88,7 @@ public final class EventLog {
     private long bytes;
 
     private int bytesMax;
-    private long lastEvictedSeq = DISABLED;
+    private long lastEvictedSeq = DISABLED_SEQ;
     private boolean evictedSeqChanged;
 
     /** How many times the log was loaded from a checkpoint. */
@@ -108,7 +108,7 @@ public final class EventLog {
     /** Sets the retention limit in bytes, effective from {@code seq}. */
     public void setRetention(int eventBytesMax, long seq) {
         bytesMax = eventBytesMax;
-        if (isEnabled() && lastEvictedSeq == DISABLED) {
+        if (isEnabled() && lastEvictedSeq == DISABLED_SEQ) {
             lastEvictedSeq = seq - 1;
             evictedSeqChanged = true;
         }
@@ -139,23 +139,24 @@ public final class EventLog {
             return;
         }
         long start = (seq - 1) / seqsPerBlock * seqsPerBlock;
-        if (openCount == 0 || openSeq != seq) {
+        if (openBatchEventCount == 0 || openBatchSeq != seq) {
             closeBatch();
             InvariantViolation.check(
-                    batches.isEmpty() || batches.lastKey() < seq, "the event log received a batch out of order");
+                    batchRanges.isEmpty() || batchRanges.lastKey() < seq,
+                    "the event log received a batch out of order");
             if (!blocks.containsKey(start)) {
                 // Trim now, because the next checkpoint may be far off and each batch can add megabytes.
                 trim();
             }
-            openSeq = seq;
-            openMillis = timeMillis;
+            openBatchSeq = seq;
+            openBatchMillis = timeMillis;
             addBytes(blocks.computeIfAbsent(start, number -> new Block()), EventChain.LINK_HEADER_BYTES);
             changedBlocks.add(start);
         }
         int before = openBatch.size();
         for (Input.Event event : events) {
-            EventChain.putEvent(openBatch, openCount, client, event.key(), event.body());
-            openCount++;
+            EventChain.putEvent(openBatch, openBatchEventCount, client, event.key(), event.body());
+            openBatchEventCount++;
         }
         addBytes(
                 InvariantViolation.checkNotNull(blocks.get(start), "the event log has no block for the current batch"),
@@ -164,17 +165,17 @@ public final class EventLog {
 
     /** Closes the current batch. */
     private void closeBatch() {
-        if (openCount == 0) {
+        if (openBatchEventCount == 0) {
             return;
         }
         WireWriter head = new WireWriter();
-        EventChain.putHead(head, openSeq, openMillis, openCount);
-        long from = encodedBatches.end();
+        EventChain.putLinkHeader(head, openBatchSeq, openBatchMillis, openBatchEventCount);
+        long from = encodedBatches.endPosition();
         encodedBatches.add(head.asByteBuffer());
         encodedBatches.add(openBatch.asByteBuffer());
-        batches.put(openSeq, new BatchRange(from, (int) (encodedBatches.end() - from)));
+        batchRanges.put(openBatchSeq, new BatchRange(from, (int) (encodedBatches.endPosition() - from)));
         openBatch.clear();
-        openCount = 0;
+        openBatchEventCount = 0;
     }
 
     private void addBytes(Block block, long more) {
@@ -185,18 +186,20 @@ public final class EventLog {
     /** Returns the events from {@code seq} onward in order, grouped by batch. Batches without events are omitted. */
     public Iterable<List<Emitted>> batchesFrom(long seq) {
         closeBatch();
-        return () ->
-                batches.tailMap(seq, true).entrySet().stream().map(this::read).iterator();
+        return () -> batchRanges.tailMap(seq, true).entrySet().stream()
+                .map(this::decodeBatch)
+                .iterator();
     }
 
-    private List<Emitted> read(Map.Entry<Long, BatchRange> batch) {
-        boolean known = !lastRead.isEmpty() && lastRead.get(0).place().seq() == batch.getKey();
+    private List<Emitted> decodeBatch(Map.Entry<Long, BatchRange> batch) {
+        boolean known =
+                !lastDecodedBatch.isEmpty() && lastDecodedBatch.get(0).place().seq() == batch.getKey();
         decodedBytes += known ? 0 : batch.getValue().bytes();
-        lastRead = known
-                ? lastRead
+        lastDecodedBatch = known
+                ? lastDecodedBatch
                 : EventChain.readLink(new WireReader(encodedBatches.copy(
                         batch.getValue().from(), batch.getValue().bytes())));
-        return lastRead;
+        return lastDecodedBatch;
     }
 
     // Checkpoints
@@ -213,7 +216,7 @@ public final class EventLog {
         if (evictedSeqChanged) {
             changes.put(
                     EVICTED_SEQ_KEY,
-                    lastEvictedSeq == DISABLED
+                    lastEvictedSeq == DISABLED_SEQ
                             ? Optional.empty()
                             : Optional.of(ClientTable.encodeLongs(lastEvictedSeq)));
             evictedSeqChanged = false;
@@ -233,38 +236,38 @@ public final class EventLog {
             Block block = InvariantViolation.checkNotNull(
                     blocks.remove(start), "the oldest block of the event log is missing");
             for (int part = 0; part < block.parts; part++) {
-                removedKeys.add(key(start, part));
+                removedKeys.add(blockPartKey(start, part));
             }
-            batches.headMap(start + seqsPerBlock, true).clear();
+            batchRanges.headMap(start + seqsPerBlock, true).clear();
             encodedBatches.removeBefore(
-                    batches.isEmpty()
-                            ? encodedBatches.end()
-                            : batches.firstEntry().getValue().from());
+                    batchRanges.isEmpty()
+                            ? encodedBatches.endPosition()
+                            : batchRanges.firstEntry().getValue().from());
             changedBlocks.remove(start);
             bytes -= block.bytes;
             lastEvictedSeq = start + seqsPerBlock;
             evictedSeqChanged = true;
         }
-        if (!isEnabled() && lastEvictedSeq != DISABLED) {
-            lastEvictedSeq = DISABLED;
+        if (!isEnabled() && lastEvictedSeq != DISABLED_SEQ) {
+            lastEvictedSeq = DISABLED_SEQ;
             evictedSeqChanged = true;
         }
     }
 
     private void writeBlock(long start, Map<Bytes, Optional<Bytes>> changes) {
-        NavigableMap<Long, BatchRange> written = batches.subMap(start, false, start + seqsPerBlock, true);
+        NavigableMap<Long, BatchRange> written = batchRanges.subMap(start, false, start + seqsPerBlock, true);
         long to = written.lastEntry().getValue().to();
         int part = 0;
         for (long from = written.firstEntry().getValue().from(); from < to; from += PART_BYTES_MAX) {
             byte[] content = encodedBatches.copy(from, (int) Math.min(PART_BYTES_MAX, to - from));
-            changes.put(key(start, part), Optional.of(Bytes.wrap(content)));
+            changes.put(blockPartKey(start, part), Optional.of(Bytes.wrap(content)));
             part++;
         }
         InvariantViolation.checkNotNull(blocks.get(start), "the block to write is missing from the event log").parts =
                 part;
     }
 
-    private static Bytes key(long start, int part) {
+    private static Bytes blockPartKey(long start, int part) {
         return Bytes.wrap(ByteBuffer.allocate(1 + Long.BYTES + Short.BYTES)
                 .put(BLOCK_PREFIX)
                 .putLong(start)
@@ -274,20 +277,20 @@ public final class EventLog {
 
     /** Replaces the log with the contents of a checkpoint. Unrelated entries are skipped. */
     public void load(List<StateView.Entry> entries) {
-        batches.clear();
-        lastRead = List.of();
+        batchRanges.clear();
+        lastDecodedBatch = List.of();
         blocks.clear();
         changedBlocks.clear();
         removedKeys.clear();
         bytes = 0;
-        lastEvictedSeq = DISABLED;
+        lastEvictedSeq = DISABLED_SEQ;
         evictedSeqChanged = false;
         loadCount++;
         openBatch.clear();
-        openCount = 0;
-        encodedBatches.removeBefore(encodedBatches.end());
-        long from = encodedBatches.end();
-        for (StateView.Entry entry : logEntries(entries)) {
+        openBatchEventCount = 0;
+        encodedBatches.removeBefore(encodedBatches.endPosition());
+        long from = encodedBatches.endPosition();
+        for (StateView.Entry entry : sortedLogEntries(entries)) {
             if (entry.key().equals(EVICTED_SEQ_KEY)) {
                 lastEvictedSeq = entry.value().asReadOnlyBuffer().getLong();
             } else {
@@ -310,11 +313,11 @@ public final class EventLog {
         while (in.remaining() > 0) {
             int start = in.position();
             long seq = EventChain.readLink(in).get(0).place().seq();
-            batches.put(seq, new BatchRange(from + start, in.position() - start));
+            batchRanges.put(seq, new BatchRange(from + start, in.position() - start));
         }
     }
 
-    private static List<StateView.Entry> logEntries(List<StateView.Entry> entries) {
+    private static List<StateView.Entry> sortedLogEntries(List<StateView.Entry> entries) {
         return entries.stream()
                 .filter(entry ->
                         entry.key().get(0) == BLOCK_PREFIX || entry.key().equals(EVICTED_SEQ_KEY))

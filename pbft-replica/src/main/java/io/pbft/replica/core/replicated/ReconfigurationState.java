@@ -5,9 +5,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.ClusterConfig.ReplicaInfo;
 import io.pbft.protocol.membership.AdminResult;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
 import io.pbft.protocol.membership.RecoveryPolicy;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.Checkpoint.Boundary;
 import io.pbft.replica.core.Concern;
 import io.pbft.replica.core.Config;
@@ -50,16 +50,16 @@ public final class ReconfigurationState {
 
     private static final byte WAITING_PLAN_KEY = 'W';
 
-    private record AdoptedPlan(long adoptedSeq, long boundary, Plan.Approved approved) {
+    private record AdoptedPlan(long adoptedSeq, long boundarySeq, Plan.Approved approvedPlan) {
         List<ReplicaInfo> replicas() {
-            return approved.plan().replicas();
+            return approvedPlan.plan().replicas();
         }
     }
 
     /** A plan that is waiting for its new replicas, and the IDs of the replicas that are ready. */
-    private record WaitingPlan(Plan.Approved approved, TreeSet<Integer> readyLearners) {
+    private record WaitingPlan(Plan.Approved approvedPlan, TreeSet<Integer> readyLearners) {
         Optional<PublicKey> key(int replica) {
-            return keyOf(approved, replica);
+            return keyOf(approvedPlan, replica);
         }
     }
 
@@ -91,36 +91,36 @@ public final class ReconfigurationState {
     public ReconfigurationState(Config config) {
         this.config = config;
         this.initialReplicaKeys = config.founders().replicaKeys();
-        findSameMembersEra();
+        updateSameMembersEra();
     }
 
     private long era() {
         return config.era().number();
     }
 
-    private @Nullable AdoptedPlan nextAdopted() {
+    private @Nullable AdoptedPlan nextAdoptedPlan() {
         return plansByEra.get(era() + 1);
     }
 
     /** Returns the adopted plan for the next era, or null. */
     public Plan.@Nullable Approved nextPlan() {
-        AdoptedPlan next = nextAdopted();
-        return next == null ? null : next.approved();
+        AdoptedPlan next = nextAdoptedPlan();
+        return next == null ? null : next.approvedPlan();
     }
 
     /** Returns the last sequence number of this era, or {@link Long#MAX_VALUE} if no plan is adopted. */
-    public long boundary() {
-        AdoptedPlan next = nextAdopted();
-        return next == null ? Long.MAX_VALUE : next.boundary();
+    public long boundarySeq() {
+        AdoptedPlan next = nextAdoptedPlan();
+        return next == null ? Long.MAX_VALUE : next.boundarySeq();
     }
 
     /** Returns the era boundary as recorded in the state after {@code seq}, which must belong to this era. */
     public Optional<Boundary> boundaryAt(long seq) {
-        AdoptedPlan next = nextAdopted();
+        AdoptedPlan next = nextAdoptedPlan();
         return next == null || seq < next.adoptedSeq()
                 ? Optional.empty()
-                : Optional.of(
-                        new Boundary(next.boundary(), next.approved().plan().digest()));
+                : Optional.of(new Boundary(
+                        next.boundarySeq(), next.approvedPlan().plan().digest()));
     }
 
     /**
@@ -128,8 +128,8 @@ public final class ReconfigurationState {
      * era, so it is the same on all replicas.
      */
     AdminResult.Verdict validatePlan(Plan plan) {
-        if (nextAdopted() != null) {
-            return AdminResult.Verdict.BORDER_AHEAD;
+        if (nextAdoptedPlan() != null) {
+            return AdminResult.Verdict.BOUNDARY_PENDING;
         }
         if (plan.era() != era() + 1) {
             return AdminResult.Verdict.OUTDATED;
@@ -143,34 +143,37 @@ public final class ReconfigurationState {
     }
 
     /** Returns the settings of proactive recovery in this era. */
-    RecoveryPolicy recovery() {
+    RecoveryPolicy recoveryPolicy() {
         AdoptedPlan current = plansByEra.get(era());
-        return current == null ? RecoveryPolicy.NONE : current.approved().plan().recovery();
+        return current == null
+                ? RecoveryPolicy.NONE
+                : current.approvedPlan().plan().recovery();
     }
 
     /** Checks a plan from the recovery agent of {@code replica} at the agreed time (rule: recovery keys). */
     AdminResult.Verdict validateRenewal(int replica, Plan.Approved approved, long timeMillis) {
         Plan plan = approved.plan();
         AdoptedPlan current = plansByEra.get(era());
-        RecoveryPolicy.Agent agent = Renewal.signingAgent(recovery(), approved).orElse(null);
+        RecoveryPolicy.Agent agent =
+                KeyRenewal.signingAgent(recoveryPolicy(), approved).orElse(null);
         if (current == null || agent == null || agent.replica() != replica) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
         // Adopting a plan drops a waiting one, and only administrators may cancel a membership change.
-        AdminResult.Verdict verdict = waitingPlan == null ? validatePlan(plan) : AdminResult.Verdict.BORDER_AHEAD;
+        AdminResult.Verdict verdict = waitingPlan == null ? validatePlan(plan) : AdminResult.Verdict.BOUNDARY_PENDING;
         if (verdict != AdminResult.Verdict.DONE) {
             return verdict;
         }
-        if (!Renewal.isRenewalOf(current.approved().plan(), agent, plan)) {
+        if (!KeyRenewal.isRenewalOf(current.approvedPlan().plan(), agent, plan)) {
             return AdminResult.Verdict.NOT_APPROVED;
         }
-        long renewedMillis = Renewal.renewedMillis(plan, agent);
+        long renewedMillis = KeyRenewal.renewedMillis(plan, agent);
         // A faulty primary can shift the agreed time by one clock skew, which must not be enough to block a renewal.
         long slackMillis = 2L * config.parameters().clockSkewMillis();
         if (timeMillis > plan.validUntilMillis() + slackMillis || renewedMillis > timeMillis + slackMillis) {
             return AdminResult.Verdict.TOO_LATE;
         }
-        if (Math.min(timeMillis, renewedMillis) < recovery().nextRenewalMillis(agent)) {
+        if (Math.min(timeMillis, renewedMillis) < recoveryPolicy().nextRenewalMillis(agent)) {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
         // An attacker may have any earlier key.
@@ -195,7 +198,7 @@ public final class ReconfigurationState {
 
     private static Optional<PublicKey> keyOf(Plan.Approved approved, int replica) {
         return approved.plan().replicas().stream()
-                .filter(one -> one.id() == replica)
+                .filter(member -> member.id() == replica)
                 .map(ReplicaInfo::publicKey)
                 .findFirst();
     }
@@ -210,7 +213,7 @@ public final class ReconfigurationState {
     /** Returns the replicas that are about to join and may copy the state in the meantime. */
     List<ReplicaInfo> learners() {
         WaitingPlan waiting = waitingPlan;
-        Plan.Approved following = waiting == null ? nextPlan() : waiting.approved();
+        Plan.Approved following = waiting == null ? nextPlan() : waiting.approvedPlan();
         return following == null ? List.of() : newReplicas(following);
     }
 
@@ -218,7 +221,7 @@ public final class ReconfigurationState {
      * Stores a plan that passed {@link #validatePlan}, and adopts it once all of its new replicas are ready. A plan without
      * new replicas only cancels the waiting plan.
      */
-    public void awaitLearners(long seq, Plan.Approved approved) {
+    public void setWaitingPlan(long seq, Plan.Approved approved) {
         WaitingPlan before = waitingPlan;
         TreeSet<Integer> ready = new TreeSet<>();
         for (ReplicaInfo replica : newReplicas(approved)) {
@@ -245,7 +248,7 @@ public final class ReconfigurationState {
             return AdminResult.Verdict.NOT_POSSIBLE;
         }
         if (waiting == null) {
-            return learners().stream().anyMatch(one -> one.id() == replica)
+            return learners().stream().anyMatch(member -> member.id() == replica)
                     ? AdminResult.Verdict.DONE
                     : AdminResult.Verdict.NOT_POSSIBLE;
         }
@@ -258,17 +261,17 @@ public final class ReconfigurationState {
         WaitingPlan waiting = waitingPlan;
         if (waiting != null
                 && waiting.readyLearners().size()
-                        == newReplicas(waiting.approved()).size()) {
-            adopt(seq, waiting.approved());
+                        == newReplicas(waiting.approvedPlan()).size()) {
+            adoptPlan(seq, waiting.approvedPlan());
         }
     }
 
     /** Returns a concern for each learner that is not ready. */
-    public List<Concern> concerns() {
+    public List<Concern> unreadyLearnerConcerns() {
         WaitingPlan waiting = waitingPlan;
         return waiting == null
                 ? List.of()
-                : newReplicas(waiting.approved()).stream()
+                : newReplicas(waiting.approvedPlan()).stream()
                         .filter(replica -> !waiting.readyLearners().contains(replica.id()))
                         .map(replica -> new Concern(Concern.Kind.AWAITED, replica.id(), 0))
                         .toList();
@@ -284,7 +287,7 @@ public final class ReconfigurationState {
     }
 
     /** Adopts a plan that passed {@link #validatePlan}. */
-    void adopt(long seq, Plan.Approved approved) {
+    void adoptPlan(long seq, Plan.Approved approved) {
         waitingPlanChanged |= waitingPlan != null;
         waitingPlan = null;
         long boundary = config.checkpointFrom(seq + config.parameters().window());
@@ -293,7 +296,7 @@ public final class ReconfigurationState {
     }
 
     /** Removes the plan of a past era; see {@link RenewalHistory}. */
-    void remove(long era) {
+    void removePlan(long era) {
         plansByEra.remove(era);
         changedEras.add(era);
     }
@@ -302,10 +305,11 @@ public final class ReconfigurationState {
     boolean isKeyReserved(PublicKey key) {
         return initialReplicaKeys.contains(key)
                 || plansByEra.values().stream()
-                        .anyMatch(adopted -> adopted.approved().plan().keys().contains(key))
+                        .anyMatch(
+                                adopted -> adopted.approvedPlan().plan().keys().contains(key))
                 || learners().stream().anyMatch(replica -> replica.publicKey().equals(key))
                 || Optional.ofNullable(waitingPlan).stream()
-                        .flatMap(waiting -> waiting.approved().plan().recovery().agents().stream())
+                        .flatMap(waiting -> waiting.approvedPlan().plan().recovery().agents().stream())
                         .anyMatch(agent -> agent.key().equals(key));
     }
 
@@ -313,11 +317,11 @@ public final class ReconfigurationState {
      * Returns whether a client that knows the members of {@code era} may read without ordering. The client assumes that
      * a quorum of those members has seen every earlier write, which is true only if they are still the current members.
      */
-    public boolean mayRead(long era) {
+    public boolean mayReadFromEra(long era) {
         return era >= sameMembersSinceEra && era <= era();
     }
 
-    private void findSameMembersEra() {
+    private void updateSameMembersEra() {
         sameMembersSinceEra = era();
         while (plansByEra.containsKey(sameMembersSinceEra)
                 && memberKeys(sameMembersSinceEra).equals(memberKeys(sameMembersSinceEra - 1))) {
@@ -328,16 +332,16 @@ public final class ReconfigurationState {
     public AdminResult.EraStatus eraStatus() {
         AdoptedPlan adopted = plansByEra.get(era());
         WaitingPlan waiting = waitingPlan;
-        long boundary = boundary();
+        long boundary = boundarySeq();
         return new AdminResult.EraStatus(
                 era(),
                 config.era().id(),
                 config.era().base().seq(),
                 config.era().base().state(),
                 config.era().leader(),
-                Optional.ofNullable(adopted).map(AdoptedPlan::approved),
+                Optional.ofNullable(adopted).map(AdoptedPlan::approvedPlan),
                 boundary == Long.MAX_VALUE ? 0 : boundary,
-                Optional.ofNullable(waiting).map(WaitingPlan::approved),
+                Optional.ofNullable(waiting).map(WaitingPlan::approvedPlan),
                 waiting == null ? List.of() : List.copyOf(waiting.readyLearners()));
     }
 
@@ -355,10 +359,10 @@ public final class ReconfigurationState {
                 changes.put(planKey(era), Optional.empty());
                 continue;
             }
-            Bytes plan = adopted.approved().encode();
+            Bytes plan = adopted.approvedPlan().encode();
             ByteBuffer value = ByteBuffer.allocate(2 * Long.BYTES + plan.size())
                     .putLong(adopted.adoptedSeq())
-                    .putLong(adopted.boundary())
+                    .putLong(adopted.boundarySeq())
                     .put(plan.asReadOnlyBuffer());
             changes.put(planKey(era), Optional.of(Bytes.wrap(value.array())));
         }
@@ -369,7 +373,7 @@ public final class ReconfigurationState {
     private void drainWaitingPlan(Map<Bytes, Optional<Bytes>> changes) {
         WaitingPlan waiting = waitingPlan;
         if (waitingPlanChanged && waiting != null) {
-            Bytes plan = waiting.approved().encode();
+            Bytes plan = waiting.approvedPlan().encode();
             long mask =
                     waiting.readyLearners().stream().mapToLong(id -> 1L << id).sum();
             ByteBuffer value =
@@ -418,11 +422,11 @@ public final class ReconfigurationState {
                         value.getLong(),
                         Plan.Approved.decode(entry.value()
                                 .slice(2 * Long.BYTES, entry.value().size())));
-                plansByEra.put(adopted.approved().plan().era(), adopted);
+                plansByEra.put(adopted.approvedPlan().plan().era(), adopted);
             }
         }
         waitingPlanStored = waitingPlan != null;
-        findSameMembersEra();
+        updateSameMembersEra();
     }
 
     private static List<PublicKey> decodeKeys(Bytes encoded) {

@@ -46,7 +46,7 @@ final class Registrations {
     /** Adds or replaces a registration. */
     void update(Registration next) {
         Registration founder = byId.get(next.id());
-        if (founder != null && founder.configuration() == GenesisRegistry.FIRST_CONFIGURATION) {
+        if (founder != null && founder.configuration() == GenesisRegistry.FIRST_CONFIGURATION_NUMBER) {
             initialRegistrations.put(next.id(), founder);
             addHistoricalKey(founder.key());
         }
@@ -66,8 +66,8 @@ final class Registrations {
         activeClientCount += isActiveClient(next) ? 1 : 0;
     }
 
-    private static boolean isActiveClient(Registration one) {
-        return one.active() && !one.isAdministrator();
+    private static boolean isActiveClient(Registration registration) {
+        return registration.active() && !registration.isAdministrator();
     }
 
     void addHistoricalKey(PublicKey key) {
@@ -86,7 +86,7 @@ final class Registrations {
 
     /** Returns the initial value of a registration that has changed since, or null. */
     @Nullable
-    Registration initial(int id) {
+    Registration initialRegistration(int id) {
         return initialRegistrations.get(id);
     }
 
@@ -99,7 +99,7 @@ final class Registrations {
 
     /** Returns the ID of the active or revoked node that has this key, or null. */
     @Nullable
-    Integer owner(PublicKey key) {
+    Integer ownerIdOf(PublicKey key) {
         return byKey.get(key.encoded());
     }
 
@@ -108,7 +108,7 @@ final class Registrations {
     }
 
     /** Returns the registrations in the order of their IDs, starting at {@code id}. */
-    Collection<Registration> fromId(int id) {
+    Collection<Registration> startingAtId(int id) {
         return byId.tailMap(id, true).values();
     }
 
@@ -128,26 +128,26 @@ final class Registrations {
         for (int id : changedIds) {
             Registration now = InvariantViolation.checkNotNull(
                     byId.get(id), "a modified registration is missing from the registry");
-            changes.put(registrationKey(id), Optional.of(encode(now)));
+            changes.put(registrationEntryKey(id), Optional.of(encode(now)));
             Registration founder = initialRegistrations.get(id);
             if (founder != null) {
-                changes.put(key(GENESIS_PREFIX, id), Optional.of(encode(founder)));
+                changes.put(entryKey(GENESIS_PREFIX, id), Optional.of(encode(founder)));
             }
         }
         changedIds.clear();
     }
 
-    private static Bytes encode(Registration one) {
+    private static Bytes encode(Registration registration) {
         WireWriter content = new WireWriter();
-        one.put(content);
+        registration.put(content);
         return content.toBytes();
     }
 
-    static Bytes registrationKey(int id) {
-        return key(REGISTRATION_PREFIX, id);
+    static Bytes registrationEntryKey(int id) {
+        return entryKey(REGISTRATION_PREFIX, id);
     }
 
-    private static Bytes key(byte kind, int id) {
+    private static Bytes entryKey(byte kind, int id) {
         return Bytes.wrap(
                 ByteBuffer.allocate(1 + Integer.BYTES).put(kind).putInt(id).array());
     }

@@ -5,8 +5,8 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.membership.AdminOperation;
-import io.pbft.protocol.membership.Learners;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.LearnerIds;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
 import io.pbft.protocol.membership.Succession;
@@ -60,17 +60,17 @@ public final class Registry {
     private final RegistryActivation activation;
     private final Registrations registrations = new Registrations();
     private final ConfigurationHistory history = new ConfigurationHistory();
-    private final ReconfigurationState plans;
+    private final ReconfigurationState reconfiguration;
     private final RenewalHistory renewals;
     private final AdminExecutor executor;
 
     public Registry(Config config) {
         this.genesis = config.founders();
         this.activation = new RegistryActivation(genesis, config.parameters().window());
-        this.plans = new ReconfigurationState(config);
+        this.reconfiguration = new ReconfigurationState(config);
         this.renewals = new RenewalHistory(genesis.prunesRenewals());
-        this.executor =
-                new AdminExecutor(genesis.requiredApprovals(), activation, registrations, history, plans, renewals);
+        this.executor = new AdminExecutor(
+                genesis.requiredApprovals(), activation, registrations, history, reconfiguration, renewals);
         loadGenesis();
     }
 
@@ -80,12 +80,12 @@ public final class Registry {
     }
 
     /** Returns the state of membership changes. */
-    public ReconfigurationState plans() {
-        return plans;
+    public ReconfigurationState reconfiguration() {
+        return reconfiguration;
     }
 
     /** Returns whether the cluster has a registry, which may not be active yet. */
-    public boolean exists() {
+    public boolean hasAdministrators() {
         return genesis.hasAdministrators();
     }
 
@@ -119,7 +119,7 @@ public final class Registry {
 
     /** Returns whether a node may send requests, without checking its key. */
     public boolean maySendRequests(int id) {
-        return !exists() || key(id) != null;
+        return !hasAdministrators() || activeKey(id) != null;
     }
 
     /** Whether a client was registered and has been revoked. A revocation cannot be undone. */
@@ -130,13 +130,14 @@ public final class Registry {
 
     /** Returns the key of an active node, learner or recovery agent, or null. */
     @Nullable
-    PublicKey key(int id) {
-        if (Learners.isLearner(id)) {
+    PublicKey activeKey(int id) {
+        if (LearnerIds.isLearner(id)) {
             return learnerKeys().get(id);
         }
-        if (RecoveryAgents.isAgent(id)) {
-            return plans.recovery()
-                    .agent(RecoveryAgents.replicaId(id))
+        if (RecoveryAgentIds.isAgent(id)) {
+            return reconfiguration
+                    .recoveryPolicy()
+                    .agent(RecoveryAgentIds.replicaId(id))
                     .map(RecoveryPolicy.Agent::key)
                     .orElse(null);
         }
@@ -145,7 +146,7 @@ public final class Registry {
 
     /** Returns whether {@code key} is still the client's key. */
     public boolean isCurrentKey(int id, @Nullable PublicKey key) {
-        return !exists() || (key != null && key.equals(key(id)));
+        return !hasAdministrators() || (key != null && key.equals(activeKey(id)));
     }
 
     public Rights permissions(int id) {
@@ -154,24 +155,29 @@ public final class Registry {
     }
 
     /** Returns the keys of all active nodes, learners and recovery agents, for the verifier and the transport. */
-    public Map<Integer, PublicKey> keys() {
+    public Map<Integer, PublicKey> activeKeys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
-        registrations.all().stream().filter(Registration::active).forEach(one -> keys.put(one.id(), one.key()));
+        registrations.all().stream()
+                .filter(Registration::active)
+                .forEach(registration -> keys.put(registration.id(), registration.key()));
         keys.putAll(learnerKeys());
-        plans.recovery().agents().forEach(agent -> keys.put(RecoveryAgents.clientId(agent.replica()), agent.key()));
+        reconfiguration
+                .recoveryPolicy()
+                .agents()
+                .forEach(agent -> keys.put(RecoveryAgentIds.clientId(agent.replica()), agent.key()));
         return keys;
     }
 
     /** Returns the learners' keys by the client IDs under which they send requests. */
     public Map<Integer, PublicKey> learnerKeys() {
         TreeMap<Integer, PublicKey> keys = new TreeMap<>();
-        plans.learners().forEach(replica -> keys.put(Learners.clientId(replica.id()), replica.publicKey()));
+        reconfiguration.learners().forEach(replica -> keys.put(LearnerIds.clientId(replica.id()), replica.publicKey()));
         return keys;
     }
 
     /** Returns the administrators' key changes in order. The list is empty if they still have their initial keys. */
-    public List<Succession> successions() {
-        return history.successions();
+    public List<Succession> adminKeySuccessions() {
+        return history.adminKeySuccessions();
     }
 
     /**
@@ -185,7 +191,7 @@ public final class Registry {
         List<PublicKey> keys = new ArrayList<>(requests.size());
         for (Signed<Request> request : requests) {
             keys.add(InvariantViolation.checkNotNull(
-                    key(request.statement().client()),
+                    activeKey(request.statement().client()),
                     "a queued request is from a client that has no key in the registry"));
         }
         return new Batch(timeMillis, requests, keys);
@@ -202,7 +208,7 @@ public final class Registry {
             return batch.keys().isEmpty();
         }
         int client = batch.requests().get(index).statement().client();
-        return !batch.keys().isEmpty() && batch.keys().get(index).equals(key(client));
+        return !batch.keys().isEmpty() && batch.keys().get(index).equals(activeKey(client));
     }
 
     /**
@@ -211,15 +217,15 @@ public final class Registry {
      * @param client the sender
      * @param pageBytes the approximate size limit of a listing; one entry always fits
      */
-    public AdminOutcome execute(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
+    public AdminOutcome executeAdminOperation(long seq, int client, Bytes operation, long timeMillis, long pageBytes) {
         return executor.execute(seq, client, operation, timeMillis, pageBytes);
     }
 
     /**
      * Returns whether the application, rather than the registry, executes this administrative operation at {@code seq}.
      */
-    public boolean isForService(long seq, Bytes operation, long timeMillis) {
-        return executor.isForService(seq, operation, timeMillis);
+    public boolean isRunByStateMachine(long seq, Bytes operation, long timeMillis) {
+        return executor.isRunByStateMachine(seq, operation, timeMillis);
     }
 
     /**
@@ -231,11 +237,11 @@ public final class Registry {
             return;
         }
         if (registrations.changedSinceCheckpoint() || history.changedSinceCheckpoint()) {
-            history.drainNumber(genesis.requiredApprovals(), changes);
+            history.putCurrentNumber(genesis.requiredApprovals(), changes);
         }
         registrations.drainChanges(changes);
         history.drainChanges(changes);
-        plans.drainChanges(changes);
+        reconfiguration.drainChanges(changes);
         renewals.drainChanges(changes);
     }
 
@@ -246,13 +252,13 @@ public final class Registry {
         renewals.load(entries);
         boolean found = history.load(entries, (operation, number) -> {
             if (operation instanceof AdminOperation.AdoptPlan adopt) {
-                renewals.add(number, adopt.plan());
+                renewals.addIfRenewal(number, adopt.plan());
             } else if (operation instanceof AdminOperation.ChangeRegistration make) {
                 registrations.addHistoricalKey(
                         make.change().change().registration().key());
             }
         });
-        plans.load(entries);
+        reconfiguration.load(entries);
         if (!found) {
             loadGenesis();
         }

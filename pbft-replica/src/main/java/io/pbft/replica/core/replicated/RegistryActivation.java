@@ -54,7 +54,7 @@ final class RegistryActivation {
                 || (genesis.hasAdministrators() && activeAfterSeq == GenesisRegistry.NOT_ACTIVATED);
     }
 
-    void schedule(long seq) {
+    void scheduleActivation(long seq) {
         if (activeAfterSeq == GenesisRegistry.NOT_ACTIVATED) {
             activeAfterSeq = seq + window;
             activationChanged = true;

@@ -2,8 +2,8 @@ package io.pbft.replica.core.replicated;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.Renewal;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,7 +29,7 @@ final class RenewalHistory {
     /** Bounds the work of one renewal in a cluster that has a long history when pruning is activated. */
     private static final int PRUNED_PER_STEP_MAX = 4_096;
 
-    private static final Bytes ACTIVATED_KEY = Bytes.utf8("K");
+    private static final Bytes PRUNING_ACTIVATED_KEY = Bytes.utf8("K");
 
     private final boolean prunesFromStart;
 
@@ -37,7 +37,7 @@ final class RenewalHistory {
     private final TreeMap<Long, Long> eraByConfiguration = new TreeMap<>();
 
     private boolean pruningEnabled;
-    private boolean changed;
+    private boolean pruningFlagChanged;
 
     RenewalHistory(boolean prunesFromStart) {
         this.prunesFromStart = prunesFromStart;
@@ -45,13 +45,13 @@ final class RenewalHistory {
     }
 
     void activatePruning() {
-        changed |= !pruningEnabled;
+        pruningFlagChanged |= !pruningEnabled;
         pruningEnabled = true;
     }
 
     /** Records an adopted plan if it is a renewal. A recovery key can never be an administrator's key. */
-    void add(long number, Plan.Approved approved) {
-        if (Renewal.signingAgent(approved.plan().recovery(), approved).isPresent()) {
+    void addIfRenewal(long number, Plan.Approved approved) {
+        if (KeyRenewal.signingAgent(approved.plan().recovery(), approved).isPresent()) {
             eraByConfiguration.put(number, approved.plan().era());
         }
     }
@@ -69,17 +69,17 @@ final class RenewalHistory {
     }
 
     void drainChanges(Map<Bytes, Optional<Bytes>> changes) {
-        if (changed) {
-            changes.put(ACTIVATED_KEY, Optional.of(Bytes.wrap(new byte[] {1})));
-            changed = false;
+        if (pruningFlagChanged) {
+            changes.put(PRUNING_ACTIVATED_KEY, Optional.of(Bytes.wrap(new byte[] {1})));
+            pruningFlagChanged = false;
         }
     }
 
-    /** Resets this history to a checkpoint. The caller must then {@link #add} its plans. */
+    /** Resets this history to a checkpoint. The caller must then {@link #addIfRenewal} its plans. */
     void load(List<StateView.Entry> entries) {
         eraByConfiguration.clear();
-        changed = false;
+        pruningFlagChanged = false;
         pruningEnabled = prunesFromStart
-                || entries.stream().anyMatch(entry -> entry.key().equals(ACTIVATED_KEY));
+                || entries.stream().anyMatch(entry -> entry.key().equals(PRUNING_ACTIVATED_KEY));
     }
 }

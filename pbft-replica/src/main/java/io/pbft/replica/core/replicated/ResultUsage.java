@@ -38,7 +38,7 @@ public final class ResultUsage {
         shareBytes = poolBytes / Math.max(1, Math.min(clients, Limits.CLIENTS_MAX));
         clientBytesMax = Math.max(shareBytes, poolBytes / 2);
         poolBytesUsed = 0;
-        usedByClient.values().forEach(bytes -> poolBytesUsed += beyondShare(bytes));
+        usedByClient.values().forEach(bytes -> poolBytesUsed += bytesBeyondShare(bytes));
     }
 
     /** Adds a result that fit the budget. */
@@ -55,7 +55,7 @@ public final class ResultUsage {
      * Adds a result from a checkpoint without checking it, because different limits may have applied when it was
      * cached.
      */
-    void addLoaded(int client, int size) {
+    void addFromCheckpoint(int client, int size) {
         adjustUsage(client, ResultBudget.chargedBytes(size));
     }
 
@@ -70,7 +70,7 @@ public final class ResultUsage {
         long before = usedBytes(client);
         long after = before + bytes;
         InvariantViolation.check(after >= 0, "more result bytes were released than were cached");
-        poolBytesUsed += beyondShare(after) - beyondShare(before);
+        poolBytesUsed += bytesBeyondShare(after) - bytesBeyondShare(before);
         totalBytes += bytes;
         if (after == 0) {
             usedByClient.remove(client);
@@ -83,7 +83,7 @@ public final class ResultUsage {
         return usedByClient.getOrDefault(client, 0L);
     }
 
-    private long beyondShare(long bytes) {
+    private long bytesBeyondShare(long bytes) {
         return Math.max(0, bytes - shareBytes);
     }
 
@@ -125,12 +125,12 @@ public final class ResultUsage {
 
     /** Returns the current budget for these clients. */
     public ResultBudget budget(Set<Integer> clients) {
-        TreeMap<Integer, Long> theirs = new TreeMap<>();
+        TreeMap<Integer, Long> clientUsage = new TreeMap<>();
         for (int client : clients) {
             if (usedBytes(client) > 0) {
-                theirs.put(client, usedBytes(client));
+                clientUsage.put(client, usedBytes(client));
             }
         }
-        return new ResultBudget(shareBytes, clientBytesMax, poolBytes, poolBytesUsed, theirs);
+        return new ResultBudget(shareBytes, clientBytesMax, poolBytes, poolBytesUsed, clientUsage);
     }
 }

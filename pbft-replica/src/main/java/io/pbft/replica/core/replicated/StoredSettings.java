@@ -9,14 +9,14 @@ import io.pbft.protocol.wire.WireWriter;
 /**
  * The system entry with the cluster's settings. It exists only after administrators have changed them.
  *
- * @param cursor while the state is being measured, the first key that the size does not include yet
+ * @param nextUnmeasuredKey while the state is being measured, the first key that the size does not include yet
  */
-public record StoredSettings(ClusterSettings settings, Bytes cursor) {
+public record StoredSettings(ClusterSettings settings, Bytes nextUnmeasuredKey) {
     /**
      * The key of the entry. Releases before 0.4.0 skip unknown entries, so they would fetch this state and then ignore
      * the settings. They cannot parse this key, which is a truncated key of the client table, so they halt instead.
      */
-    public static final Bytes KEY = Bytes.wrap(new byte[] {ClientTable.FLOOR_PREFIX});
+    public static final Bytes KEY = Bytes.wrap(new byte[] {ClientTable.EPOCH_FLOOR_PREFIX});
 
     public static StoredSettings decode(Bytes value) {
         WireReader in = new WireReader(value);
@@ -39,13 +39,13 @@ public record StoredSettings(ClusterSettings settings, Bytes cursor) {
 
     /** Returns whether the size includes this key. */
     public boolean sizeIncludes(Bytes key) {
-        return !settings.measuring() || key.compareTo(cursor) < 0;
+        return !settings.measuring() || key.compareTo(nextUnmeasuredKey) < 0;
     }
 
     public Bytes encode() {
         WireWriter out = new WireWriter();
         settings.put(out);
-        out.bytes(cursor);
+        out.bytes(nextUnmeasuredKey);
         return out.toBytes();
     }
 }

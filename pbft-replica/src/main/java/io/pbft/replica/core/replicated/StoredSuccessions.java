@@ -23,7 +23,7 @@ public final class StoredSuccessions {
     public static List<Succession> read(Function<Bytes, Optional<Bytes>> systemEntry) {
         TreeMap<Long, Succession> found = new TreeMap<>();
         for (int id = Administrators.FIRST_ID; ; id++) {
-            Optional<Bytes> registered = systemEntry.apply(Registrations.registrationKey(id));
+            Optional<Bytes> registered = systemEntry.apply(Registrations.registrationEntryKey(id));
             if (registered.isEmpty()) {
                 return List.copyOf(found.values());
             }

@@ -38,16 +38,16 @@ public final class BatchFetchRound {
      * wrapping around. Returns the requested digests.
      */
     public Set<Digest> send(int batchesMax, long first, Effects out) {
-        Set<Digest> asked = new TreeSet<>();
-        for (Map.Entry<Integer, List<Digest>> question : digestsByPeer.entrySet()) {
-            List<Digest> all = question.getValue();
+        Set<Digest> requested = new TreeSet<>();
+        for (Map.Entry<Integer, List<Digest>> peerDigests : digestsByPeer.entrySet()) {
+            List<Digest> all = peerDigests.getValue();
             List<Digest> digests = new ArrayList<>();
             for (int i = 0; i < Math.min(all.size(), batchesMax); i++) {
                 digests.add(all.get((int) ((first + i) % all.size())));
             }
-            asked.addAll(digests);
-            out.add(new Effect.Send(ReplicaState.replicaNode(question.getKey()), new BatchFetch(digests)));
+            requested.addAll(digests);
+            out.add(new Effect.Send(ReplicaState.replicaNode(peerDigests.getKey()), new BatchFetch(digests)));
         }
-        return asked;
+        return requested;
     }
 }

@@ -20,19 +20,19 @@ public final class BroadcastAcks {
     public static final int PER_BACKUP_MAX = 1_024;
 
     private static final class HeldDigests {
-        final Set<Digest> all = new TreeSet<>();
-        final Deque<Digest> inOrder = new ArrayDeque<>();
+        final Set<Digest> digests = new TreeSet<>();
+        final Deque<Digest> arrivalOrder = new ArrayDeque<>();
     }
 
     private final TreeMap<Integer, HeldDigests> byBackup = new TreeMap<>();
 
     public void add(int backup, Digest request) {
         HeldDigests held = byBackup.computeIfAbsent(backup, first -> new HeldDigests());
-        if (held.all.add(request)) {
-            held.inOrder.add(request);
+        if (held.digests.add(request)) {
+            held.arrivalOrder.add(request);
         }
-        if (held.inOrder.size() > PER_BACKUP_MAX) {
-            held.all.remove(held.inOrder.remove());
+        if (held.arrivalOrder.size() > PER_BACKUP_MAX) {
+            held.digests.remove(held.arrivalOrder.remove());
         }
     }
 
@@ -43,11 +43,11 @@ public final class BroadcastAcks {
 
     public boolean hasRequest(int backup, Digest request) {
         HeldDigests held = byBackup.get(backup);
-        return held != null && held.all.contains(request);
+        return held != null && held.digests.contains(request);
     }
 
     /** Returns, for each backup, the digests of the requests in {@code batch} that it already has. */
-    public Map<Integer, Set<Digest>> heldByBackup(Batch batch) {
+    public Map<Integer, Set<Digest>> heldRequestsByBackup(Batch batch) {
         Map<Integer, Set<Digest>> held = new TreeMap<>();
         for (int backup : byBackup.keySet()) {
             for (Signed<Request> request : batch.requests()) {

@@ -23,7 +23,7 @@ public final class BroadcastRequests {
     public static final int CLIENT_REQUESTS_MAX = 64;
 
     /** The minimum charge per request, which bounds the total number of requests. */
-    static final int BYTES_MIN = 16 << 10;
+    static final int REQUEST_CHARGE_BYTES_MIN = 16 << 10;
 
     private record StoredRequest(Verified<?> message, Request request, long bytes, long tick) {}
 
@@ -43,14 +43,15 @@ public final class BroadcastRequests {
     }
 
     /** Stores a request. Returns false if it is already stored or does not fit. */
-    public boolean add(Verified<?> spread) {
-        Request request = spread.message(BroadcastRequest.class).request().statement();
+    public boolean add(Verified<?> broadcast) {
+        Request request = broadcast.message(BroadcastRequest.class).request().statement();
         long size = Math.max(
-                BYTES_MIN, Codec.size(spread.message(BroadcastRequest.class).request()));
+                REQUEST_CHARGE_BYTES_MIN,
+                Codec.encodedSize(broadcast.message(BroadcastRequest.class).request()));
         ClientRequests share = byClient.getOrDefault(request.client(), new ClientRequests());
         // Drop settled requests, which arrived after their proposals or were executed through catch-up.
         List.copyOf(share.requests).stream()
-                .filter(kept -> state.clientTable.isSettled(kept.request()))
+                .filter(stored -> state.clientTable.isSettled(stored.request()))
                 .forEach(this::remove);
         if (byDigest.containsKey(request.digest())
                 || share.requests.size() >= CLIENT_REQUESTS_MAX
@@ -58,10 +59,10 @@ public final class BroadcastRequests {
                 || !evictToFit(size, share.bytes + size)) {
             return false;
         }
-        StoredRequest kept = new StoredRequest(spread, request, size, state.tick());
-        byDigest.put(request.digest(), kept);
+        StoredRequest stored = new StoredRequest(broadcast, request, size, state.currentTick());
+        byDigest.put(request.digest(), stored);
         byClient.put(request.client(), share);
-        share.requests.add(kept);
+        share.requests.add(stored);
         share.bytes += size;
         bytes += size;
         return true;
@@ -69,13 +70,13 @@ public final class BroadcastRequests {
 
     /**
      * Evicts the newest requests of the largest clients until {@code size} more bytes fit. Only clients with more than
-     * {@code own} bytes are considered.
+     * {@code ownBytes} bytes are considered.
      */
-    private boolean evictToFit(long size, long own) {
+    private boolean evictToFit(long size, long ownBytes) {
         while (state.queue.bytes() + bytes + size > RequestQueue.BYTES_MAX) {
             ClientRequests most = null;
             for (ClientRequests share : byClient.values()) {
-                if (share.bytes > (most == null ? own : most.bytes)) {
+                if (share.bytes > (most == null ? ownBytes : most.bytes)) {
                     most = share;
                 }
             }
@@ -93,12 +94,12 @@ public final class BroadcastRequests {
 
     /** Removes a request and returns the message in which it arrived. */
     public Optional<Verified<?>> take(Digest digest) {
-        StoredRequest kept = byDigest.get(digest);
-        if (kept == null) {
+        StoredRequest stored = byDigest.get(digest);
+        if (stored == null) {
             return Optional.empty();
         }
-        remove(kept);
-        return Optional.of(kept.message());
+        remove(stored);
+        return Optional.of(stored.message());
     }
 
     /** Removes the requests of {@code batch}, which the log now contains. */
@@ -112,7 +113,7 @@ public final class BroadcastRequests {
         if (byDigest.isEmpty()) {
             return;
         }
-        long oldest = state.tick() - state.ticks(state.parameters.fairnessTimeoutMillis());
+        long oldest = state.currentTick() - state.toTicks(state.parameters.fairnessTimeoutMillis());
         for (ClientRequests share : List.copyOf(byClient.values())) {
             while (!share.requests.isEmpty() && share.requests.get(0).tick() < oldest) {
                 remove(share.requests.get(0));
@@ -121,15 +122,15 @@ public final class BroadcastRequests {
         evictToFit(0, 0);
     }
 
-    private void remove(StoredRequest kept) {
-        int client = kept.request().client();
+    private void remove(StoredRequest stored) {
+        int client = stored.request().client();
         ClientRequests share = InvariantViolation.checkNotNull(
                 byClient.get(client), "a stored request is missing from its client's share of the buffer");
-        byDigest.remove(kept.request().digest());
+        byDigest.remove(stored.request().digest());
         share.requests.removeIf(
-                other -> other.request().digest().equals(kept.request().digest()));
-        share.bytes -= kept.bytes();
-        bytes -= kept.bytes();
+                other -> other.request().digest().equals(stored.request().digest()));
+        share.bytes -= stored.bytes();
+        bytes -= stored.bytes();
         if (share.requests.isEmpty()) {
             byClient.remove(client);
         }

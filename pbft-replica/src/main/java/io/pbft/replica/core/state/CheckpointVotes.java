@@ -98,9 +98,9 @@ public final class CheckpointVotes {
                 return group;
             }
         }
-        List<Signed<Checkpoint>> begun = new ArrayList<>();
-        groups.add(begun);
-        return begun;
+        List<Signed<Checkpoint>> newGroup = new ArrayList<>();
+        groups.add(newGroup);
+        return newGroup;
     }
 
     /** The signers of each state at a sequence number. */
@@ -157,13 +157,13 @@ public final class CheckpointVotes {
         return false;
     }
 
-    public @Nullable Signed<Checkpoint> of(int sender, long seq) {
+    public @Nullable Signed<Checkpoint> votesOf(int sender, long seq) {
         TreeMap<Long, Signed<Checkpoint>> votes = bySender.get(sender);
         return votes == null ? null : votes.get(seq);
     }
 
     /** Returns all stored votes of {@code sender}. */
-    public List<Signed<Checkpoint>> of(int sender) {
+    public List<Signed<Checkpoint>> votesOf(int sender) {
         TreeMap<Long, Signed<Checkpoint>> votes = bySender.get(sender);
         return votes == null ? List.of() : List.copyOf(votes.values());
     }

@@ -29,7 +29,7 @@ public final class ClockEstimator {
     private final ReplicaState state;
 
     /** The latest readings of how far each replica's clock was ahead of the local clock, in milliseconds. */
-    private final List<List<Long>> aheadMillis = new ArrayList<>();
+    private final List<List<Long>> offsetReadingsMillis = new ArrayList<>();
 
     /**
      * The number of status intervals for which a replica's awaited checkpoint stays valid while it reports its clock
@@ -37,18 +37,18 @@ public final class ClockEstimator {
      */
     private static final int AWAITED_VALID_INTERVALS = 3;
 
-    private final int intervalTicks;
+    private final int statusIntervalTicks;
 
     /** The checkpoint that each replica last reported as awaited, and when. */
     private final long[] awaitedSeqs;
 
-    private final long[] awaitedTick;
+    private final long[] awaitedReportTicks;
 
     /** The replicas whose clocks are known to be incorrect. */
     private final TreeSet<Integer> skewedReplicas = new TreeSet<>();
 
     /** The range of plausible clock values, relative to the local clock. */
-    private record Range(boolean known, long lowMillis, long highMillis) {
+    private record OffsetRange(boolean known, long lowMillis, long highMillis) {
         /** Clamps {@code millis} to this range. */
         long clamp(long millis) {
             return Math.max(lowMillis, Math.min(highMillis, millis));
@@ -56,15 +56,15 @@ public final class ClockEstimator {
     }
 
     /** The range to use until a quorum of clocks is known. It contains only the local clock. */
-    private static final Range LOCAL_CLOCK_ONLY = new Range(false, 0, 0);
+    private static final OffsetRange LOCAL_CLOCK_ONLY = new OffsetRange(false, 0, 0);
 
     public ClockEstimator(ReplicaState state) {
         this.state = state;
-        this.intervalTicks = state.ticks(state.parameters.statusIntervalMillis());
+        this.statusIntervalTicks = state.toTicks(state.parameters.statusIntervalMillis());
         this.awaitedSeqs = new long[state.members.idLimit()];
-        this.awaitedTick = new long[state.members.idLimit()];
+        this.awaitedReportTicks = new long[state.members.idLimit()];
         for (int replica = 0; replica < state.members.idLimit(); replica++) {
-            aheadMillis.add(new ArrayList<>());
+            offsetReadingsMillis.add(new ArrayList<>());
         }
     }
 
@@ -75,8 +75,8 @@ public final class ClockEstimator {
      * vote.
      */
     public long encodeAwaitedField(long number) {
-        boolean clocksTurn = (state.tick() + state.self) / intervalTicks % 2 == 0;
-        return state.wallMillis() > 0 && (number == 0 || clocksTurn) ? CLOCK_READING_FLAG | state.wallMillis() : number;
+        boolean isClockDue = (state.currentTick() + state.self) / statusIntervalTicks % 2 == 0;
+        return state.wallMillis() > 0 && (number == 0 || isClockDue) ? CLOCK_READING_FLAG | state.wallMillis() : number;
     }
 
     /**
@@ -86,43 +86,43 @@ public final class ClockEstimator {
     public long decodeAwaitedField(int replica, long field, Effects out) {
         if ((field & CLOCK_READING_FLAG) == 0) {
             awaitedSeqs[replica] = field;
-            awaitedTick[replica] = state.tick();
+            awaitedReportTicks[replica] = state.currentTick();
             return field;
         }
         if (state.wallMillis() > 0) {
-            List<Long> readings = aheadMillis.get(replica);
+            List<Long> readings = offsetReadingsMillis.get(replica);
             readings.add((field ^ CLOCK_READING_FLAG) - state.wallMillis());
             if (readings.size() > READINGS_MAX) {
                 readings.remove(0);
             }
             reportSkewedClocks(out);
         }
-        return state.tick() - awaitedTick[replica] < (long) AWAITED_VALID_INTERVALS * intervalTicks
+        return state.currentTick() - awaitedReportTicks[replica] < (long) AWAITED_VALID_INTERVALS * statusIntervalTicks
                 ? awaitedSeqs[replica]
                 : 0;
     }
 
     private boolean hasReading(int replica) {
-        return replica == state.self || !aheadMillis.get(replica).isEmpty();
+        return replica == state.self || !offsetReadingsMillis.get(replica).isEmpty();
     }
 
-    private long aheadMillis(int replica) {
+    private long medianOffsetMillis(int replica) {
         if (replica == state.self) {
             return 0;
         }
-        long[] sorted = aheadMillis.get(replica).stream()
+        long[] sorted = offsetReadingsMillis.get(replica).stream()
                 .mapToLong(Long::longValue)
                 .sorted()
                 .toArray();
         return sorted[sorted.length / 2];
     }
 
-    private Range plausibleRange() {
+    private OffsetRange plausibleRange() {
         long[] known = new long[state.members.idLimit()];
         int count = 0;
         for (int replica = 0; replica < known.length; replica++) {
             if (hasReading(replica)) {
-                known[count++] = aheadMillis(replica);
+                known[count++] = medianOffsetMillis(replica);
             }
         }
         if (count < state.quorum.quorum()) {
@@ -130,11 +130,11 @@ public final class ClockEstimator {
         }
         Arrays.sort(known, 0, count);
         int faulty = state.quorum.faulty();
-        return new Range(true, known[faulty], known[count - 1 - faulty]);
+        return new OffsetRange(true, known[faulty], known[count - 1 - faulty]);
     }
 
     /** Returns the timestamp to propose, which is the local time clamped to the plausible range. */
-    public long proposalMillis() {
+    public long proposalTimeMillis() {
         return Math.max(1, state.wallMillis() + plausibleRange().clamp(0));
     }
 
@@ -147,24 +147,24 @@ public final class ClockEstimator {
         if (state.wallMillis() == 0) {
             return false;
         }
-        Range range = plausibleRange();
+        OffsetRange range = plausibleRange();
         long skewMillis = state.parameters.clockSkewMillis();
         long lowest = state.wallMillis() + Math.min(0, range.lowMillis()) - skewMillis;
         long highest = state.wallMillis() + Math.max(0, range.highMillis()) + skewMillis;
-        boolean standsStill = timeMillis <= state.agreedTimeMillis();
-        return (timeMillis <= highest || standsStill) && Math.max(timeMillis, state.agreedTimeMillis()) >= lowest;
+        boolean isNotAdvancing = timeMillis <= state.agreedTimeMillis();
+        return (timeMillis <= highest || isNotAdvancing) && Math.max(timeMillis, state.agreedTimeMillis()) >= lowest;
     }
 
     /** Returns the incorrect clocks with their offsets, or an empty list until a quorum of clocks is known. */
-    public List<Concern> concerns() {
+    public List<Concern> clockSkewConcerns() {
         List<Concern> concerns = new ArrayList<>();
-        Range range = plausibleRange();
+        OffsetRange range = plausibleRange();
         if (!range.known()) {
             return concerns;
         }
         long right = range.clamp(0);
         for (int replica = 0; replica < state.members.idLimit(); replica++) {
-            long offMillis = hasReading(replica) ? aheadMillis(replica) - right : 0;
+            long offMillis = hasReading(replica) ? medianOffsetMillis(replica) - right : 0;
             if (Math.abs(offMillis) > state.parameters.clockSkewMillis()) {
                 concerns.add(new Concern(Concern.Kind.CLOCK, replica, offMillis));
             }
@@ -174,7 +174,7 @@ public final class ClockEstimator {
 
     private void reportSkewedClocks(Effects out) {
         TreeSet<Integer> now = new TreeSet<>();
-        for (Concern concern : concerns()) {
+        for (Concern concern : clockSkewConcerns()) {
             now.add(concern.replica());
             if (!skewedReplicas.contains(concern.replica())) {
                 state.reportEvent(out, CoreEvent.CLOCK_WRONG, state.lastExecuted(), concern.text());

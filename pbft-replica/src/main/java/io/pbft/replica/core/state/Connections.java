@@ -8,7 +8,7 @@ public final class Connections {
     private final ReplicaState state;
 
     /** The peers whose connections have never opened since this replica started. */
-    private final TreeSet<Integer> neverOpened = new TreeSet<>();
+    private final TreeSet<Integer> neverConnectedPeers = new TreeSet<>();
 
     /** The tick at which each closed connection closed, by peer. */
     private final TreeMap<Integer, Long> closedTicks = new TreeMap<>();
@@ -18,27 +18,27 @@ public final class Connections {
     }
 
     public void markNeverOpened(int replica) {
-        neverOpened.add(replica);
+        neverConnectedPeers.add(replica);
     }
 
     public void markOpen(int replica) {
-        neverOpened.remove(replica);
+        neverConnectedPeers.remove(replica);
         closedTicks.remove(replica);
     }
 
     /** Records that the connection is closed, and returns false if that was already known. */
     public boolean markClosed(int replica) {
-        return closedTicks.putIfAbsent(replica, state.tick()) == null;
+        return closedTicks.putIfAbsent(replica, state.currentTick()) == null;
     }
 
     public boolean isOpen(int replica) {
-        return !neverOpened.contains(replica) && !closedTicks.containsKey(replica);
+        return !neverConnectedPeers.contains(replica) && !closedTicks.containsKey(replica);
     }
 
     /** Returns whether the connection has been closed long enough to shorten a timeout. */
-    public boolean hasTimedOut(int replica) {
+    public boolean isClosedPastTimeout(int replica) {
         Long closedTick = closedTicks.get(replica);
         return closedTick != null
-                && state.tick() - closedTick >= state.ticks(state.parameters.disconnectedTimeoutMillis());
+                && state.currentTick() - closedTick >= state.toTicks(state.parameters.disconnectedTimeoutMillis());
     }
 }

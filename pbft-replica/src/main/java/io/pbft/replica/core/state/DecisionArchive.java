@@ -21,16 +21,16 @@ public final class DecisionArchive {
     /** The size limit for decisions at or below the stable checkpoint. */
     static final long BYTES_MAX = 16L << 20;
 
-    private record Entry(Digest batch, long from, int bytes) {}
+    private record Entry(Digest batchDigest, long position, int bytes) {}
 
     private final TreeMap<Long, Entry> entries = new TreeMap<>();
-    private final ByteQueue encodings = new ByteQueue();
+    private final ByteQueue encodedDecisions = new ByteQueue();
 
     /** Adds the decision for a new sequence number. Decisions arrive in order, except around a state transfer. */
     void add(Decision decision) {
-        long from = encodings.end();
-        Codec.encode(decision, encodings::add);
-        Entry entry = new Entry(decision.certificate().digest(), from, (int) (encodings.end() - from));
+        long from = encodedDecisions.endPosition();
+        Codec.encode(decision, encodedDecisions::add);
+        Entry entry = new Entry(decision.certificate().digest(), from, (int) (encodedDecisions.endPosition() - from));
         InvariantViolation.check(
                 entries.putIfAbsent(decision.certificate().seq(), entry) == null,
                 "a second decision was archived for one sequence number");
@@ -48,11 +48,11 @@ public final class DecisionArchive {
         while (!entries.isEmpty() && (entries.firstKey() <= floor || bytes > BYTES_MAX)) {
             bytes -= entries.pollFirstEntry().getValue().bytes();
         }
-        long needed = encodings.end();
+        long needed = encodedDecisions.endPosition();
         for (Entry entry : entries.values()) {
-            needed = Math.min(needed, entry.from());
+            needed = Math.min(needed, entry.position());
         }
-        encodings.removeBefore(needed);
+        encodedDecisions.removeBefore(needed);
     }
 
     public @Nullable Decision decision(long seq) {
@@ -63,7 +63,7 @@ public final class DecisionArchive {
     @Nullable
     Batch batch(Digest digest) {
         for (Map.Entry<Long, Entry> entry : entries.entrySet()) {
-            if (entry.getValue().batch().equals(digest)) {
+            if (entry.getValue().batchDigest().equals(digest)) {
                 return read(entry.getValue()).batch();
             }
         }
@@ -71,11 +71,11 @@ public final class DecisionArchive {
     }
 
     /** Removes the digests of all archived batches from {@code digests}. */
-    void removeAvailableFrom(Set<Digest> digests) {
-        entries.values().forEach(entry -> digests.remove(entry.batch()));
+    void removeHeldDigestsFrom(Set<Digest> digests) {
+        entries.values().forEach(entry -> digests.remove(entry.batchDigest()));
     }
 
     private Decision read(Entry entry) {
-        return (Decision) Codec.decode(Bytes.wrap(encodings.copy(entry.from(), entry.bytes())));
+        return (Decision) Codec.decode(Bytes.wrap(encodedDecisions.copy(entry.position(), entry.bytes())));
     }
 }

@@ -37,7 +37,7 @@ public final class DivergenceRecovery {
      */
     private boolean mayRollBack;
 
-    private long reportedSeq;
+    private long lastReportedSeq;
     private long idleIntervals;
     private long awaitedSeq;
 
@@ -49,15 +49,15 @@ public final class DivergenceRecovery {
     /**
      * Returns the last sequence number for ordinary proposals. The last checkpoint interval of the window stays free.
      */
-    public static long proposalLimit(ReplicaState state) {
-        return proposalLimit(state, state.lowWaterMark());
+    public static long proposalLimitSeq(ReplicaState state) {
+        return proposalLimitSeq(state, state.lowWaterMark());
     }
 
     /**
      * Returns that limit for a window that starts at {@code stable}. A full interval also stays free before an era
      * boundary.
      */
-    public static long proposalLimit(ReplicaState state, long stable) {
+    public static long proposalLimitSeq(ReplicaState state, long stable) {
         return Math.min(stable + state.parameters.window(), state.eraBoundary())
                 - state.parameters.checkpointInterval();
     }
@@ -77,7 +77,7 @@ public final class DivergenceRecovery {
      * the window.
      */
     public static boolean mayHaveCheckpoint(ReplicaState state, long seq) {
-        return state.config.isCheckpoint(seq) || seq > proposalLimit(state);
+        return state.config.isCheckpoint(seq) || seq > proposalLimitSeq(state);
     }
 
     /**
@@ -85,13 +85,13 @@ public final class DivergenceRecovery {
      * window does.
      */
     public static boolean isExtraCheckpoint(ReplicaState state, long seq, Batch batch) {
-        return seq > proposalLimit(state) && batch.requests().isEmpty();
+        return seq > proposalLimitSeq(state) && batch.requests().isEmpty();
     }
 
-    private long nextCheckpoint() {
+    private long nextCheckpointSeq() {
         long next = state.lastExecuted() + 1;
         long usual = state.config.checkpointFrom(next);
-        return usual <= proposalLimit(state) ? usual : next;
+        return usual <= proposalLimitSeq(state) ? usual : next;
     }
 
     /**
@@ -120,8 +120,8 @@ public final class DivergenceRecovery {
         if (idleIntervals < TIMEOUT_INTERVALS) {
             return false;
         }
-        if (reportedSeq < split.seq()) {
-            reportedSeq = split.seq();
+        if (lastReportedSeq < split.seq()) {
+            lastReportedSeq = split.seq();
             state.reportEvent(out, CoreEvent.STATES_DIFFER, split.seq(), describe(split.signersByState()));
         }
         if (mayRollBack) {
@@ -131,7 +131,7 @@ public final class DivergenceRecovery {
         }
         if (peersLackOwnCheckpoint && awaitedSeq <= state.lastExecuted()) {
             idleIntervals = 0;
-            awaitedSeq = nextCheckpoint();
+            awaitedSeq = nextCheckpointSeq();
         }
         return false;
     }

@@ -78,14 +78,14 @@ public final class Invariants {
             bytes += slot.bytes();
         }
         InvariantViolation.check(
-                bytes == state.log.size().totalBytes(), "the log size differs from the sum of its slots");
+                bytes == state.log.logSize().totalBytes(), "the log size differs from the sum of its slots");
     }
 
     private void checkSlot(Slot slot) {
         InvariantViolation.check(
                 slot.seq > state.lowWaterMark() && slot.seq <= state.lowWaterMark() + state.parameters.window(),
                 "the log contains a slot outside the water marks");
-        Signed<PrePrepare> accepted = slot.accepted();
+        Signed<PrePrepare> accepted = slot.acceptedPrePrepare();
         InvariantViolation.check(
                 accepted == null || slot.hasBatch(accepted.statement().digest()),
                 "an accepted batch is missing from the log");
@@ -95,25 +95,25 @@ public final class Invariants {
                     accepted == null || accepted.statement().view() <= state.view(),
                     "a PRE-PREPARE of a future view was accepted");
             InvariantViolation.check(
-                    slot.mayPrepareIn(state.view() + 1) && slot.commitView() <= state.view(),
+                    slot.mayPrepareIn(state.view() + 1) && slot.lastCommitView() <= state.view(),
                     "the replica has voted in a future view");
         }
-        PreparedCertificate prepared = slot.prepared();
+        PreparedCertificate prepared = slot.preparedCertificate();
         if (prepared != null) {
             InvariantViolation.check(
                     prepared.prepares().size() >= state.quorum.prepares(),
                     "a prepared certificate has too few PREPAREs");
             InvariantViolation.check(slot.hasBatch(prepared.digest()), "a prepared batch is missing from the log");
         }
-        if (slot.commitView() != Slot.NEVER) {
+        if (slot.lastCommitView() != Slot.NO_VIEW) {
             InvariantViolation.check(
-                    prepared != null && prepared.view() >= slot.commitView(),
+                    prepared != null && prepared.view() >= slot.lastCommitView(),
                     "the log has no prepared certificate for a COMMIT that was sent");
             InvariantViolation.check(
-                    slot.seq <= state.log.highestCommitSent(),
+                    slot.seq <= state.log.highestCommitSentSeq(),
                     "a COMMIT was sent above the sequence number that reads wait for");
         }
-        CommitCertificate committed = slot.committed();
+        CommitCertificate committed = slot.commitCertificate();
         InvariantViolation.check(
                 committed == null || committed.commits().size() >= state.quorum.quorum(),
                 "a commit certificate has too few COMMITs");

@@ -26,7 +26,7 @@ public final class LogSize {
     private long inheritedBytes;
 
     /** Estimates the size of a batch in the log. The null request has size 0. */
-    public static long bytes(Batch batch) {
+    public static long batchBytes(Batch batch) {
         long bytes = 0;
         for (Signed<Request> request : batch.requests()) {
             bytes += REQUEST_OVERHEAD_BYTES + request.statement().operationBytes();
@@ -39,7 +39,7 @@ public final class LogSize {
     }
 
     void add(Batch batch) {
-        bytes += bytes(batch);
+        bytes += batchBytes(batch);
     }
 
     void remove(long batchBytes) {
@@ -76,7 +76,7 @@ public final class LogSize {
      * log.
      */
     public boolean hasCapacity(Batch batch) {
-        long more = bytes(batch);
+        long more = batchBytes(batch);
         return more == 0 || bytes - inheritedBytes + more <= 2 * Limits.LOG_BYTES_MAX;
     }
 }

@@ -25,9 +25,9 @@ public final class MessageLog {
     private final ReplicaState state;
     private final Reservation reservation;
     private final TreeMap<Long, Slot> slots = new TreeMap<>();
-    private final LogSize size = new LogSize();
+    private final LogSize logSize = new LogSize();
     private final DecisionArchive archive = new DecisionArchive();
-    private long highestCommitSent;
+    private long highestCommitSentSeq;
 
     MessageLog(ReplicaState state, Reservation reservation) {
         this.state = state;
@@ -35,10 +35,10 @@ public final class MessageLog {
     }
 
     /** Returns the slot for a sequence number in the window, creating it if necessary. */
-    public Slot slot(long seq) {
+    public Slot getOrCreateSlot(long seq) {
         InvariantViolation.check(state.inWindow(seq), "a slot outside the log window was requested");
         return slots.computeIfAbsent(seq, number -> {
-            Slot slot = new Slot(number, size, archive);
+            Slot slot = new Slot(number, logSize, archive);
             if (number <= reservation.upTo()) {
                 slot.restorePrepareView(reservation.view());
             }
@@ -62,8 +62,8 @@ public final class MessageLog {
                 slots.tailMap(state.lastExecuted(), false).values());
     }
 
-    public LogSize size() {
-        return size;
+    public LogSize logSize() {
+        return logSize;
     }
 
     public DecisionArchive archive() {
@@ -84,14 +84,14 @@ public final class MessageLog {
     }
 
     /** Removes the digests of all locally available batches from {@code digests}, in one pass over the log. */
-    public void removeAvailableFrom(Set<Digest> digests) {
-        slots.values().forEach(slot -> slot.removeAvailableFrom(digests));
-        archive.removeAvailableFrom(digests);
+    public void removeHeldDigestsFrom(Set<Digest> digests) {
+        slots.values().forEach(slot -> slot.removeHeldDigestsFrom(digests));
+        archive.removeHeldDigestsFrom(digests);
     }
 
     /** Returns the highest sequence number for which this replica may have sent a COMMIT, even before a restart. */
-    public long highestCommitSent() {
-        return highestCommitSent;
+    public long highestCommitSentSeq() {
+        return highestCommitSentSeq;
     }
 
     /** Records that this replica sends a COMMIT for a batch that has prepared in the current view. */
@@ -99,8 +99,8 @@ public final class MessageLog {
         InvariantViolation.check(
                 state.isNormal() && certificate.view() == state.view(),
                 "the replica tried to send a COMMIT outside its active view");
-        slot(certificate.seq()).recordCommitSent(certificate);
-        highestCommitSent = Math.max(highestCommitSent, certificate.seq());
+        getOrCreateSlot(certificate.seq()).recordCommitSent(certificate);
+        highestCommitSentSeq = Math.max(highestCommitSentSeq, certificate.seq());
     }
 
     /** Discards the proposals of earlier views once the replica has entered the current view. */
@@ -112,14 +112,14 @@ public final class MessageLog {
     void archive(long seq) {
         Slot slot = slots.get(seq);
         if (slot != null) {
-            slot.archive();
+            slot.archiveCommittedBatch();
         }
     }
 
     void discardUpTo(long seq) {
         for (Slot slot : slots.headMap(seq, true).values()) {
-            slot.archive();
-            slot.discard();
+            slot.archiveCommittedBatch();
+            slot.releaseLogBytes();
         }
         slots.headMap(seq, true).clear();
     }
@@ -132,8 +132,8 @@ public final class MessageLog {
             if (!state.inWindow(seq)) {
                 continue;
             }
-            Slot slot = slot(seq);
-            Signed<PrePrepare> known = slot.accepted();
+            Slot slot = getOrCreateSlot(seq);
+            Signed<PrePrepare> known = slot.acceptedPrePrepare();
             long view = proposal.prePrepare().statement().view();
             if (known == null || known.statement().view() < view) {
                 slot.accept(proposal);
@@ -144,29 +144,30 @@ public final class MessageLog {
         }
         for (PreparedCertificate certificate : recovered.prepared()) {
             if (state.inWindow(certificate.seq())) {
-                slot(certificate.seq()).markPrepared(certificate);
+                getOrCreateSlot(certificate.seq()).markPrepared(certificate);
             }
         }
         for (Proposal proposal : recovered.proposals()) {
             if (state.inWindow(proposal.prePrepare().statement().seq())) {
-                slot(proposal.prePrepare().statement().seq())
+                getOrCreateSlot(proposal.prePrepare().statement().seq())
                         .offerBatch(proposal.prePrepare().statement().digest(), proposal.batch());
             }
         }
         for (Signed<Prepare> vote : recovered.prepares()) {
             if (state.inWindow(vote.statement().seq())) {
-                Slot slot = slot(vote.statement().seq());
+                Slot slot = getOrCreateSlot(vote.statement().seq());
                 slot.addPrepare(vote);
                 slot.restorePrepareView(vote.statement().view());
             }
         }
         // An up-to-date read must wait for every promised COMMIT. The journal has dropped the COMMITs below its own
         // checkpoint, so start from the stable checkpoint. The state may still be older than a NEW-VIEW's checkpoint.
-        highestCommitSent = state.lowWaterMark();
+        highestCommitSentSeq = state.lowWaterMark();
         for (Signed<Commit> vote : recovered.commits()) {
-            highestCommitSent = Math.max(highestCommitSent, vote.statement().seq());
+            highestCommitSentSeq =
+                    Math.max(highestCommitSentSeq, vote.statement().seq());
             if (state.inWindow(vote.statement().seq())) {
-                Slot slot = slot(vote.statement().seq());
+                Slot slot = getOrCreateSlot(vote.statement().seq());
                 slot.addCommit(vote);
                 slot.restoreCommitView(vote.statement().view());
             }
@@ -174,6 +175,6 @@ public final class MessageLog {
         if (state.isNormal()) {
             discardEarlierProposals();
         }
-        size.onRecovered();
+        logSize.onRecovered();
     }
 }

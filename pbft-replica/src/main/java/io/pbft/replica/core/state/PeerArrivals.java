@@ -10,39 +10,39 @@ import io.pbft.protocol.Quorum;
  * peer arrives with its first message of the new era. Not thread-safe.
  */
 public final class PeerArrivals {
-    private final boolean[] absent;
+    private final boolean[] absentByReplica;
     private final long[] arrivalTick;
     private final Quorum quorum;
 
     /** When a quorum had arrived, or 0 if it was present from the start. */
-    private long quorumTick;
+    private long quorumArrivalTick;
 
     PeerArrivals(int end, Quorum quorum) {
-        this.absent = new boolean[end];
+        this.absentByReplica = new boolean[end];
         this.arrivalTick = new long[end];
         this.quorum = quorum;
     }
 
     /** Records that {@code replica} was absent when this replica started. */
     public void markAbsent(int replica) {
-        absent[replica] = true;
+        absentByReplica[replica] = true;
     }
 
     public void onArrival(int replica, long tick) {
-        if (!absent[replica]) {
+        if (!absentByReplica[replica]) {
             return;
         }
         boolean lacked = lacksQuorum();
-        absent[replica] = false;
+        absentByReplica[replica] = false;
         arrivalTick[replica] = tick;
         if (lacked && !lacksQuorum()) {
-            quorumTick = tick;
+            quorumArrivalTick = tick;
         }
     }
 
     /** Returns whether {@code primary} or a quorum has yet to arrive. */
     public boolean isPrimaryOrQuorumAbsent(int primary) {
-        return absent[primary] || lacksQuorum();
+        return absentByReplica[primary] || lacksQuorum();
     }
 
     /**
@@ -50,13 +50,13 @@ public final class PeerArrivals {
      * it.
      */
     public long readyToLeadTick(int primary) {
-        return Math.max(arrivalTick[primary], quorumTick);
+        return Math.max(arrivalTick[primary], quorumArrivalTick);
     }
 
     private boolean lacksQuorum() {
         int missing = 0;
-        for (boolean one : absent) {
-            missing += one ? 1 : 0;
+        for (boolean isAbsent : absentByReplica) {
+            missing += isAbsent ? 1 : 0;
         }
         return quorum.replicas() - missing < quorum.quorum();
     }

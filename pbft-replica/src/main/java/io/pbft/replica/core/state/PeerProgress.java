@@ -6,19 +6,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the progress that peers report in their STATUS messages. Any single report may be false, but f + 1 reports
- * include a correct one, so at least one correct replica has reached {@link #executedSeq}. Not thread-safe.
+ * include a correct one, so at least one correct replica has reached {@link #peersExecutedSeq}. Not thread-safe.
  */
 public final class PeerProgress {
     private final ReplicaState state;
     private final @Nullable Status[] statuses;
 
     /** The highest sequence number that f + 1 peers report having executed. */
-    private long executedSeq;
+    private long peersExecutedSeq;
 
-    private long executedSeqMax;
+    private long peersExecutedSeqMax;
 
-    /** When {@link #executedSeqMax} last increased. */
-    private long progressTick;
+    /** When {@link #peersExecutedSeqMax} last increased. */
+    private long lastProgressTick;
 
     public PeerProgress(ReplicaState state) {
         this.state = state;
@@ -27,14 +27,14 @@ public final class PeerProgress {
 
     public void onStatus(int replica, Status status) {
         statuses[replica] = status;
-        executedSeq = highestOfWeakQuorum();
-        if (executedSeq > executedSeqMax) {
-            executedSeqMax = executedSeq;
-            progressTick = state.tick();
+        peersExecutedSeq = weakQuorumExecutedSeq();
+        if (peersExecutedSeq > peersExecutedSeqMax) {
+            peersExecutedSeqMax = peersExecutedSeq;
+            lastProgressTick = state.currentTick();
         }
     }
 
-    private long highestOfWeakQuorum() {
+    private long weakQuorumExecutedSeq() {
         long[] claims = new long[statuses.length];
         for (int replica = 0; replica < statuses.length; replica++) {
             Status status = statuses[replica];
@@ -51,7 +51,7 @@ public final class PeerProgress {
 
     /** Returns whether a correct peer has executed further than this replica. */
     public boolean isAheadOfSelf() {
-        return executedSeq > state.lastExecuted();
+        return peersExecutedSeq > state.lastExecuted();
     }
 
     /** Returns whether f + 1 peers, and thus a correct one, are in a view below {@code view} and are not leaving it. */
@@ -67,7 +67,7 @@ public final class PeerProgress {
     }
 
     /** Returns the tick at which a correct peer was last seen to make progress. */
-    public long progressTick() {
-        return progressTick;
+    public long lastProgressTick() {
+        return lastProgressTick;
     }
 }

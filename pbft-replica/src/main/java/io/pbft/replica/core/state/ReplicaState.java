@@ -54,7 +54,7 @@ public final class ReplicaState {
 
     public final Registry registry;
     public final ClientTable clientTable;
-    public final EventLog events;
+    public final EventLog eventLog;
     public final RequestQueue queue = new RequestQueue();
     public final BroadcastRequests broadcastRequests = new BroadcastRequests(this);
     public final BroadcastAcks broadcastAcks = new BroadcastAcks();
@@ -76,8 +76,8 @@ public final class ReplicaState {
     private long viewsEntered;
     private long rejoinBound = -1;
 
-    private CheckpointCertificate stable;
-    private long highestKnownStable;
+    private CheckpointCertificate stableCheckpoint;
+    private long highestKnownStableSeq;
     private boolean statesDiffer;
     private @Nullable CheckpointCertificate transferTarget;
 
@@ -90,7 +90,7 @@ public final class ReplicaState {
     private final TreeMap<String, Long> ignoredMessages = new TreeMap<>();
 
     /** The view in which evidence was last recorded, for each replica and type of statement. */
-    private final TreeMap<NodeId, EnumMap<MessageType, Long>> evidenceViews = new TreeMap<>();
+    private final TreeMap<NodeId, EnumMap<MessageType, Long>> lastEvidenceViews = new TreeMap<>();
 
     public ReplicaState(Config config, Recovered recovered) {
         InvariantViolation.check(
@@ -102,7 +102,7 @@ public final class ReplicaState {
         this.parameters = config.parameters();
         this.registry = new Registry(config);
         this.clientTable = new ClientTable(ExecutionParameters.activeAt(config.terms(), recovered.stateSeq() + 1));
-        this.events = new EventLog();
+        this.eventLog = new EventLog();
         this.lostDisk = recovered.rejoining();
         this.status = lostDisk || lacksInitialState(config, recovered)
                 ? ReplicaReport.Status.REJOINING
@@ -113,8 +113,8 @@ public final class ReplicaState {
         }
         this.view = config.era().firstView();
         this.reservation = recovered.reserved();
-        this.stable = recovered.stable();
-        this.highestKnownStable = stable.seq();
+        this.stableCheckpoint = recovered.stable();
+        this.highestKnownStableSeq = stableCheckpoint.seq();
         this.lastExecuted = recovered.stateSeq();
         this.log = new MessageLog(this, reservation);
         this.arrivals = new PeerArrivals(members.idLimit(), quorum);
@@ -210,11 +210,11 @@ public final class ReplicaState {
         InvariantViolation.check(nextView >= view, "the replica tried to move to an earlier view");
         if (nextView > view) {
             progress.onViewChanged();
-            log.size().onViewStarted();
+            log.logSize().onViewStarted();
         }
         status = next;
         view = nextView;
-        progress.restartTimer();
+        progress.restartRequestTimer();
         reportEvent(out, CoreEvent.STATUS_CHANGED, lastExecuted, next + ": " + reason);
     }
 
@@ -239,7 +239,7 @@ public final class ReplicaState {
     public boolean hasReachedRejoinBound() {
         // A replica that entered an era without the era's initial state needs only that state.
         boolean lacksState = !lostDisk && isTransferringState();
-        return rejoinBound >= 0 && !lacksState && stable.seq() >= rejoinBound && lastExecuted >= rejoinBound;
+        return rejoinBound >= 0 && !lacksState && stableCheckpoint.seq() >= rejoinBound && lastExecuted >= rejoinBound;
     }
 
     /** Resumes voting, either in the current view or in the view change to a higher {@code target}. */
@@ -254,7 +254,7 @@ public final class ReplicaState {
      * Returns the end of the reserved range in which this replica cannot vote in this view, or 0 if it is past that
      * range.
      */
-    public long abstainsUpTo() {
+    public long abstainsUpToSeq() {
         return reservation.covers(view, lastExecuted + 1) ? reservation.upTo() : 0;
     }
 
@@ -266,30 +266,30 @@ public final class ReplicaState {
     // Checkpoints and the window
 
     public CheckpointCertificate stableCheckpoint() {
-        return stable;
+        return stableCheckpoint;
     }
 
     /** Returns h, the sequence number of the stable checkpoint. */
     public long lowWaterMark() {
-        return stable.seq();
+        return stableCheckpoint.seq();
     }
 
     /** Returns the highest checkpoint known to be stable, whether or not its state is available locally. */
-    public long highestKnownStable() {
-        return highestKnownStable;
+    public long highestKnownStableSeq() {
+        return highestKnownStableSeq;
     }
 
     /** Records that a checkpoint above the low water mark is stable, without moving the window. */
     public void learnStableCheckpoint(CheckpointCertificate certificate) {
         InvariantViolation.check(
-                certificate.seq() > stable.seq(), "a new stable checkpoint is not above the low water mark");
-        highestKnownStable = Math.max(highestKnownStable, certificate.seq());
+                certificate.seq() > stableCheckpoint.seq(), "a new stable checkpoint is not above the low water mark");
+        highestKnownStableSeq = Math.max(highestKnownStableSeq, certificate.seq());
     }
 
     /** Moves the window to a higher stable checkpoint, and discards the log below it (OSDI'99, section 4.3). */
     public void advanceLowWaterMark(CheckpointCertificate certificate) {
         learnStableCheckpoint(certificate);
-        stable = certificate;
+        stableCheckpoint = certificate;
         log.discardUpTo(certificate.seq());
     }
 
@@ -307,7 +307,8 @@ public final class ReplicaState {
     }
 
     public boolean inWindow(long seq) {
-        return seq > stable.seq() && seq <= Math.min(stable.seq() + parameters.window(), eraBoundary());
+        return seq > stableCheckpoint.seq()
+                && seq <= Math.min(stableCheckpoint.seq() + parameters.window(), eraBoundary());
     }
 
     /**
@@ -316,8 +317,10 @@ public final class ReplicaState {
      * io.pbft.replica.core.replicated.ReconfigurationState}.
      */
     public long eraBoundary() {
-        Optional<Boundary> named = stable.boundary();
-        return named.isPresent() ? named.get().seq() : registry.plans().boundary();
+        Optional<Boundary> named = stableCheckpoint.boundary();
+        return named.isPresent()
+                ? named.get().seq()
+                : registry.reconfiguration().boundarySeq();
     }
 
     /** Returns whether the era boundary is fixed. */
@@ -366,7 +369,7 @@ public final class ReplicaState {
         InvariantViolation.check(!isTransferringState(), "execution resumed during a state transfer");
         lastExecuted = seq;
         agreedTimeMillis = timeMillis;
-        progress.restartTimer();
+        progress.restartRequestTimer();
     }
 
     /** Returns whether a state transfer is running. Execution is paused in the meantime. */
@@ -392,19 +395,19 @@ public final class ReplicaState {
     }
 
     /** Returns whether a message of this size is so slow to transmit that it should be resent only on demand. */
-    public boolean isLarge(long bytes) {
+    public boolean isLargeMessage(long bytes) {
         return bytes > parameters.batchBytesMax() / 16;
     }
 
     /** Returns whether all correct replicas understand the messages that were added after version 1. */
-    public boolean isPastVersion1() {
+    public boolean supportsProtocolVersion2() {
         return registry.isActiveAt(lastExecuted + 1);
     }
 
     // Time
 
     /** Returns the ticks since startup. All timers use this clock. */
-    public long tick() {
+    public long currentTick() {
         return tick;
     }
 
@@ -421,7 +424,7 @@ public final class ReplicaState {
         wallMillis = millis;
     }
 
-    public int ticks(int millis) {
+    public int toTicks(int millis) {
         return Math.max(1, (millis + parameters.tickMillis() - 1) / parameters.tickMillis());
     }
 
@@ -449,7 +452,7 @@ public final class ReplicaState {
      */
     public void reportEquivocation(Signed<? extends Statement> first, Signed<? extends Statement> second, Effects out) {
         countIgnored(IgnoreReason.EQUIVOCATION);
-        Long before = evidenceViews
+        Long before = lastEvidenceViews
                 .computeIfAbsent(second.statement().signer(), node -> new EnumMap<>(MessageType.class))
                 .put(second.type(), view);
         if (before != null && before == view) {

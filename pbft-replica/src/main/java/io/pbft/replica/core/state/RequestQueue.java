@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each client's requests are kept in arrival order, and clients are served round-robin, so a greedy client delays
  * the rest by at most one request per round. While other clients are active, a client has at most {@link
- * #IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and neither fill nor trigger a
+ * #CLIENT_IN_FLIGHT_MAX} requests in flight (rule: equal turns). Its remaining requests wait, and neither fill nor trigger a
  * batch.
  *
  * <p>Each client has a quota, and requests beyond it are rejected. If the queue as a whole is full, the newest request
@@ -33,12 +33,12 @@ public final class RequestQueue {
      * costs the same signatures regardless of its size, so a correct client keeps half as many in flight and batches
      * its operations.
      */
-    static final int IN_FLIGHT_MAX = 8;
+    static final int CLIENT_IN_FLIGHT_MAX = 8;
 
     /**
      * A client counts as active for this many ticks after its last request, because it is likely to send another soon.
      */
-    static final int ACTIVE_TICKS = 10;
+    static final int CLIENT_ACTIVE_TICKS = 10;
 
     /** The quota per client, in requests and in bytes. */
     public static final int CLIENT_REQUESTS_MAX = 4_096;
@@ -65,7 +65,7 @@ public final class RequestQueue {
         REMOVED
     }
 
-    private record Key(int client, long epoch, long first) implements Comparable<Key> {
+    private record Key(int client, long epoch, long firstNumber) implements Comparable<Key> {
         static Key of(Request request) {
             return new Key(request.client(), request.epoch(), request.firstNumber());
         }
@@ -76,18 +76,18 @@ public final class RequestQueue {
             if (order == 0) {
                 order = Long.compare(epoch, other.epoch);
             }
-            return order != 0 ? order : Long.compare(first, other.first);
+            return order != 0 ? order : Long.compare(firstNumber, other.firstNumber);
         }
     }
 
     private static final class QueuedRequest {
         final Signed<Request> request;
         /** The ID of the replica that forwarded the request, or {@link #FROM_CLIENT}. */
-        final int source;
+        final int sourceReplica;
 
-        final long arrival;
+        final long arrivalNumber;
         final long bytes;
-        long sinceTick;
+        long waitStartTick;
         /**
          * When the request was first forwarded to the primary, on the clock of {@link
          * io.pbft.replica.core.monitor.SlowPrimaryDetector}, or -1 if it was not.
@@ -96,12 +96,12 @@ public final class RequestQueue {
 
         boolean proposed;
 
-        QueuedRequest(Signed<Request> request, int source, long arrival, long bytes, long tick) {
+        QueuedRequest(Signed<Request> request, int sourceReplica, long arrivalNumber, long bytes, long tick) {
             this.request = request;
-            this.source = source;
-            this.arrival = arrival;
+            this.sourceReplica = sourceReplica;
+            this.arrivalNumber = arrivalNumber;
             this.bytes = bytes;
-            this.sinceTick = tick;
+            this.waitStartTick = tick;
         }
 
         /** Compares digests, because a different request may have the same number. */
@@ -141,8 +141,8 @@ public final class RequestQueue {
     public static final int FROM_CLIENT = -1;
 
     private final TreeMap<Key, QueuedRequest> byKey = new TreeMap<>();
-    private final TreeMap<Integer, ClientQueue> clients = new TreeMap<>();
-    private long nextArrival;
+    private final TreeMap<Integer, ClientQueue> clientQueues = new TreeMap<>();
+    private long nextArrivalNumber;
     private long bytes;
 
     // The number of unproposed requests, and their operations and bytes.
@@ -151,16 +151,16 @@ public final class RequestQueue {
     private long unproposedBytes;
 
     /** The client ID at which the next round-robin scan starts. */
-    private int nextClient;
+    private int roundRobinClient;
 
-    /** The clients with more than {@link #IN_FLIGHT_MAX} queued requests. */
+    /** The clients with more than {@link #CLIENT_IN_FLIGHT_MAX} queued requests. */
     private final TreeSet<Integer> backloggedClients = new TreeSet<>();
 
     /** The client of the latest request, its arrival tick, and the latest arrival tick of any other client. */
     private int lastClient = NO_CLIENT;
 
     private long lastArrivalTick = Long.MIN_VALUE / 2;
-    private long otherArrivalTick = Long.MIN_VALUE / 2;
+    private long otherClientArrivalTick = Long.MIN_VALUE / 2;
 
     /**
      * The highest arrival number executed in this view. A request that was executed without being queued here counts as
@@ -190,15 +190,15 @@ public final class RequestQueue {
             }
         }
         // Create the client's queue only once the request is accepted, so that no client queue is ever empty.
-        ClientQueue queue = clients.computeIfAbsent(key.client(), client -> new ClientQueue());
-        QueuedRequest pending = new QueuedRequest(request, source, nextArrival++, size, tick);
+        ClientQueue queue = clientQueues.computeIfAbsent(key.client(), client -> new ClientQueue());
+        QueuedRequest pending = new QueuedRequest(request, source, nextArrivalNumber++, size, tick);
         byKey.put(key, pending);
-        queue.byArrival.put(pending.arrival, pending);
+        queue.byArrival.put(pending.arrivalNumber, pending);
         queue.countBySource.merge(source, 1, Integer::sum);
         queue.bytes += size;
         bytes += size;
-        adjustUnproposed(pending, queue, 1);
-        if (queue.byArrival.size() > IN_FLIGHT_MAX) {
+        adjustUnproposedTotals(pending, queue, 1);
+        if (queue.byArrival.size() > CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.add(key.client());
         }
         recordArrival(key.client(), tick);
@@ -207,7 +207,7 @@ public final class RequestQueue {
 
     private void recordArrival(int client, long tick) {
         if (client != lastClient) {
-            otherArrivalTick = lastArrivalTick;
+            otherClientArrivalTick = lastArrivalTick;
             lastClient = client;
         }
         lastArrivalTick = tick;
@@ -215,21 +215,23 @@ public final class RequestQueue {
 
     /** Returns whether a different client has queued requests or was recently active. */
     private boolean hasOtherActiveClients(int client) {
-        long tick = client == lastClient ? otherArrivalTick : lastArrivalTick;
-        return clients.size() > 1 || lastArrivalTick - tick < ACTIVE_TICKS;
+        long tick = client == lastClient ? otherClientArrivalTick : lastArrivalTick;
+        return clientQueues.size() > 1 || lastArrivalTick - tick < CLIENT_ACTIVE_TICKS;
     }
 
     /** Returns how many more requests of {@code client} may be proposed now. */
     private int inFlightCapacity(int client, ClientQueue queue) {
-        return hasOtherActiveClients(client) ? Math.max(0, IN_FLIGHT_MAX - queue.inFlightCount) : Integer.MAX_VALUE;
+        return hasOtherActiveClients(client)
+                ? Math.max(0, CLIENT_IN_FLIGHT_MAX - queue.inFlightCount)
+                : Integer.MAX_VALUE;
     }
 
     private boolean ensureCapacity(int client, long size) {
-        ClientQueue known = clients.get(client);
-        long own = known == null ? 0 : known.bytes;
-        return own + size <= CLIENT_BYTES_MAX
+        ClientQueue known = clientQueues.get(client);
+        long ownBytes = known == null ? 0 : known.bytes;
+        return ownBytes + size <= CLIENT_BYTES_MAX
                 && (known == null || known.byArrival.size() < CLIENT_REQUESTS_MAX)
-                && evictToFit(size, own + size);
+                && evictToFit(size, ownBytes + size);
     }
 
     /**
@@ -238,7 +240,7 @@ public final class RequestQueue {
      * quota on the primary, even with useless requests, and get a correct primary replaced.
      */
     private boolean evictFromLargestSource(int client, int source) {
-        ClientQueue queue = clients.get(client);
+        ClientQueue queue = clientQueues.get(client);
         if (queue == null) {
             return false;
         }
@@ -250,7 +252,7 @@ public final class RequestQueue {
         TreeMap<Integer, QueuedRequest> newest = new TreeMap<>();
         for (QueuedRequest pending : queue.byArrival.values()) {
             if (!pending.proposed) {
-                newest.put(pending.source, pending);
+                newest.put(pending.sourceReplica, pending);
             }
         }
         QueuedRequest victim = null;
@@ -270,13 +272,13 @@ public final class RequestQueue {
 
     /**
      * Evicts the newest unproposed requests of the largest clients until {@code size} more bytes fit. Only clients with
-     * more than {@code own} bytes are considered.
+     * more than {@code ownBytes} bytes are considered.
      */
-    private boolean evictToFit(long size, long own) {
+    private boolean evictToFit(long size, long ownBytes) {
         while (bytes + size > BYTES_MAX) {
             QueuedRequest victim = null;
-            long most = own;
-            for (ClientQueue queue : clients.values()) {
+            long most = ownBytes;
+            for (ClientQueue queue : clientQueues.values()) {
                 QueuedRequest newest = queue.byArrival.lastEntry().getValue();
                 if (queue.bytes > most && !newest.proposed) {
                     most = queue.bytes;
@@ -297,7 +299,7 @@ public final class RequestQueue {
 
     /** Returns all queued requests, each client's in arrival order. */
     public List<Signed<Request>> all() {
-        return clients.values().stream()
+        return clientQueues.values().stream()
                 .flatMap(queue -> queue.byArrival.values().stream())
                 .map(pending -> pending.request)
                 .toList();
@@ -305,7 +307,7 @@ public final class RequestQueue {
 
     /** Returns the number of queued requests that came directly from {@code client}. */
     public int directRequestCount(int client) {
-        ClientQueue queue = clients.get(client);
+        ClientQueue queue = clientQueues.get(client);
         return queue == null ? 0 : queue.countBySource.getOrDefault(FROM_CLIENT, 0);
     }
 
@@ -334,17 +336,17 @@ public final class RequestQueue {
         long size = unproposedBytes;
         for (int client : backloggedClients) {
             ClientQueue queue = clientQueue(client);
-            int room = inFlightCapacity(client, queue);
-            if (room == Integer.MAX_VALUE) {
+            int capacity = inFlightCapacity(client, queue);
+            if (capacity == Integer.MAX_VALUE) {
                 continue;
             }
             operations -= queue.unproposedOperations;
             size -= queue.unproposedBytes;
             Iterator<QueuedRequest> each = queue.byArrival.values().iterator();
-            while (room > 0 && each.hasNext()) {
+            while (capacity > 0 && each.hasNext()) {
                 QueuedRequest pending = each.next();
                 if (!pending.proposed) {
-                    room--;
+                    capacity--;
                     operations += pending.operationCount();
                     size += pending.bytes;
                 }
@@ -354,7 +356,7 @@ public final class RequestQueue {
     }
 
     private ClientQueue clientQueue(int client) {
-        return InvariantViolation.checkNotNull(clients.get(client), "the client of a queued request has no queue");
+        return InvariantViolation.checkNotNull(clientQueues.get(client), "the client of a queued request has no queue");
     }
 
     /**
@@ -366,7 +368,7 @@ public final class RequestQueue {
         long operations = 0;
         long size = 0;
         while (unproposedCount > 0 && taken.size() < Limits.BATCH_REQUESTS_MAX) {
-            QueuedRequest next = nextRoundRobin(table);
+            QueuedRequest next = nextRequestToPropose(table);
             if (next == null) {
                 break;
             }
@@ -376,7 +378,7 @@ public final class RequestQueue {
                 break;
             }
             markProposed(next);
-            nextClient = next.request.statement().client() + 1;
+            roundRobinClient = next.request.statement().client() + 1;
             operations += count;
             size += next.bytes;
             taken.add(next.request);
@@ -384,9 +386,9 @@ public final class RequestQueue {
         return taken;
     }
 
-    private @Nullable QueuedRequest nextRoundRobin(ClientTable table) {
-        QueuedRequest next = firstUnproposed(clients.tailMap(nextClient, true), table);
-        return next != null ? next : firstUnproposed(clients.headMap(nextClient, false), table);
+    private @Nullable QueuedRequest nextRequestToPropose(ClientTable table) {
+        QueuedRequest next = firstUnproposed(clientQueues.tailMap(roundRobinClient, true), table);
+        return next != null ? next : firstUnproposed(clientQueues.headMap(roundRobinClient, false), table);
     }
 
     private boolean isAtInFlightLimit(ClientQueue queue) {
@@ -459,10 +461,10 @@ public final class RequestQueue {
         ClientQueue queue = clientQueue(pending.request.statement().client());
         pending.proposed = true;
         queue.inFlightCount++;
-        adjustUnproposed(pending, queue, -1);
+        adjustUnproposedTotals(pending, queue, -1);
     }
 
-    private void adjustUnproposed(QueuedRequest pending, ClientQueue queue, int sign) {
+    private void adjustUnproposedTotals(QueuedRequest pending, ClientQueue queue, int sign) {
         long operations = (long) sign * pending.operationCount();
         long size = sign * pending.bytes;
         unproposedCount += sign;
@@ -480,7 +482,7 @@ public final class RequestQueue {
 
     /** Records that an operation of {@code client} was executed, whether or not its request was queued here. */
     public void markServed(int client, long tick) {
-        ClientQueue queue = clients.get(client);
+        ClientQueue queue = clientQueues.get(client);
         if (queue != null) {
             queue.servedTick = tick;
         }
@@ -492,7 +494,8 @@ public final class RequestQueue {
      */
     public boolean onExecuted(Request request, long tick) {
         QueuedRequest pending = byKey.get(Key.of(request));
-        highestExecutedArrival = Math.max(highestExecutedArrival, pending == null ? nextArrival : pending.arrival);
+        highestExecutedArrival =
+                Math.max(highestExecutedArrival, pending == null ? nextArrivalNumber : pending.arrivalNumber);
         if (pending == null) {
             return false;
         }
@@ -510,23 +513,23 @@ public final class RequestQueue {
         if (pending.proposed) {
             queue.inFlightCount--;
         } else {
-            adjustUnproposed(pending, queue, -1);
+            adjustUnproposedTotals(pending, queue, -1);
         }
         bytes -= pending.bytes;
-        queue.byArrival.remove(pending.arrival);
-        queue.countBySource.computeIfPresent(pending.source, (who, count) -> count == 1 ? null : count - 1);
+        queue.byArrival.remove(pending.arrivalNumber);
+        queue.countBySource.computeIfPresent(pending.sourceReplica, (sender, count) -> count == 1 ? null : count - 1);
         queue.bytes -= pending.bytes;
-        if (queue.byArrival.size() <= IN_FLIGHT_MAX) {
+        if (queue.byArrival.size() <= CLIENT_IN_FLIGHT_MAX) {
             backloggedClients.remove(request.client());
         }
         if (queue.byArrival.isEmpty()) {
-            clients.remove(request.client());
+            clientQueues.remove(request.client());
         }
     }
 
     /** Drops the requests of a client whose key was changed or revoked. */
     public void removeClient(int client) {
-        ClientQueue queue = clients.get(client);
+        ClientQueue queue = clientQueues.get(client);
         if (queue != null) {
             List.copyOf(queue.byArrival.values()).forEach(pending -> remove(pending.request.statement()));
         }
@@ -540,16 +543,16 @@ public final class RequestQueue {
                 ClientQueue queue = clientQueue(pending.request.statement().client());
                 pending.proposed = false;
                 queue.inFlightCount--;
-                adjustUnproposed(pending, queue, 1);
+                adjustUnproposedTotals(pending, queue, 1);
             }
             pending.forwardedTick = NOT_FORWARDED;
-            pending.sinceTick = tick;
+            pending.waitStartTick = tick;
         }
     }
 
     /** Drops the settled requests at the head of each client's queue. */
-    public void dropSettledHeads(ClientTable table) {
-        for (ClientQueue queue : List.copyOf(clients.values())) {
+    public void dropLeadingSettled(ClientTable table) {
+        for (ClientQueue queue : List.copyOf(clientQueues.values())) {
             while (!queue.byArrival.isEmpty()) {
                 Request first = queue.byArrival.firstEntry().getValue().request.statement();
                 if (!table.isSettled(first)) {
@@ -579,10 +582,10 @@ public final class RequestQueue {
     public boolean hasStarvedClient(long tick, long ticksMax, ClientTable table) {
         List<Request> settled = new ArrayList<>();
         boolean passedOver = false;
-        for (ClientQueue queue : clients.values()) {
+        for (ClientQueue queue : clientQueues.values()) {
             QueuedRequest first = queue.byArrival.firstEntry().getValue();
-            long since = Math.max(first.sinceTick, queue.servedTick);
-            if (tick - since < ticksMax || first.arrival >= highestExecutedArrival) {
+            long since = Math.max(first.waitStartTick, queue.servedTick);
+            if (tick - since < ticksMax || first.arrivalNumber >= highestExecutedArrival) {
                 continue;
             }
             if (table.isSettled(first.request.statement())) {
@@ -601,9 +604,9 @@ public final class RequestQueue {
      */
     public List<Signed<Request>> overdueRequests(long tick, long ticks, int max) {
         List<Signed<Request>> overdue = new ArrayList<>();
-        for (ClientQueue queue : clients.values()) {
+        for (ClientQueue queue : clientQueues.values()) {
             QueuedRequest first = queue.byArrival.firstEntry().getValue();
-            if (!first.proposed && tick - first.sinceTick >= ticks && overdue.size() < max) {
+            if (!first.proposed && tick - first.waitStartTick >= ticks && overdue.size() < max) {
                 overdue.add(first.request);
             }
         }

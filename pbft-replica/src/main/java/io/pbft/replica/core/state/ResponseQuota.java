@@ -32,20 +32,21 @@ public final class ResponseQuota {
         this.scale = scale;
     }
 
-    public boolean hasCapacity(int asker) {
-        return usedBytes(asker) < BURST_BYTES * scale;
+    public boolean hasCapacity(int requester) {
+        return usedBytes(requester) < BURST_BYTES * scale;
     }
 
-    public void charge(int asker, long bytes) {
-        usageByRequester.put(asker, new Usage(usedBytes(asker) + bytes, state.tick()));
+    public void charge(int requester, long bytes) {
+        usageByRequester.put(requester, new Usage(usedBytes(requester) + bytes, state.currentTick()));
     }
 
-    private long usedBytes(int asker) {
-        Usage before = usageByRequester.get(asker);
+    private long usedBytes(int requester) {
+        Usage before = usageByRequester.get(requester);
         if (before == null) {
             return 0;
         }
-        long ranOff = (state.tick() - before.tick()) * state.parameters.tickMillis() * BYTES_PER_MILLI * scale;
-        return Math.max(0, before.bytes() - ranOff);
+        long drainedBytes =
+                (state.currentTick() - before.tick()) * state.parameters.tickMillis() * BYTES_PER_MILLI * scale;
+        return Math.max(0, before.bytes() - drainedBytes);
     }
 }

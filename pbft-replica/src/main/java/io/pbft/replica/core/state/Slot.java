@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Slot {
     /** The view value for a vote that was never sent. */
-    public static final long NEVER = -1;
+    public static final long NO_VIEW = -1;
 
     private static final long NOT_ARCHIVED = -1;
 
@@ -33,7 +33,7 @@ public final class Slot {
     public final VoteTable<Commit> commits = new VoteTable<>();
 
     /** The most recently accepted PRE-PREPARE. It is valid only in its own view. */
-    private @Nullable Signed<PrePrepare> accepted;
+    private @Nullable Signed<PrePrepare> acceptedPrePrepare;
 
     /**
      * The digest of a batch that was proposed but not accepted. It can still be executed if a commit certificate
@@ -41,8 +41,8 @@ public final class Slot {
      */
     private @Nullable Digest unacceptedDigest;
 
-    private @Nullable PreparedCertificate prepared;
-    private @Nullable CommitCertificate committed;
+    private @Nullable PreparedCertificate preparedCertificate;
+    private @Nullable CommitCertificate commitCertificate;
 
     /**
      * The batches of the accepted proposal, the unaccepted proposal and the two certificates, by digest. The committed batch
@@ -56,12 +56,12 @@ public final class Slot {
     private long archivedBytes = NOT_ARCHIVED;
 
     /** The last view in which each peer was sent the accepted PRE-PREPARE as possible evidence. */
-    private final TreeMap<Integer, Long> forwardedViews = new TreeMap<>();
+    private final TreeMap<Integer, Long> evidenceSentViews = new TreeMap<>();
 
     /** The highest view in which this replica may have sent a PREPARE or, as the primary, a PRE-PREPARE. */
-    private long prepareView = NEVER;
+    private long lastPrepareView = NO_VIEW;
 
-    private long commitView = NEVER;
+    private long lastCommitView = NO_VIEW;
     private boolean abstained;
     private int settledRequestCount;
 
@@ -74,13 +74,13 @@ public final class Slot {
         this.archive = archive;
     }
 
-    public @Nullable Signed<PrePrepare> accepted() {
-        return accepted;
+    public @Nullable Signed<PrePrepare> acceptedPrePrepare() {
+        return acceptedPrePrepare;
     }
 
     /** Returns the PRE-PREPARE that was accepted in {@code view}, or null. */
-    public @Nullable Signed<PrePrepare> acceptedIn(long view) {
-        return accepted != null && accepted.statement().view() == view ? accepted : null;
+    public @Nullable Signed<PrePrepare> prePrepareAcceptedIn(long view) {
+        return acceptedPrePrepare != null && acceptedPrePrepare.statement().view() == view ? acceptedPrePrepare : null;
     }
 
     /** Combines an accepted PRE-PREPARE with its batch. */
@@ -92,11 +92,13 @@ public final class Slot {
 
     /** Returns the PRE-PREPARE of {@code view} that was accepted or is in the prepared certificate, or null. */
     public @Nullable Signed<PrePrepare> prePrepareIn(long view) {
-        Signed<PrePrepare> here = acceptedIn(view);
+        Signed<PrePrepare> here = prePrepareAcceptedIn(view);
         if (here != null) {
             return here;
         }
-        return prepared != null && prepared.view() == view ? prepared.prePrepare() : null;
+        return preparedCertificate != null && preparedCertificate.view() == view
+                ? preparedCertificate.prePrepare()
+                : null;
     }
 
     /** Returns the PREPAREs and then the COMMITs of {@code view}, each in ascending order of sender. */
@@ -111,8 +113,8 @@ public final class Slot {
      * Records that {@code replica} is sent the PRE-PREPARE of {@code view}, and returns whether this is the first time.
      */
     public boolean markPrePrepareForwarded(int replica, long view) {
-        long last = forwardedViews.getOrDefault(replica, NEVER);
-        forwardedViews.put(replica, Math.max(last, view));
+        long last = evidenceSentViews.getOrDefault(replica, NO_VIEW);
+        evidenceSentViews.put(replica, Math.max(last, view));
         return last < view;
     }
 
@@ -134,24 +136,25 @@ public final class Slot {
 
     /** Returns whether this replica cannot have sent a PRE-PREPARE or PREPARE in {@code view} or a later view. */
     public boolean mayPrepareIn(long view) {
-        return prepareView < view;
+        return lastPrepareView < view;
     }
 
     public void recordPrePrepareSent(long view) {
         InvariantViolation.check(mayPrepareIn(view), "the primary tried to send a second PRE-PREPARE for a slot");
-        prepareView = view;
+        lastPrepareView = view;
     }
 
     public void recordPrepareSent(long view) {
-        InvariantViolation.check(acceptedIn(view) != null, "the replica tried to send a PREPARE without a PRE-PREPARE");
+        InvariantViolation.check(
+                prePrepareAcceptedIn(view) != null, "the replica tried to send a PREPARE without a PRE-PREPARE");
         InvariantViolation.check(mayPrepareIn(view), "the replica tried to send a second PREPARE for a slot");
-        prepareView = view;
+        lastPrepareView = view;
     }
 
     /** Records that this backup sends no PREPARE for the accepted PRE-PREPARE, because it may have voted before. */
     public void abstain(long view) {
         InvariantViolation.check(
-                acceptedIn(view) != null && !mayPrepareIn(view),
+                prePrepareAcceptedIn(view) != null && !mayPrepareIn(view),
                 "a backup abstained without a PRE-PREPARE, or although it could vote");
         abstained = true;
     }
@@ -161,29 +164,29 @@ public final class Slot {
         return abstained;
     }
 
-    /** Returns the highest view in which this replica sent a COMMIT, or {@link #NEVER}. */
-    public long commitView() {
-        return commitView;
+    /** Returns the highest view in which this replica sent a COMMIT, or {@link #NO_VIEW}. */
+    public long lastCommitView() {
+        return lastCommitView;
     }
 
     void recordCommitSent(PreparedCertificate certificate) {
         InvariantViolation.check(
-                certificate.prePrepare().equals(accepted),
+                certificate.prePrepare().equals(acceptedPrePrepare),
                 "the replica tried to send a COMMIT for a PRE-PREPARE that it did not accept");
         InvariantViolation.check(
-                commitView < certificate.view(), "the replica tried to send a second COMMIT for a slot");
+                lastCommitView < certificate.view(), "the replica tried to send a second COMMIT for a slot");
         markPrepared(certificate);
-        commitView = certificate.view();
+        lastCommitView = certificate.view();
     }
 
     /** Records that an earlier process may have sent a PRE-PREPARE or PREPARE in {@code view}. */
     void restorePrepareView(long view) {
-        prepareView = Math.max(prepareView, view);
+        lastPrepareView = Math.max(lastPrepareView, view);
     }
 
     /** Records that an earlier process sent a COMMIT in {@code view}. */
     void restoreCommitView(long view) {
-        commitView = Math.max(commitView, view);
+        lastCommitView = Math.max(lastCommitView, view);
     }
 
     /** Returns the number of leading requests in the accepted batch that are known to need no execution. */
@@ -192,13 +195,14 @@ public final class Slot {
     }
 
     public void markNextRequestSettled() {
-        InvariantViolation.check(accepted != null, "a request was counted in a slot without an accepted batch");
+        InvariantViolation.check(
+                acceptedPrePrepare != null, "a request was counted in a slot without an accepted batch");
         settledRequestCount++;
     }
 
     public void accept(Proposal proposal) {
         checkSeq(proposal.prePrepare().statement().seq());
-        accepted = proposal.prePrepare();
+        acceptedPrePrepare = proposal.prePrepare();
         abstained = false;
         settledRequestCount = 0;
         storeBatch(proposal.prePrepare().statement().digest(), proposal.batch());
@@ -206,33 +210,33 @@ public final class Slot {
     }
 
     /** Stores the batch of a proposal that this replica did not accept, to avoid fetching it if the peers commit it. */
-    public void storeUnaccepted(Digest digest, Batch batch) {
+    public void storeUnacceptedBatch(Digest digest, Batch batch) {
         unacceptedDigest = digest;
         storeBatch(digest, batch);
         dropUnreferencedBatches();
     }
 
-    public @Nullable PreparedCertificate prepared() {
-        return prepared;
+    public @Nullable PreparedCertificate preparedCertificate() {
+        return preparedCertificate;
     }
 
     /** Keeps the certificate with the highest view, which a VIEW-CHANGE must report (OSDI'99, section 4.4). */
     void markPrepared(PreparedCertificate certificate) {
         checkSeq(certificate.seq());
-        if (prepared == null || prepared.view() < certificate.view()) {
-            prepared = certificate;
+        if (preparedCertificate == null || preparedCertificate.view() < certificate.view()) {
+            preparedCertificate = certificate;
             dropUnreferencedBatches();
         }
     }
 
-    public @Nullable CommitCertificate committed() {
-        return committed;
+    public @Nullable CommitCertificate commitCertificate() {
+        return commitCertificate;
     }
 
     public void markCommitted(CommitCertificate certificate) {
         checkSeq(certificate.seq());
-        InvariantViolation.check(committed == null, "a sequence number was committed twice");
-        committed = certificate;
+        InvariantViolation.check(commitCertificate == null, "a sequence number was committed twice");
+        commitCertificate = certificate;
         dropUnreferencedBatches();
     }
 
@@ -251,7 +255,7 @@ public final class Slot {
     }
 
     /** Removes the digests of this slot's batches from {@code digests}. */
-    void removeAvailableFrom(Set<Digest> digests) {
+    void removeHeldDigestsFrom(Set<Digest> digests) {
         digests.removeIf(this::hasBatch);
     }
 
@@ -266,37 +270,38 @@ public final class Slot {
 
     /** Returns the committed batch if both its certificate and its contents are available, and otherwise null. */
     public @Nullable Batch executableBatch() {
-        return committed == null ? null : batch(committed.digest());
+        return commitCertificate == null ? null : batch(commitCertificate.digest());
     }
 
     /** Returns whether {@link #executableBatch} would return a batch. */
     public boolean isExecutable() {
-        return committed != null && hasBatch(committed.digest());
+        return commitCertificate != null && hasBatch(commitCertificate.digest());
     }
 
     /**
      * Moves the committed batch to the archive, unless it is missing or already archived. It is rarely read afterwards,
      * and its objects would only burden the garbage collector.
      */
-    void archive() {
-        Batch batch = committed == null ? null : batches.remove(committed.digest());
-        if (committed != null && batch != null) {
-            archive.add(new Decision(committed, batch));
-            archivedBytes = LogSize.bytes(batch);
+    void archiveCommittedBatch() {
+        Batch batch = commitCertificate == null ? null : batches.remove(commitCertificate.digest());
+        if (commitCertificate != null && batch != null) {
+            archive.add(new Decision(commitCertificate, batch));
+            archivedBytes = LogSize.batchBytes(batch);
         }
     }
 
     private boolean isArchived(Digest digest) {
         return archivedBytes != NOT_ARCHIVED
-                && committed != null
-                && committed.digest().equals(digest);
+                && commitCertificate != null
+                && commitCertificate.digest().equals(digest);
     }
 
     private boolean isReferenced(Digest digest) {
         return (unacceptedDigest != null && unacceptedDigest.equals(digest))
-                || (accepted != null && accepted.statement().digest().equals(digest))
-                || (prepared != null && prepared.digest().equals(digest))
-                || (committed != null && committed.digest().equals(digest));
+                || (acceptedPrePrepare != null
+                        && acceptedPrePrepare.statement().digest().equals(digest))
+                || (preparedCertificate != null && preparedCertificate.digest().equals(digest))
+                || (commitCertificate != null && commitCertificate.digest().equals(digest));
     }
 
     private void storeBatch(Digest digest, Batch batch) {
@@ -310,7 +315,7 @@ public final class Slot {
         batches.entrySet().removeIf(entry -> {
             boolean dropped = !isReferenced(entry.getKey());
             if (dropped) {
-                logSize.remove(LogSize.bytes(entry.getValue()));
+                logSize.remove(LogSize.batchBytes(entry.getValue()));
             }
             return dropped;
         });
@@ -321,8 +326,8 @@ public final class Slot {
      * for its certificate.
      */
     void discardProposalsBefore(long view) {
-        if (accepted != null && accepted.statement().view() < view) {
-            accepted = null;
+        if (acceptedPrePrepare != null && acceptedPrePrepare.statement().view() < view) {
+            acceptedPrePrepare = null;
             settledRequestCount = 0;
         }
         unacceptedDigest = null;
@@ -330,7 +335,7 @@ public final class Slot {
     }
 
     /** Releases this slot's bytes from the log size when the window moves past it. */
-    void discard() {
+    void releaseLogBytes() {
         logSize.remove(bytes());
     }
 
@@ -338,7 +343,7 @@ public final class Slot {
     long bytes() {
         long bytes = Math.max(0, archivedBytes);
         for (Batch batch : batches.values()) {
-            bytes += LogSize.bytes(batch);
+            bytes += LogSize.batchBytes(batch);
         }
         return bytes;
     }

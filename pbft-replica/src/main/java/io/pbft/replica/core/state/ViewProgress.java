@@ -25,15 +25,15 @@ public final class ViewProgress {
 
     /** Records that a batch did useful work. It counts for the view only if the replica votes in that view. */
     public void recordProgress() {
-        restartTimer();
+        restartRequestTimer();
         if (state.isNormal()) {
             progressed = true;
             failedViews = 0;
         }
     }
 
-    void restartTimer() {
-        lastProgressTick = state.tick();
+    void restartRequestTimer() {
+        lastProgressTick = state.currentTick();
     }
 
     void onViewChanged() {
@@ -42,9 +42,9 @@ public final class ViewProgress {
     }
 
     /** Converts {@code millis} to ticks and doubles it for each consecutive failed view, up to the configured limit. */
-    public long timeoutTicks(int millis) {
-        long ticks = state.ticks(millis);
+    public long backoffTimeoutTicks(int millis) {
+        long ticks = state.toTicks(millis);
         long doubled = ticks << Math.min(failedViews, 20);
-        return Math.min(doubled, Math.max(ticks, state.ticks(state.parameters.viewChangeTimeoutMaxMillis())));
+        return Math.min(doubled, Math.max(ticks, state.toTicks(state.parameters.viewChangeTimeoutMaxMillis())));
     }
 }

@@ -29,13 +29,13 @@ final class NewViewBatches {
     private final ReplicaState state;
 
     /** The batches fetched for a view that this replica has not entered yet. */
-    private final TreeMap<Digest, Batch> fetched = new TreeMap<>();
+    private final TreeMap<Digest, Batch> fetchedBatches = new TreeMap<>();
 
     /** The batches that were requested but have not arrived, and the bytes received since that request. */
-    private final TreeSet<Digest> requested = new TreeSet<>();
+    private final TreeSet<Digest> requestedDigests = new TreeSet<>();
 
     private long bytesSinceRequest;
-    private int rounds;
+    private int fetchRound;
 
     NewViewBatches(ReplicaState state) {
         this.state = state;
@@ -44,7 +44,7 @@ final class NewViewBatches {
     /** Returns a batch that was fetched for a pending view, or null. */
     @Nullable
     Batch fetchedBatch(Digest digest) {
-        return fetched.get(digest);
+        return fetchedBatches.get(digest);
     }
 
     /** Returns the batch if it was fetched or is in the slot for {@code seq}, without searching the rest of the log. */
@@ -53,14 +53,14 @@ final class NewViewBatches {
             return Batch.NULL;
         }
         Slot slot = state.log.find(seq);
-        return slot != null && slot.hasBatch(digest) ? slot.batch(digest) : fetched.get(digest);
+        return slot != null && slot.hasBatch(digest) ? slot.batch(digest) : fetchedBatches.get(digest);
     }
 
     private boolean isInSlotOrFetched(long seq, Digest digest) {
         Slot slot = state.log.find(seq);
         return digest.equals(NewViewPlan.NULL_DIGEST)
                 || (slot != null && slot.hasBatch(digest))
-                || fetched.containsKey(digest);
+                || fetchedBatches.containsKey(digest);
     }
 
     /** Returns a batch that must not be {@link #missingBatches}. */
@@ -83,22 +83,23 @@ final class NewViewBatches {
         }
         if (!missing.isEmpty()) {
             // Search the log once for all digests, because this method runs again for every batch that arrives.
-            state.log.removeAvailableFrom(missing.keySet());
+            state.log.removeHeldDigestsFrom(missing.keySet());
         }
         return missing;
     }
 
     /** Requests each missing batch from the replicas that prepared it. Later rounds choose among all peers. */
     void fetch(Map<Digest, Long> missing, List<Signed<ViewChange>> viewChanges, Effects out) {
-        BatchFetchRound questions = new BatchFetchRound(state, rounds);
+        BatchFetchRound fetches = new BatchFetchRound(state, fetchRound);
         for (Digest digest : missing.keySet()) {
             List<Integer> holders = peersThatPrepared(digest, viewChanges);
-            questions.add(digest, holders.isEmpty() || rounds > 0 ? allPeers() : holders);
+            fetches.add(digest, holders.isEmpty() || fetchRound > 0 ? allPeers() : holders);
         }
-        requested.clear();
+        requestedDigests.clear();
         bytesSinceRequest = 0;
         // Each round starts where the previous one ended, so that unavailable batches do not block the rest.
-        requested.addAll(questions.send(Limits.FETCH_BATCHES_MAX, (long) rounds * Limits.FETCH_BATCHES_MAX, out));
+        requestedDigests.addAll(
+                fetches.send(Limits.FETCH_BATCHES_MAX, (long) fetchRound * Limits.FETCH_BATCHES_MAX, out));
     }
 
     private List<Integer> peersThatPrepared(Digest digest, List<Signed<ViewChange>> viewChanges) {
@@ -130,10 +131,10 @@ final class NewViewBatches {
      * batches.
      */
     boolean addFetched(Digest digest, Batch batch) {
-        fetched.put(digest, batch);
-        requested.remove(digest);
-        bytesSinceRequest += LogSize.bytes(batch);
-        return requested.isEmpty() || bytesSinceRequest >= ResponseQuota.BURST_BYTES;
+        fetchedBatches.put(digest, batch);
+        requestedDigests.remove(digest);
+        bytesSinceRequest += LogSize.batchBytes(batch);
+        return requestedDigests.isEmpty() || bytesSinceRequest >= ResponseQuota.BURST_BYTES;
     }
 
     /**
@@ -141,18 +142,18 @@ final class NewViewBatches {
      * tried.
      */
     void nextRound() {
-        rounds += requested.isEmpty() ? 0 : 1;
+        fetchRound += requestedDigests.isEmpty() ? 0 : 1;
     }
 
     /** Resets the requests for a different target view, which may need other batches. Fetched batches are retained. */
     void resetRequests() {
-        requested.clear();
-        rounds = 0;
+        requestedDigests.clear();
+        fetchRound = 0;
     }
 
     /** Discards everything once a view is entered. */
     void clear() {
-        fetched.clear();
+        fetchedBatches.clear();
         resetRequests();
     }
 }

@@ -33,13 +33,13 @@ record NewViewQuorum(List<Signed<ViewChange>> viewChanges, Map<Digest, Long> mis
         List<Signed<ViewChange>> quorum = firstQuorum(left, state);
         while (!quorum.isEmpty()) {
             NewViewPlan plan = NewViewPlan.of(quorum, NewViewPlan.NULL_DIGEST);
-            Map<Digest, Long> lacking = batches.missingBatches(plan, plan.minSeq());
-            if (lacking.isEmpty()) {
-                return new NewViewQuorum(quorum, lacking);
+            Map<Digest, Long> unavailable = batches.missingBatches(plan, plan.minSeq());
+            if (unavailable.isEmpty()) {
+                return new NewViewQuorum(quorum, unavailable);
             }
-            missing.putAll(lacking);
+            missing.putAll(unavailable);
             left.removeIf(vote -> vote.statement().prepared().stream()
-                    .anyMatch(certificate -> lacking.containsKey(certificate.digest())));
+                    .anyMatch(certificate -> unavailable.containsKey(certificate.digest())));
             quorum = firstQuorum(left, state);
         }
         return missing.isEmpty() ? null : new NewViewQuorum(matching, missing);
@@ -52,8 +52,8 @@ record NewViewQuorum(List<Signed<ViewChange>> viewChanges, Map<Digest, Long> mis
     private static List<Signed<ViewChange>> firstQuorum(List<Signed<ViewChange>> matching, ReplicaState state) {
         List<Signed<ViewChange>> quorum = new ArrayList<>(matching);
         int surplus = quorum.size() - state.quorum.quorum();
-        boolean own = quorum.stream().anyMatch(vote -> vote.statement().replica() == state.self);
-        if (surplus < 0 || !own) {
+        boolean includesSelf = quorum.stream().anyMatch(vote -> vote.statement().replica() == state.self);
+        if (surplus < 0 || !includesSelf) {
             return List.of();
         }
         for (int i = quorum.size() - 1; surplus > 0; i--) {

@@ -15,26 +15,26 @@ final class NewViewTimer {
     private final ReplicaState state;
 
     /** When a quorum for the requested view was first known. */
-    private long sinceTick = STOPPED;
+    private long startTick = STOPPED;
 
     NewViewTimer(ReplicaState state) {
         this.state = state;
     }
 
     void start() {
-        sinceTick = state.tick();
+        startTick = state.currentTick();
     }
 
     void stop() {
-        sinceTick = STOPPED;
+        startTick = STOPPED;
     }
 
     boolean isRunning() {
-        return sinceTick != STOPPED;
+        return startTick != STOPPED;
     }
 
     private long timeoutTicks() {
-        return state.progress.timeoutTicks(state.parameters.viewChangeTimeoutMillis());
+        return state.progress.backoffTimeoutTicks(state.parameters.viewChangeTimeoutMillis());
     }
 
     /** Returns the reason to abandon the requested view, or null to keep waiting. */
@@ -43,11 +43,11 @@ final class NewViewTimer {
         if (!isRunning()) {
             return null;
         }
-        long waitedTicks = state.tick() - sinceTick;
+        long waitedTicks = state.currentTick() - startTick;
         boolean silent = waitedTicks >= timeoutTicks();
         boolean gone = state.primary() != state.self
-                && state.connections.hasTimedOut(state.primary())
-                && waitedTicks >= state.ticks(state.parameters.disconnectedTimeoutMillis());
+                && state.connections.isClosedPastTimeout(state.primary())
+                && waitedTicks >= state.toTicks(state.parameters.disconnectedTimeoutMillis());
         if (gone) {
             return "the next primary is disconnected";
         }
@@ -55,9 +55,9 @@ final class NewViewTimer {
     }
 
     /** Returns the timer for monitoring, or empty if it is stopped. */
-    Optional<ReplicaReport.Timer> timer() {
+    Optional<ReplicaReport.Timer> timerReport() {
         return isRunning()
-                ? Optional.of(new ReplicaReport.Timer(ReplicaReport.TimerKind.NEW_VIEW, sinceTick, timeoutTicks()))
+                ? Optional.of(new ReplicaReport.Timer(ReplicaReport.TimerKind.NEW_VIEW, startTick, timeoutTicks()))
                 : Optional.empty();
     }
 }

@@ -178,7 +178,7 @@ public final class ViewChanger {
     private Promise.SendViewChange buildViewChange(long target) {
         List<PreparedCertificate> prepared = new ArrayList<>();
         for (Slot slot : state.log.slots()) {
-            PreparedCertificate certificate = slot.prepared();
+            PreparedCertificate certificate = slot.preparedCertificate();
             if (certificate != null) {
                 prepared.add(certificate);
             }
@@ -220,7 +220,7 @@ public final class ViewChanger {
     }
 
     /** Returns V for the view that this replica is about to lead, or null if it has no such view or no quorum yet. */
-    private @Nullable NewViewQuorum chooseQuorum() {
+    private @Nullable NewViewQuorum chooseNewViewQuorum() {
         if (state.status() != ReplicaReport.Status.VIEW_CHANGE || state.primary() != state.self || newViewSent) {
             return null;
         }
@@ -235,7 +235,7 @@ public final class ViewChanger {
 
     /** Sends the NEW-VIEW if this replica is the new primary, or fetches the batches that it needs first. */
     private void trySendNewView(Effects out) {
-        NewViewQuorum choice = chooseQuorum();
+        NewViewQuorum choice = chooseNewViewQuorum();
         if (choice == null) {
             return;
         }
@@ -291,7 +291,7 @@ public final class ViewChanger {
             return;
         }
         pendingView = new PendingView(message, plan);
-        enterWhenComplete(out);
+        enterViewOrFetchBatches(out);
     }
 
     /** Returns the NEW-VIEW that started {@code view} locally or will start it once its batches arrive, or null. */
@@ -299,8 +299,8 @@ public final class ViewChanger {
         if (pendingView != null && pendingView.newView().statement().view() == view) {
             return pendingView.newView();
         }
-        Signed<NewView> begun = state.newView();
-        return begun != null && begun.statement().view() == view ? begun : null;
+        Signed<NewView> currentNewView = state.newView();
+        return currentNewView != null && currentNewView.statement().view() == view ? currentNewView : null;
     }
 
     /**
@@ -324,7 +324,7 @@ public final class ViewChanger {
         return true;
     }
 
-    private void enterWhenComplete(Effects out) {
+    private void enterViewOrFetchBatches(Effects out) {
         PendingView candidate = pendingView;
         if (candidate == null) {
             return;
@@ -352,16 +352,16 @@ public final class ViewChanger {
         if (newView.replica() != state.self) {
             out.add(new Effect.JournalAndSend(new Promise.EnterView(entered.newView())));
         }
-        checkpoints.adopt(plan.stable(), out);
-        state.queue.onViewStarted(state.tick());
-        requeueDropped(plan);
+        checkpoints.adoptNewViewCheckpoint(plan.stableCheckpoint(), out);
+        state.queue.onViewStarted(state.currentTick());
+        requeueDroppedRequests(plan);
         proposer.startView(Math.max(plan.maxSeq(), state.lowWaterMark()));
         deferredProposals.clear();
         for (Signed<PrePrepare> prePrepare : newView.proposals()) {
             long seq = prePrepare.statement().seq();
             Batch batch = batches.get(seq);
             if (batch != null && state.inWindow(seq) && !rejoining) {
-                agreement.accept(state.log.slot(seq), new Proposal(prePrepare, batch), out);
+                agreement.acceptPrePrepare(state.log.getOrCreateSlot(seq), new Proposal(prePrepare, batch), out);
             }
         }
         state.log.discardEarlierProposals();
@@ -375,9 +375,9 @@ public final class ViewChanger {
     }
 
     /** Requeues the requests that an earlier view proposed and the new view does not. */
-    private void requeueDropped(NewViewPlan plan) {
+    private void requeueDroppedRequests(NewViewPlan plan) {
         for (Slot slot : state.log.slots()) {
-            Signed<PrePrepare> accepted = slot.accepted();
+            Signed<PrePrepare> accepted = slot.acceptedPrePrepare();
             boolean planned = slot.seq > plan.minSeq() && slot.seq <= plan.maxSeq();
             if (accepted == null
                     || (planned
@@ -390,7 +390,8 @@ public final class ViewChanger {
                 if (state.registry.isSignedWithCurrentKey(slot.seq, batch, i)
                         && !state.clientTable.isSettled(request.statement())) {
                     // Compact the request, because it may outlive the rest of its batch by a long time.
-                    state.queue.offer(new Signed<>(request.statement().compact(), request.signature()), state.tick());
+                    state.queue.offer(
+                            new Signed<>(request.statement().compact(), request.signature()), state.currentTick());
                 }
             }
         }
@@ -401,7 +402,7 @@ public final class ViewChanger {
         if (pendingView != null) {
             return newViewBatches.missingBatches(pendingView.plan(), state.lowWaterMark());
         }
-        NewViewQuorum choice = chooseQuorum();
+        NewViewQuorum choice = chooseNewViewQuorum();
         return choice == null ? new TreeMap<>() : choice.missingBatches();
     }
 
@@ -421,7 +422,7 @@ public final class ViewChanger {
     /** Enters or leads the pending view, or requests the batches that are still missing. */
     private void resumePendingView(Effects out) {
         if (pendingView != null) {
-            enterWhenComplete(out);
+            enterViewOrFetchBatches(out);
         } else {
             trySendNewView(out);
         }
@@ -430,15 +431,15 @@ public final class ViewChanger {
     public void tick(Effects out) {
         loneViewChanges.tick(out);
         switch (state.status()) {
-            case NORMAL -> watchPrimary(out);
-            case VIEW_CHANGE -> watchViewChange(out);
+            case NORMAL -> checkPrimary(out);
+            case VIEW_CHANGE -> checkNewViewTimeout(out);
             case REJOINING, JOINING -> {
                 // A replica that cannot vote does not monitor the primary.
             }
         }
     }
 
-    private void watchPrimary(Effects out) {
+    private void checkPrimary(Effects out) {
         String reason = primaryMonitor.tick();
         if (reason != null) {
             state.reportEvent(out, CoreEvent.REQUEST_TIMED_OUT, state.lastExecuted(), reason);
@@ -449,15 +450,15 @@ public final class ViewChanger {
     }
 
     /** Returns the running timer, for monitoring. */
-    public Optional<ReplicaReport.Timer> timer() {
+    public Optional<ReplicaReport.Timer> timerReport() {
         return switch (state.status()) {
-            case NORMAL -> primaryMonitor.timer();
-            case VIEW_CHANGE -> newViewTimer.timer();
+            case NORMAL -> primaryMonitor.timerReport();
+            case VIEW_CHANGE -> newViewTimer.timerReport();
             case REJOINING, JOINING -> Optional.empty();
         };
     }
 
-    private void watchViewChange(Effects out) {
+    private void checkNewViewTimeout(Effects out) {
         String reason = newViewTimer.expiryReason();
         if (reason != null) {
             state.reportEvent(
@@ -468,11 +469,13 @@ public final class ViewChanger {
 
     /** Resends the messages that the view change still needs, so that a lost VIEW-CHANGE cannot stall it. */
     public void resendViewChange(Effects out) {
-        Signed<ViewChange> own = latestViewChanges.get(state.self);
-        if (own != null && state.status() == ReplicaReport.Status.VIEW_CHANGE) {
-            out.add(new Effect.Broadcast(own));
+        Signed<ViewChange> ownViewChange = latestViewChanges.get(state.self);
+        if (ownViewChange != null && state.status() == ReplicaReport.Status.VIEW_CHANGE) {
+            out.add(new Effect.Broadcast(ownViewChange));
             Signed<ViewChange> former = latestViewChanges.get(state.members.primary(state.view() - 1));
-            if (former != null && !former.equals(own) && former.statement().view() == state.view()) {
+            if (former != null
+                    && !former.equals(ownViewChange)
+                    && former.statement().view() == state.view()) {
                 // Relay the old primary's VIEW-CHANGE. A backup that missed it would keep waiting for that primary.
                 out.add(new Effect.Broadcast(former));
             }
@@ -507,9 +510,9 @@ public final class ViewChanger {
      */
     public void resumeVoting(Effects out) {
         String reason = "caught up past every sequence number that it may have voted on";
-        Signed<ViewChange> own = latestViewChanges.get(state.self);
-        if (own != null && own.statement().view() > state.view()) {
-            long view = own.statement().view();
+        Signed<ViewChange> ownViewChange = latestViewChanges.get(state.self);
+        if (ownViewChange != null && ownViewChange.statement().view() > state.view()) {
+            long view = ownViewChange.statement().view();
             if (state.members.primary(view) == state.self) {
                 // The replica may already have led that view with a NEW-VIEW that it has lost, so skip the view. Make
                 // this promise before the status changes, because once the rejoin marker is deleted, only the journal
@@ -524,7 +527,7 @@ public final class ViewChanger {
             state.finishRejoining(view, reason, out);
         } else {
             state.finishRejoining(state.view(), reason, out);
-            resignIfProposalsLost(Math.max(proposer.lastAssigned(), state.lastExecuted()), out);
+            resignIfProposalsLost(Math.max(proposer.lastAssignedSeq(), state.lastExecuted()), out);
         }
         // Re-evaluate the VIEW-CHANGEs that arrived while this replica could not vote, because duplicates are ignored.
         followResigningPrimary(out);

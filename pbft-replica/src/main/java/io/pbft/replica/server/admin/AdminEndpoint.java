@@ -64,7 +64,7 @@ public final class AdminEndpoint implements AutoCloseable {
     private final List<HttpServer> servers;
 
     private final RequestThreads executor;
-    private final Path file;
+    private final Path addressFile;
 
     /** The content of {@code admin.json}. */
     public record Address(long pid, int port) {}
@@ -74,14 +74,14 @@ public final class AdminEndpoint implements AutoCloseable {
             Supplier<ReplicaStatus> status,
             Supplier<String> metrics,
             Supplier<HealthReport> healthReport,
-            Supplier<ClusterHealth> cluster,
+            Supplier<ClusterHealth> clusterHealth,
             Supplier<CertifiedCheckpoint> checkpoint,
             Supplier<JsonNode> activity) {}
 
-    private AdminEndpoint(List<HttpServer> servers, RequestThreads executor, Path file) {
+    private AdminEndpoint(List<HttpServer> servers, RequestThreads executor, Path addressFile) {
         this.servers = servers;
         this.executor = executor;
-        this.file = file;
+        this.addressFile = addressFile;
     }
 
     /**
@@ -98,7 +98,7 @@ public final class AdminEndpoint implements AutoCloseable {
             if (besides.isPresent()) {
                 endpoint.listenOnConfiguredAddress(besides.get(), sources);
             }
-            write(file, new Address(pid, endpoint.port()));
+            writeAddressFile(file, new Address(pid, endpoint.port()));
         } catch (IOException | RuntimeException e) {
             endpoint.close();
             throw e;
@@ -122,40 +122,40 @@ public final class AdminEndpoint implements AutoCloseable {
         HttpServer server = HttpServer.create(address, BACKLOG);
         servers.add(server);
         server.setExecutor(executor);
-        route(server, loopback, "/status", json(sources.status()));
+        addRoute(server, loopback, "/status", jsonResponse(sources.status()));
         if (loopback) {
-            route(server, true, "/checkpoint", json(sources.checkpoint()));
+            addRoute(server, true, "/checkpoint", jsonResponse(sources.checkpoint()));
         }
-        route(server, loopback, "/cluster", json(sources.cluster()));
-        route(server, loopback, "/activity", json(sources.activity()));
-        route(
+        addRoute(server, loopback, "/cluster", jsonResponse(sources.clusterHealth()));
+        addRoute(server, loopback, "/activity", jsonResponse(sources.activity()));
+        addRoute(
                 server,
                 loopback,
                 "/metrics",
                 () -> ok(
                         "text/plain; version=0.0.4; charset=utf-8",
                         sources.metrics().get().getBytes(StandardCharsets.UTF_8)));
-        route(server, loopback, "/health/live", () -> {
+        addRoute(server, loopback, "/health/live", () -> {
             String halted = sources.status().get().halted();
-            return health(halted == null ? "" : halted, "live");
+            return healthResponse(halted == null ? "" : halted, "live");
         });
-        route(
+        addRoute(
                 server,
                 loopback,
                 "/health/ready",
-                () -> health(sources.healthReport().get().notReady(), "ready"));
-        route(server, loopback, "/ui", () -> ok("text/html; charset=utf-8", page()));
+                () -> healthResponse(sources.healthReport().get().notReady(), "ready"));
+        addRoute(server, loopback, "/ui", () -> ok("text/html; charset=utf-8", readStatusPage()));
         if (!loopback) {
-            route(server, false, "/", () -> ok("text/html; charset=utf-8", page()));
+            addRoute(server, false, "/", () -> ok("text/html; charset=utf-8", readStatusPage()));
         }
         server.start();
     }
 
-    private static void route(HttpServer server, boolean loopback, String path, ResponseBuilder body) {
+    private static void addRoute(HttpServer server, boolean loopback, String path, ResponseBuilder body) {
         server.createContext(path, exchange -> handleRequest(exchange, loopback, path, body));
     }
 
-    private static ResponseBuilder json(Supplier<?> source) {
+    private static ResponseBuilder jsonResponse(Supplier<?> source) {
         return () -> ok("application/json", JSON.writeValueAsBytes(source.get()));
     }
 
@@ -163,13 +163,13 @@ public final class AdminEndpoint implements AutoCloseable {
         return new Response(200, type, Bytes.wrap(bytes));
     }
 
-    private static Response health(String problem, String word) {
+    private static Response healthResponse(String problem, String label) {
         return problem.isEmpty()
-                ? ok(TEXT_CONTENT_TYPE, (word + "\n").getBytes(StandardCharsets.UTF_8))
-                : new Response(503, TEXT_CONTENT_TYPE, Bytes.utf8("not " + word + ": " + problem + "\n"));
+                ? ok(TEXT_CONTENT_TYPE, (label + "\n").getBytes(StandardCharsets.UTF_8))
+                : new Response(503, TEXT_CONTENT_TYPE, Bytes.utf8("not " + label + ": " + problem + "\n"));
     }
 
-    private static byte[] page() throws IOException {
+    private static byte[] readStatusPage() throws IOException {
         try (InputStream in = AdminEndpoint.class.getResourceAsStream("page.html")) {
             if (in == null) {
                 throw new IOException("the page is not in this build");
@@ -196,9 +196,9 @@ public final class AdminEndpoint implements AutoCloseable {
         servers.forEach(server -> server.stop(0));
         executor.close();
         try {
-            Files.deleteIfExists(file);
+            Files.deleteIfExists(addressFile);
         } catch (IOException e) {
-            LOG.warn("cannot remove {}: {}; the port in that file is now stale", file, e.toString());
+            LOG.warn("cannot remove {}: {}; the port in that file is now stale", addressFile, e.toString());
         }
     }
 
@@ -250,7 +250,7 @@ public final class AdminEndpoint implements AutoCloseable {
     }
 
     /** Writes the file atomically, so that readers never see partial content. */
-    private static void write(Path file, Address address) throws IOException {
+    private static void writeAddressFile(Path file, Address address) throws IOException {
         Path temporary = file.resolveSibling(file.getFileName() + ".new");
         Files.write(temporary, JSON.writeValueAsBytes(Map.of("pid", address.pid(), "port", address.port())));
         try {

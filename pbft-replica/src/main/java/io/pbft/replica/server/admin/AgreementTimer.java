@@ -45,9 +45,9 @@ final class AgreementTimer {
 
     void onSent(Message message, long nanos) {
         if (message instanceof Proposal proposal) {
-            begin(proposal.prePrepare().statement().seq(), nanos);
+            startTimingBatch(proposal.prePrepare().statement().seq(), nanos);
         } else if (message instanceof Signed<?> signed && signed.statement() instanceof Prepare prepare) {
-            begin(prepare.seq(), nanos);
+            startTimingBatch(prepare.seq(), nanos);
         } else if (message instanceof Reply reply && !reply.items().isEmpty()) {
             Long since = startNanosBySeq.remove(reply.items().get(0).leaf().seq());
             if (since != null) {
@@ -64,7 +64,7 @@ final class AgreementTimer {
                 .put("latencySeconds", timer.totalTime(TimeUnit.SECONDS));
     }
 
-    private void begin(long seq, long nanos) {
+    private void startTimingBatch(long seq, long nanos) {
         startNanosBySeq.putIfAbsent(seq, nanos);
         if (startNanosBySeq.size() > TRACKED_BATCHES_MAX) {
             Iterator<Long> oldest = startNanosBySeq.keySet().iterator();

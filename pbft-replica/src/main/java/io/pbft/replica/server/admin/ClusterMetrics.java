@@ -34,17 +34,17 @@ final class ClusterMetrics {
         this.monitor = monitor;
         Quorum quorum = cluster.quorum();
         // A removed replica knows only the previous cluster size, which would trigger false quorum alerts.
-        gauge("pbft.replicas", "Number of replicas in the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
-        gauge("pbft.quorum", "Number of replicas in a quorum", w -> isRemoved(w) ? 0 : quorum.quorum());
-        gauge(
+        registerGauge("pbft.replicas", "Number of replicas in the cluster", w -> isRemoved(w) ? 0 : quorum.replicas());
+        registerGauge("pbft.quorum", "Number of replicas in a quorum", w -> isRemoved(w) ? 0 : quorum.quorum());
+        registerGauge(
                 "pbft.ready",
                 "1 if the replica is connected to a quorum, caught up and voting",
                 w -> w.healthReport().ready() ? 1 : 0);
-        gauge(
+        registerGauge(
                 "pbft.peers.connected",
                 "Number of connected peers",
                 w -> w.healthReport().status().connectedReplicas().size());
-        gauge(
+        registerGauge(
                 "pbft.disk.free.bytes",
                 "Free space on the file system of the data directory",
                 w -> w.healthReport().freeBytes());
@@ -65,19 +65,19 @@ final class ClusterMetrics {
                         .register(registry);
             }
         }
-        registerRecovery(cluster.era().recovery());
+        registerRecoveryGauges(cluster.era().recovery());
         String configuration = Digest.of(Bytes.utf8(cluster.toJson())).toHex().substring(0, 16);
         Gauge.builder("pbft.build.info", () -> 1)
                 .description("Build version, Java version and configuration digest")
-                .tag("version", ClusterMonitor.version())
+                .tag("version", ClusterMonitor.buildVersion())
                 .tag("java", Runtime.version().toString())
                 .tag("configuration", configuration)
                 .register(registry);
     }
 
     /** Every replica reports all ages from the agreed configuration, so a compromised replica cannot hide its own. */
-    private void registerRecovery(RecoveryPolicy policy) {
-        gauge(
+    private void registerRecoveryGauges(RecoveryPolicy policy) {
+        registerGauge(
                 "pbft.recovery.period.seconds",
                 "Period of proactive recovery, or 0 if it is disabled",
                 w -> policy.periodSeconds());
@@ -92,7 +92,7 @@ final class ClusterMetrics {
     }
 
     /** Registers counters for newly seen reasons to ignore a message. Called before each scrape. */
-    void refresh() {
+    void registerIgnoreCounters() {
         for (String reason : monitor.healthReport().status().ignored().keySet()) {
             if (registeredReasons.add(reason)) {
                 FunctionCounter.builder("pbft.messages.ignored", monitor, w -> ignoredCount(w, reason))
@@ -120,7 +120,8 @@ final class ClusterMetrics {
         return counts.getOrDefault(reason, 0L);
     }
 
-    private void gauge(String name, String description, java.util.function.ToDoubleFunction<ClusterMonitor> value) {
+    private void registerGauge(
+            String name, String description, java.util.function.ToDoubleFunction<ClusterMonitor> value) {
         Gauge.builder(name, monitor, value).description(description).register(registry);
     }
 }

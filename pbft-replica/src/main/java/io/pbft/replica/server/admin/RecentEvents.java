@@ -27,7 +27,7 @@ public final class RecentEvents {
     }
 
     /** Adds the history of the previous era, whose events all precede those recorded here. */
-    public void inherit(RecentEvents earlier) {
+    public void addEarlierEvents(RecentEvents earlier) {
         List<Event> older = earlier.snapshot();
         synchronized (this) {
             events.addAll(older);

@@ -25,14 +25,14 @@ final class RequestThreads implements Executor, AutoCloseable {
     private final int concurrencyMax;
     private final Duration timeout;
     private final ScheduledThreadPoolExecutor timer =
-            new ScheduledThreadPoolExecutor(1, task -> daemon(task, "admin-timeout"));
+            new ScheduledThreadPoolExecutor(1, task -> newDaemonThread(task, "admin-timeout"));
 
     /** Requests that have not been aborted, oldest first. */
     @GuardedBy("this")
-    private final Set<Thread> active = new LinkedHashSet<>();
+    private final Set<Thread> activeThreads = new LinkedHashSet<>();
 
     @GuardedBy("this")
-    private int threads;
+    private int threadCount;
 
     /** Creates an executor for {@code concurrencyMax} concurrent requests that may each take {@code timeout}. */
     RequestThreads(int concurrencyMax, Duration timeout) {
@@ -43,16 +43,16 @@ final class RequestThreads implements Executor, AutoCloseable {
 
     @Override
     public synchronized void execute(Runnable request) {
-        if (timer.isShutdown() || threads - active.size() >= ABORTED_THREADS_MAX) {
+        if (timer.isShutdown() || threadCount - activeThreads.size() >= ABORTED_THREADS_MAX) {
             throw new RejectedExecutionException("the admin endpoint is closed or its threads are blocked");
         }
-        if (active.size() >= concurrencyMax) {
-            abort(active.iterator().next());
+        if (activeThreads.size() >= concurrencyMax) {
+            abort(activeThreads.iterator().next());
         }
-        Thread thread = daemon(() -> run(request), "admin");
+        Thread thread = newDaemonThread(() -> run(request), "admin");
         thread.start();
-        active.add(thread);
-        threads++;
+        activeThreads.add(thread);
+        threadCount++;
     }
 
     private void run(Runnable request) {
@@ -67,27 +67,27 @@ final class RequestThreads implements Executor, AutoCloseable {
         } catch (RejectedExecutionException e) {
             // The endpoint was closed before this request started, which also closed its connection.
         } finally {
-            finished(thread);
+            onThreadFinished(thread);
         }
     }
 
     private synchronized void abort(Thread thread) {
-        active.remove(thread);
+        activeThreads.remove(thread);
         thread.interrupt();
     }
 
-    private synchronized void finished(Thread thread) {
-        active.remove(thread);
-        threads--;
+    private synchronized void onThreadFinished(Thread thread) {
+        activeThreads.remove(thread);
+        threadCount--;
     }
 
     @Override
     public synchronized void close() {
         timer.shutdownNow();
-        active.forEach(Thread::interrupt);
+        activeThreads.forEach(Thread::interrupt);
     }
 
-    private static Thread daemon(Runnable task, String name) {
+    private static Thread newDaemonThread(Runnable task, String name) {
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);
         return thread;

@@ -33,39 +33,39 @@ import org.jspecify.annotations.Nullable;
 /** Exposes a replica's reports and counters as Prometheus metrics. Thread-safe. */
 public final class ServerMetrics implements AutoCloseable {
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-    private final JvmGcMetrics gc = new JvmGcMetrics();
+    private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
 
     /** A strong reference, because the registry references measured objects only weakly. */
     private final Supplier<ReplicaReport> report;
 
-    private final Supplier<Optional<TransferReport>> transfer;
+    private final Supplier<Optional<TransferReport>> transferReport;
     private final MessageCounters counters;
 
-    private final Supplier<TransportStats> network;
+    private final Supplier<TransportStats> transportStats;
     private final Journal journal;
-    private final Supplier<DiskStatus> disk;
-    private final AgreementTimer agreement = new AgreementTimer(registry);
-    private final StageTimer stages = new StageTimer(System::nanoTime);
-    private volatile @Nullable ClusterMetrics cluster;
+    private final Supplier<DiskStatus> diskStatus;
+    private final AgreementTimer agreementTimer = new AgreementTimer(registry);
+    private final StageTimer stageTimer = new StageTimer(System::nanoTime);
+    private volatile @Nullable ClusterMetrics clusterMetrics;
 
     public ServerMetrics(
             Supplier<ReplicaReport> report,
-            Supplier<Optional<TransferReport>> transfer,
+            Supplier<Optional<TransferReport>> transferReport,
             MessageCounters counters,
-            Supplier<TransportStats> network,
+            Supplier<TransportStats> transportStats,
             Journal journal,
-            Supplier<DiskStatus> disk) {
+            Supplier<DiskStatus> diskStatus) {
         this.report = report;
-        this.transfer = transfer;
+        this.transferReport = transferReport;
         this.counters = counters;
-        this.network = network;
+        this.transportStats = transportStats;
         this.journal = journal;
-        this.disk = disk;
+        this.diskStatus = diskStatus;
     }
 
     /** Registers the meters. This is slow, so the replica calls it after it has started serving. */
     public void register(Admission admission, Inbox inbox, Supplier<ClusterSettings> settings) {
-        registerProgress();
+        registerProgressMetrics();
         Gauge.builder("pbft.state.limit.bytes", () -> settings.get().limitBytes())
                 .description("Limit on the state's size, or 0 if there is none")
                 .register(registry);
@@ -78,21 +78,21 @@ public final class ServerMetrics implements AutoCloseable {
         Gauge.builder("pbft.admitted.messages", admission, Admission::pendingMessageCount)
                 .description("Messages received but not yet processed")
                 .register(registry);
-        FunctionCounter.builder("pbft.messages.accepted", counters, MessageCounters::acceptedMessages)
+        FunctionCounter.builder("pbft.messages.accepted", counters, MessageCounters::acceptedCount)
                 .description("Messages verified and passed to the core")
                 .register(registry);
-        FunctionCounter.builder("pbft.votes.spent", counters, MessageCounters::obsoleteVotes)
+        FunctionCounter.builder("pbft.votes.spent", counters, MessageCounters::obsoleteVoteCount)
                 .description("Votes discarded without verification because their quorum was already complete")
                 .register(registry);
         for (Rejection reason : Rejection.values()) {
             registerRejectionCounter(reason.name());
         }
         registerRejectionCounter(MessageCounters.MALFORMED);
-        registerRejectionCounter(MessageCounters.NO_ROOM);
-        registerRejectionCounter(MessageCounters.SHUT_OUT);
-        registerRejectionCounter(MessageCounters.CONTRADICTION);
-        registerRejectionCounter(MessageCounters.MORE_VOTES);
-        registerRejectionCounter(MessageCounters.NOT_VERIFIABLE);
+        registerRejectionCounter(MessageCounters.SENDER_QUEUE_FULL);
+        registerRejectionCounter(MessageCounters.SENDER_BLOCKED);
+        registerRejectionCounter(MessageCounters.CLIENT_EQUIVOCATION);
+        registerRejectionCounter(MessageCounters.VOTE_QUOTA_EXCEEDED);
+        registerRejectionCounter(MessageCounters.VERIFIER_FAILED);
         for (CoreEvent event : CoreEvent.values()) {
             FunctionCounter.builder("pbft.events", counters, c -> c.eventCount(event))
                     .description("Protocol events by kind, for example EQUIVOCATION and STATES_DIFFER")
@@ -106,7 +106,7 @@ public final class ServerMetrics implements AutoCloseable {
         for (Incident incident : Incident.values()) {
             FunctionCounter.builder(
                             "pbft.network.incidents",
-                            network,
+                            transportStats,
                             stats -> stats.get().count(incident))
                     .description("Dropped frames and failed, rejected or closed connections, for example REFUSED_KEY")
                     .tag("reason", incident.name())
@@ -120,31 +120,31 @@ public final class ServerMetrics implements AutoCloseable {
         registerDiskCounter(
                 "damaged", "Corrupt state records found. Replace the disk if this is not 0", DiskStatus::damaged);
         registerDiskCounter("repaired", "Corrupt state records repaired", DiskStatus::repaired);
-        stages.register(registry);
+        stageTimer.register(registry);
         new JvmMemoryMetrics().bindTo(registry);
-        gc.bindTo(registry);
+        gcMetrics.bindTo(registry);
     }
 
-    private void registerProgress() {
-        gauge(
+    private void registerProgressMetrics() {
+        registerGauge(
                 "pbft.view",
                 "Current view within the era, or the target view during a view change",
                 r -> Era.within(r.view()));
-        gauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
-        gauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
-        gauge(
+        registerGauge("pbft.era", "Current era, which increases with every reconfiguration", r -> Era.of(r.view()));
+        registerGauge("pbft.primary", "1 if the replica is the primary of its view", r -> r.primary() ? 1 : 0);
+        registerGauge(
                 "pbft.last.executed",
                 "Last executed sequence number. The difference between replicas is their lag",
                 ReplicaReport::lastExecuted);
-        gauge(
+        registerGauge(
                 "pbft.stable.checkpoint",
                 "Sequence number of the last stable checkpoint",
                 ReplicaReport::stableCheckpoint);
-        gauge(
+        registerGauge(
                 "pbft.log.slots",
                 "Sequence numbers in use in the log. A value near the parameter window means that peers are lagging",
                 ReplicaReport::logSlots);
-        gauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queuedRequests);
+        registerGauge("pbft.queued.requests", "Pending client requests", ReplicaReport::queuedRequests);
         registerTransferGauge(
                 "pbft.transfer.received.bytes",
                 "Bytes received by the current state transfer, or 0 if there is none",
@@ -153,47 +153,47 @@ public final class ServerMetrics implements AutoCloseable {
                 "pbft.transfer.missing.entries",
                 "Entries that the current state transfer still needs",
                 TransferReport::entriesMissing);
-        counter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
-        counter("pbft.view.changes", "View changes, which replace the primary", ReplicaReport::viewChanges);
+        registerCounter("pbft.executed.operations", "Operations executed", ReplicaReport::executedOperations);
+        registerCounter("pbft.view.changes", "View changes, which replace the primary", ReplicaReport::viewChanges);
     }
 
     /** Registers the cluster-level metrics from {@code watch}. */
     public void registerClusterMetrics(ClusterConfig config, int self, ClusterMonitor watch) {
-        cluster = new ClusterMetrics(registry, config, self, watch);
+        clusterMetrics = new ClusterMetrics(registry, config, self, watch);
     }
 
     /** Records that a message was sent at {@code nanos}. */
     public void onSent(Message message, long nanos) {
-        agreement.onSent(message, nanos);
-        stages.onSent(message);
+        agreementTimer.onSent(message, nanos);
+        stageTimer.onSent(message);
     }
 
     /** Returns the cumulative agreement latency as JSON, for the status page. */
     public ObjectNode latencyTotals() {
-        return agreement.totals();
+        return agreementTimer.totals();
     }
 
     /** Returns the timer for per-stage latency. */
-    public StageTimer stages() {
-        return stages;
+    public StageTimer stageTimer() {
+        return stageTimer;
     }
 
     /** Returns all metrics in the Prometheus text format. */
     public String scrape() {
-        ClusterMetrics others = cluster;
+        ClusterMetrics others = clusterMetrics;
         if (others != null) {
-            others.refresh();
+            others.registerIgnoreCounters();
         }
         return registry.scrape();
     }
 
     @Override
     public void close() {
-        gc.close();
+        gcMetrics.close();
         registry.close();
     }
 
-    private void gauge(String name, String description, ToDoubleFunction<ReplicaReport> value) {
+    private void registerGauge(String name, String description, ToDoubleFunction<ReplicaReport> value) {
         Gauge.builder(name, report, r -> value.applyAsDouble(r.get()))
                 .description(description)
                 .register(registry);
@@ -201,36 +201,39 @@ public final class ServerMetrics implements AutoCloseable {
 
     /** Registers a gauge that is 0 if no transfer is in progress. */
     private void registerTransferGauge(String name, String description, ToDoubleFunction<TransferReport> value) {
-        Gauge.builder(name, transfer, t -> t.get().map(value::applyAsDouble).orElse(0.0))
+        Gauge.builder(
+                        name,
+                        transferReport,
+                        t -> t.get().map(value::applyAsDouble).orElse(0.0))
                 .description(description)
                 .register(registry);
     }
 
-    private void counter(String name, String description, ToDoubleFunction<ReplicaReport> value) {
+    private void registerCounter(String name, String description, ToDoubleFunction<ReplicaReport> value) {
         FunctionCounter.builder(name, report, r -> value.applyAsDouble(r.get()))
                 .description(description)
                 .register(registry);
     }
 
-    private void registerNetworkCounter(String what, String direction, ToLongFunction<TransportStats> value) {
-        FunctionCounter.builder("pbft.network." + what, network, stats -> value.applyAsLong(stats.get()))
-                .description("Number of " + what + " exchanged with replicas and clients, before encryption")
+    private void registerNetworkCounter(String subject, String direction, ToLongFunction<TransportStats> value) {
+        FunctionCounter.builder("pbft.network." + subject, transportStats, stats -> value.applyAsLong(stats.get()))
+                .description("Number of " + subject + " exchanged with replicas and clients, before encryption")
                 .tag("direction", direction)
                 .register(registry);
     }
 
     /** Registers a journal counter, unless the journal is in memory. */
     private void registerJournalCounter(
-            String what, String description, ToLongFunction<SegmentJournal.Counters> value) {
+            String subject, String description, ToLongFunction<SegmentJournal.Counters> value) {
         if (journal instanceof SegmentJournal onDisk) {
-            FunctionCounter.builder("pbft.journal." + what, onDisk, counted -> value.applyAsLong(counted.counters()))
+            FunctionCounter.builder("pbft.journal." + subject, onDisk, counted -> value.applyAsLong(counted.counters()))
                     .description(description)
                     .register(registry);
         }
     }
 
-    private void registerDiskCounter(String what, String description, ToLongFunction<DiskStatus> value) {
-        FunctionCounter.builder("pbft.disk." + what, disk, status -> value.applyAsLong(status.get()))
+    private void registerDiskCounter(String subject, String description, ToLongFunction<DiskStatus> value) {
+        FunctionCounter.builder("pbft.disk." + subject, diskStatus, status -> value.applyAsLong(status.get()))
                 .description(description)
                 .register(registry);
     }

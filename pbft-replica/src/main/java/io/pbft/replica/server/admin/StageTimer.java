@@ -64,13 +64,13 @@ public final class StageTimer {
     }
 
     /** A received request. It is kept after it is proposed, so that retransmissions are not counted again. */
-    private record RequestArrival(int client, long epoch, long first, long nanos, boolean proposed) {
+    private record RequestArrival(int client, long epoch, long firstNumber, long nanos, boolean proposed) {
         boolean matches(Request request) {
-            return first == request.firstNumber() && epoch == request.epoch() && client == request.client();
+            return firstNumber == request.firstNumber() && epoch == request.epoch() && client == request.client();
         }
 
         RequestArrival asProposed() {
-            return new RequestArrival(client, epoch, first, nanos, true);
+            return new RequestArrival(client, epoch, firstNumber, nanos, true);
         }
     }
 
@@ -96,18 +96,22 @@ public final class StageTimer {
     void register(MeterRegistry registry) {
         for (Stage stage : Stage.values()) {
             FunctionTimer.builder(
-                            "pbft.stage", this, t -> t.operations(stage), t -> t.nanos(stage), TimeUnit.NANOSECONDS)
+                            "pbft.stage",
+                            this,
+                            t -> t.operationCount(stage),
+                            t -> t.totalNanos(stage),
+                            TimeUnit.NANOSECONDS)
                     .description("Time that each operation spent in a processing stage on this replica")
                     .tag("stage", stage.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
     }
 
-    synchronized long operations(Stage stage) {
+    synchronized long operationCount(Stage stage) {
         return total(stage).operations;
     }
 
-    synchronized double nanos(Stage stage) {
+    synchronized double totalNanos(Stage stage) {
         return total(stage).nanos;
     }
 
@@ -115,18 +119,18 @@ public final class StageTimer {
     public void onReceived(Message message) {
         if (message instanceof Signed<?> signed && signed.statement() instanceof Request request) {
             startQueueStage(request, clock.getAsLong());
-        } else if (message instanceof BroadcastRequest spread) {
-            onReceived(spread.request());
+        } else if (message instanceof BroadcastRequest broadcast) {
+            onReceived(broadcast.request());
         }
     }
 
     private synchronized void startQueueStage(Request request, long now) {
         int place = slotIndex(request);
-        RequestArrival there = arrivals[place];
+        RequestArrival existing = arrivals[place];
         // On a collision, keep the earlier request. Otherwise long waits would be underrepresented.
-        if (there == null
-                || (there.proposed() && !there.matches(request))
-                || now - there.nanos() > ARRIVAL_EXPIRY_NANOS) {
+        if (existing == null
+                || (existing.proposed() && !existing.matches(request))
+                || now - existing.nanos() > ARRIVAL_EXPIRY_NANOS) {
             arrivals[place] = new RequestArrival(request.client(), request.epoch(), request.firstNumber(), now, false);
         }
     }
@@ -146,10 +150,10 @@ public final class StageTimer {
 
     private synchronized void endQueueStage(Request request, long now) {
         int place = slotIndex(request);
-        RequestArrival there = arrivals[place];
-        if (there != null && !there.proposed() && there.matches(request)) {
-            arrivals[place] = there.asProposed();
-            add(Stage.QUEUE, request.operations().size(), now - there.nanos());
+        RequestArrival existing = arrivals[place];
+        if (existing != null && !existing.proposed() && existing.matches(request)) {
+            arrivals[place] = existing.asProposed();
+            add(Stage.QUEUE, request.operations().size(), now - existing.nanos());
         }
     }
 

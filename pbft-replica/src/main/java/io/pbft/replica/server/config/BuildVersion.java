@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Determines the pbft version that this replica reports to its peers and in its metrics. */
 public final class BuildVersion {
-    private static final String DESCRIPTOR = "META-INF/maven/io.pbft/pbft-replica/pom.properties";
+    private static final String POM_PROPERTIES_PATH = "META-INF/maven/io.pbft/pbft-replica/pom.properties";
 
     public static final String CURRENT = of(
             BuildVersion.class.getClassLoader(), BuildVersion.class.getPackage().getImplementationVersion());
@@ -22,12 +22,12 @@ public final class BuildVersion {
      */
     static String of(ClassLoader loader, @Nullable String manifestVersion) {
         Properties descriptor = new Properties();
-        try (InputStream in = loader.getResourceAsStream(DESCRIPTOR)) {
+        try (InputStream in = loader.getResourceAsStream(POM_PROPERTIES_PATH)) {
             if (in != null) {
                 descriptor.load(in);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot read " + DESCRIPTOR + " from the class path.", e);
+            throw new UncheckedIOException("Cannot read " + POM_PROPERTIES_PATH + " from the class path.", e);
         }
         return descriptor.getProperty("version", Objects.requireNonNullElse(manifestVersion, "development"));
     }

@@ -26,22 +26,24 @@ public final class ExecutionParametersChange {
      *
      * @param reachableSeq an upper bound for the last sequence number that the replica has executed
      */
-    private record DirectoryState(ReplicaFolder folder, List<ExecutionParameters> history, long reachableSeq) {
-        ExecutionParameters last() {
-            return history.get(history.size() - 1);
+    private record DirectoryState(
+            ReplicaFolder directory, List<ExecutionParameters> parameterHistory, long reachableSeq) {
+        ExecutionParameters lastParameters() {
+            return parameterHistory.get(parameterHistory.size() - 1);
         }
 
         /** Returns the lowest sequence number after which new parameters can apply. */
         long lowestSafeSeq() {
-            return Math.max(reachableSeq, last().afterSeq() + 1);
+            return Math.max(reachableSeq, lastParameters().afterSeq() + 1);
         }
 
         /**
          * Returns whether the last parameters can apply after {@code from} instead, without affecting past execution.
          */
-        boolean canMove(long from) {
-            long first = Math.min(last().afterSeq(), from);
-            return reachableSeq <= first && history.get(history.size() - 2).afterSeq() < first;
+        boolean canRescheduleTo(long from) {
+            long first = Math.min(lastParameters().afterSeq(), from);
+            return reachableSeq <= first
+                    && parameterHistory.get(parameterHistory.size() - 2).afterSeq() < first;
         }
     }
 
@@ -55,16 +57,16 @@ public final class ExecutionParametersChange {
     public ExecutionParametersChange(ClusterConfig cluster, List<ReplicaFolder> folders) {
         this.cluster = cluster;
         for (ReplicaFolder folder : folders) {
-            List<ExecutionParameters> terms = Files.exists(folder.terms())
+            List<ExecutionParameters> parameterHistory = Files.exists(folder.terms())
                     ? ExecutionParametersFile.read(folder.terms())
                     : List.of(deriveParameters(0, cluster));
-            directories.add(new DirectoryState(folder, terms, highestReachableSeq(folder)));
+            directories.add(new DirectoryState(folder, parameterHistory, highestReachableSeq(folder)));
         }
     }
 
     /** Returns the end of the replica's window. No replica that relied on its votes has executed further. */
     private long highestReachableSeq(ReplicaFolder folder) {
-        if (DirectoryMarkers.isNew(folder)) {
+        if (DirectoryMarkers.hasNeverStarted(folder)) {
             return 0;
         }
         long highest = 0;
@@ -97,17 +99,17 @@ public final class ExecutionParametersChange {
      * Returns the sequence number of an interrupted or completed change to {@code wanted}. If a replica without the new
      * parameters may have passed that number, it used the old ones, and the change must start over.
      */
-    private long resumeSeq(ExecutionParameters wanted) {
-        long begun = 0;
+    private long resumedChangeSeq(ExecutionParameters wanted) {
+        long latestAfterSeq = 0;
         long passed = 0;
         for (DirectoryState each : directories) {
-            if (each.last().hasSameValues(wanted)) {
-                begun = Math.max(begun, each.last().afterSeq());
+            if (each.lastParameters().hasSameValues(wanted)) {
+                latestAfterSeq = Math.max(latestAfterSeq, each.lastParameters().afterSeq());
             } else {
                 passed = Math.max(passed, each.lowestSafeSeq());
             }
         }
-        return begun > 0 && passed <= begun ? begun : lowestSafeSeq();
+        return latestAfterSeq > 0 && passed <= latestAfterSeq ? latestAfterSeq : lowestSafeSeq();
     }
 
     /**
@@ -121,14 +123,14 @@ public final class ExecutionParametersChange {
      */
     public long apply(ClusterConfig next, long after) {
         ExecutionParameters wanted = deriveParameters(0, next);
-        long from = after > 0 ? after : resumeSeq(wanted);
+        long from = after > 0 ? after : resumedChangeSeq(wanted);
         for (DirectoryState each : directoriesToChange(wanted, from)) {
-            List<ExecutionParameters> terms = new ArrayList<>(each.history());
-            if (each.last().hasSameValues(wanted)) {
-                terms.remove(terms.size() - 1);
+            List<ExecutionParameters> parameterHistory = new ArrayList<>(each.parameterHistory());
+            if (each.lastParameters().hasSameValues(wanted)) {
+                parameterHistory.remove(parameterHistory.size() - 1);
             }
-            terms.add(deriveParameters(from, next));
-            ExecutionParametersFile.write(each.folder().terms(), terms);
+            parameterHistory.add(deriveParameters(from, next));
+            ExecutionParametersFile.write(each.directory().terms(), parameterHistory);
         }
         return from;
     }
@@ -145,7 +147,7 @@ public final class ExecutionParametersChange {
     private List<DirectoryState> directoriesToChange(ExecutionParameters wanted, long from) {
         List<DirectoryState> changing = new ArrayList<>();
         for (DirectoryState each : directories) {
-            ExecutionParameters last = each.last();
+            ExecutionParameters last = each.lastParameters();
             boolean same = last.hasSameValues(wanted);
             if (!same && from < each.lowestSafeSeq()) {
                 throw new IllegalArgumentException("a replica here may have executed up to " + each.lowestSafeSeq()
@@ -153,8 +155,9 @@ public final class ExecutionParametersChange {
             }
             // Parameters that have applied since the first start match any sequence number.
             boolean moves = same && last.afterSeq() > 0 && last.afterSeq() != from;
-            if (moves && !each.canMove(from)) {
-                throw new IllegalArgumentException(each.folder().path() + " has these values after " + last.afterSeq()
+            if (moves && !each.canRescheduleTo(from)) {
+                throw new IllegalArgumentException(each.directory().path() + " has these values after "
+                        + last.afterSeq()
                         + ", and may have executed up to " + each.reachableSeq() + ", so they cannot apply after "
                         + from
                         + " instead; use " + last.afterSeq() + " on all machines");

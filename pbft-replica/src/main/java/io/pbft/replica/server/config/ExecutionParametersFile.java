@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Reads and writes the file {@code terms}, which has one line for each {@link ExecutionParameters} value that the
+ * Reads and writes the file {@code parameters}, which has one line for each {@link ExecutionParameters} value that the
  * replica has used.
  *
  * <pre>
@@ -33,14 +33,14 @@ public final class ExecutionParametersFile {
      */
     public static List<ExecutionParameters> read(Path file) {
         try {
-            List<ExecutionParameters> terms = new ArrayList<>();
+            List<ExecutionParameters> parameters = new ArrayList<>();
             for (String line : Files.readAllLines(file, StandardCharsets.UTF_8)) {
-                terms.add(parse(line));
+                parameters.add(parse(line));
             }
-            if (terms.isEmpty() || terms.get(0).afterSeq() != 0) {
+            if (parameters.isEmpty() || parameters.get(0).afterSeq() != 0) {
                 throw new IllegalArgumentException("its first line does not start with after=0");
             }
-            return List.copyOf(terms);
+            return List.copyOf(parameters);
         } catch (IOException | IllegalArgumentException e) {
             throw new StorageFailure(
                     file + " cannot be read: " + e.getMessage()
@@ -50,22 +50,24 @@ public final class ExecutionParametersFile {
     }
 
     /** Replaces the file atomically and durably. */
-    static void write(Path file, List<ExecutionParameters> terms) {
+    static void write(Path file, List<ExecutionParameters> parameters) {
         StringBuilder text = new StringBuilder();
-        terms.forEach(each -> text.append(formatLine(each)).append('\n'));
+        parameters.forEach(each -> text.append(formatLine(each)).append('\n'));
         DurableFile.write(file, text.toString().getBytes(StandardCharsets.UTF_8));
     }
 
-    static String formatLine(ExecutionParameters terms) {
-        return "after=" + terms.afterSeq() + " " + formatValues(terms);
+    static String formatLine(ExecutionParameters parameters) {
+        return "after=" + parameters.afterSeq() + " " + formatValues(parameters);
     }
 
     /** Formats all fields except {@code afterSeq}. */
-    static String formatValues(ExecutionParameters terms) {
-        return "clients=" + terms.clients() + " clockSkewMillis=" + terms.clockSkewMillis() + " sessionWindow="
-                + terms.sessionWindow() + " sessionsPerClient=" + terms.sessionsPerClient() + " resultBytesMax="
-                + terms.resultBytesMax()
-                + (terms.eventBytesMax() > 0 ? " eventBytesMax=" + terms.eventBytesMax() : "");
+    static String formatValues(ExecutionParameters parameters) {
+        return "clients=" + parameters.clients() + " clockSkewMillis=" + parameters.clockSkewMillis()
+                + " sessionWindow="
+                + parameters.sessionWindow() + " sessionsPerClient=" + parameters.sessionsPerClient()
+                + " resultBytesMax="
+                + parameters.resultBytesMax()
+                + (parameters.eventBytesMax() > 0 ? " eventBytesMax=" + parameters.eventBytesMax() : "");
     }
 
     /**
@@ -81,7 +83,7 @@ public final class ExecutionParametersFile {
                 values.put(parts[0], Long.parseLong(parts[1]));
             }
         }
-        ExecutionParameters terms = new ExecutionParameters(
+        ExecutionParameters parameters = new ExecutionParameters(
                 values.getOrDefault("after", -1L),
                 values.getOrDefault("clients", 0L).intValue(),
                 values.getOrDefault("clockSkewMillis", 0L).intValue(),
@@ -89,10 +91,10 @@ public final class ExecutionParametersFile {
                 values.getOrDefault("sessionsPerClient", 0L).intValue(),
                 values.getOrDefault("resultBytesMax", 0L).intValue(),
                 values.getOrDefault("eventBytesMax", 0L).intValue());
-        if (!formatLine(terms).equals(line)) {
+        if (!formatLine(parameters).equals(line)) {
             throw new IllegalArgumentException(
-                    "expected a line such as \"" + formatLine(terms) + "\", found \"" + line + "\"");
+                    "expected a line such as \"" + formatLine(parameters) + "\", found \"" + line + "\"");
         }
-        return terms;
+        return parameters;
     }
 }

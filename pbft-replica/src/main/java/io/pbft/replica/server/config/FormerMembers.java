@@ -28,32 +28,32 @@ public final class FormerMembers {
      * Returns the encoded proofs to send for each key that no longer belongs to a member.
      *
      * @param first the keys of the first era, as far as this replica knows them
-     * @param links the proofs of the most recent eras, in ascending order
+     * @param proofs the proofs of the most recent eras, in ascending order
      */
     public static Map<PublicKey, List<Bytes>> proofsByRetiredKey(
-            ClusterConfig now, List<PublicKey> first, List<Link> links) {
+            ClusterConfig now, List<PublicKey> first, List<Link> proofs) {
         Set<PublicKey> current = new HashSet<>();
         now.replicas().forEach(replica -> current.add(replica.publicKey()));
         // Find the last era of each key. A replica that still uses the key missed the end of that era, and possibly of
         // earlier ones.
         Map<PublicKey, Long> last = new LinkedHashMap<>();
         first.forEach(key -> last.put(key, 0L));
-        for (Link link : links) {
-            for (ReplicaInfo replica : link.plan().plan().replicas()) {
-                last.put(replica.publicKey(), link.plan().plan().era());
+        for (Link proof : proofs) {
+            for (ReplicaInfo replica : proof.plan().plan().replicas()) {
+                last.put(replica.publicKey(), proof.plan().plan().era());
             }
         }
         // Proactive recovery retires a key in every era, so all keys share one encoding of each proof.
         TreeMap<Long, Bytes> encoded = new TreeMap<>();
-        links.forEach(link -> encoded.put(link.plan().plan().era(), Bytes.wrap(Codec.encode(link))));
-        Map<PublicKey, List<Bytes>> told = new LinkedHashMap<>();
+        proofs.forEach(proof -> encoded.put(proof.plan().plan().era(), Bytes.wrap(Codec.encode(proof))));
+        Map<PublicKey, List<Bytes>> framesByKey = new LinkedHashMap<>();
         last.forEach((key, era) -> {
             List<Bytes> frames = List.copyOf(
                     encoded.subMap(era + 1 - PROOFS_MAX, false, era + 1, true).values());
             if (!current.contains(key) && !frames.isEmpty()) {
-                told.put(key, frames);
+                framesByKey.put(key, frames);
             }
         });
-        return told;
+        return framesByKey;
     }
 }

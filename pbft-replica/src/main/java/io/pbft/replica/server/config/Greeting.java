@@ -33,18 +33,18 @@ import java.util.TreeMap;
  * service=bank 1 2               the service and the versions in this build; see {@link ServiceIdentity}
  * jars=bank 5f0c... 1 2          the services that were loaded from jars; see {@link ServiceBuild}
  * clients=3                      the number of known clients
- * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #DIGESTS_MAX}
+ * clients.digests=5f0c...,...    digests of the first 3 clients, the first 2, and so on, up to {@value #CLIENT_DIGESTS_MAX}
  * </pre>
  */
 public final class Greeting {
-    private static final int DIGESTS_MAX = 64;
+    private static final int CLIENT_DIGESTS_MAX = 64;
     private static final int DIGEST_CHARS = 16;
-    private static final String EXECUTION_PARAMETERS = "terms";
-    private static final String GENESIS_REGISTRY = "founders";
-    private static final String PREPARED = "prepared";
-    private static final String ERA = "era";
-    private static final String SERVICE = "service";
-    private static final String JARS = "jars";
+    private static final String EXECUTION_PARAMETERS_KEY = "terms";
+    private static final String GENESIS_REGISTRY_KEY = "founders";
+    private static final String PREPARED_REGISTRY_KEY = "prepared";
+    private static final String ERA_KEY = "era";
+    private static final String SERVICE_KEY = "service";
+    private static final String JARS_KEY = "jars";
 
     /** The prefix that distinguishes a service difference from a configuration difference. */
     private static final String SERVICE_DIFFERENCE_PREFIX = "it runs ";
@@ -71,14 +71,16 @@ public final class Greeting {
             values.put("replica." + replica.id(), replica.host() + ":" + replica.port());
         }
         for (RecordComponent parameter : ProtocolParameters.class.getRecordComponents()) {
-            values.put("parameters." + parameter.getName(), value(cluster.parameters(), parameter));
+            values.put("parameters." + parameter.getName(), parameterValue(cluster.parameters(), parameter));
         }
-        values.put(EXECUTION_PARAMETERS, ExecutionParametersFile.formatLine(now));
+        values.put(EXECUTION_PARAMETERS_KEY, ExecutionParametersFile.formatLine(now));
         if (cluster.era().number() > 0) {
-            values.put(ERA, Long.toString(cluster.era().number()));
+            values.put(ERA_KEY, Long.toString(cluster.era().number()));
         } else if (founders.hasAdministrators()) {
             values.put(
-                    founders.activeAfterSeq() == GenesisRegistry.NOT_ACTIVATED ? PREPARED : GENESIS_REGISTRY,
+                    founders.activeAfterSeq() == GenesisRegistry.NOT_ACTIVATED
+                            ? PREPARED_REGISTRY_KEY
+                            : GENESIS_REGISTRY_KEY,
                     digest(founders));
         }
         if (cluster.administrators().exist()) {
@@ -88,7 +90,7 @@ public final class Greeting {
         List<String> digests = clientDigests(cluster.clients());
         int clients = cluster.clients().size();
         List<String> last = new ArrayList<>();
-        for (int size = clients; size >= 0 && last.size() < DIGESTS_MAX; size--) {
+        for (int size = clients; size >= 0 && last.size() < CLIENT_DIGESTS_MAX; size--) {
             last.add(digests.get(size));
         }
         values.put("clients", Integer.toString(clients));
@@ -97,10 +99,10 @@ public final class Greeting {
     }
 
     /** Returns a copy that also names the service. */
-    Greeting with(ServiceIdentity service) {
+    Greeting withService(ServiceIdentity service) {
         Map<String, String> more = new TreeMap<>(values);
         if (!service.name().isEmpty()) {
-            more.put(SERVICE, service.text());
+            more.put(SERVICE_KEY, service.text());
         }
         return new Greeting(more, clientDigests);
     }
@@ -109,25 +111,25 @@ public final class Greeting {
     Greeting withJars(List<ServiceBuild> builds) {
         Map<String, String> more = new TreeMap<>(values);
         if (!builds.isEmpty()) {
-            more.put(JARS, ServiceBuild.format(builds));
+            more.put(JARS_KEY, ServiceBuild.format(builds));
         }
         return new Greeting(more, clientDigests);
     }
 
     /** Returns the service jars, or empty if their list is malformed. */
     Optional<List<ServiceBuild>> jars() {
-        return ServiceBuild.parse(values.getOrDefault(JARS, ""));
+        return ServiceBuild.parse(values.getOrDefault(JARS_KEY, ""));
     }
 
     private static String digest(GenesisRegistry founders) {
         WireWriter out = new WireWriter();
         out.u32(founders.requiredApprovals());
         out.i64(founders.activeAfterSeq());
-        founders.registrations().forEach(one -> one.put(out));
+        founders.registrations().forEach(item -> item.put(out));
         return Digest.of(out.toBytes()).toHex().substring(0, DIGEST_CHARS);
     }
 
-    private static String value(ProtocolParameters parameters, RecordComponent parameter) {
+    private static String parameterValue(ProtocolParameters parameters, RecordComponent parameter) {
         try {
             return String.valueOf(parameter.getAccessor().invoke(parameters));
         } catch (ReflectiveOperationException e) {
@@ -170,19 +172,19 @@ public final class Greeting {
         return values.containsKey("clients") && values.containsKey("clients.digests");
     }
 
-    /** Returns the number of leading clients that have the same keys as in {@code own}, or -1 if keys differ. */
-    private int matchingClientCount(Greeting own) {
+    /** Returns the number of leading clients that have the same keys as in {@code local}, or -1 if keys differ. */
+    private int matchingClientCount(Greeting local) {
         int theirs = clientCount();
-        int common = Math.min(theirs, own.clientCount());
+        int common = Math.min(theirs, local.clientCount());
         String[] digests = values.getOrDefault("clients.digests", "").split(",");
         int place = theirs - common;
-        boolean same = place < digests.length && digests[place].equals(own.clientDigests.get(common));
+        boolean same = place < digests.length && digests[place].equals(local.clientDigests.get(common));
         return same ? common : -1;
     }
 
     /** Returns whether both greetings have the same clients. */
-    boolean hasSameClients(Greeting own) {
-        return clientCount() == own.clientCount() && matchingClientCount(own) == clientCount();
+    boolean hasSameClients(Greeting local) {
+        return clientCount() == local.clientCount() && matchingClientCount(local) == clientCount();
     }
 
     private int clientCount() {
@@ -194,51 +196,51 @@ public final class Greeting {
     }
 
     /**
-     * Explains why a replica with this configuration would diverge from one with {@code own}, and how to fix it.
+     * Explains why a replica with this configuration would diverge from one with {@code local}, and how to fix it.
      * Returns empty if there is no conflict or the greeting lacks the information.
      */
-    Optional<String> conflict(Greeting own) {
+    Optional<String> conflictReason(Greeting local) {
         ServiceIdentity service = service();
-        if (service.conflictsWith(own.service())) {
-            return Optional.of(SERVICE_DIFFERENCE_PREFIX + service + ", this replica " + own.service()
+        if (service.conflictsWith(local.service())) {
+            return Optional.of(SERVICE_DIFFERENCE_PREFIX + service + ", this replica " + local.service()
                     + ": either two clusters share addresses and keys, or a machine runs the wrong"
                     + " program. Stop the misconfigured replicas");
         }
-        Optional<ExecutionParameters> there = executionParameters();
-        Optional<ExecutionParameters> here = own.executionParameters();
-        if (there.isEmpty() || here.isEmpty() || !isInSameEra(own)) {
+        Optional<ExecutionParameters> remoteValue = executionParameters();
+        Optional<ExecutionParameters> localValue = local.executionParameters();
+        if (remoteValue.isEmpty() || localValue.isEmpty() || !isInSameEra(local)) {
             return Optional.empty();
         }
-        String prepared = values.get(PREPARED);
-        String preparedHere = own.values.get(PREPARED);
+        String prepared = values.get(PREPARED_REGISTRY_KEY);
+        String preparedHere = local.values.get(PREPARED_REGISTRY_KEY);
         if (prepared != null && preparedHere != null && !prepared.equals(preparedHere)) {
-            return conflict("the two replicas were prepared with different clients or administrators");
+            return conflictReason("the two replicas were prepared with different clients or administrators");
         }
         if (prepared != null || preparedHere != null) {
             // A prepared replica behaves like any other until activation, and then follows the replicated state.
             return Optional.empty();
         }
-        String theirs = values.get(GENESIS_REGISTRY);
-        String ours = own.values.get(GENESIS_REGISTRY);
+        String theirs = values.get(GENESIS_REGISTRY_KEY);
+        String ours = local.values.get(GENESIS_REGISTRY_KEY);
         if ((theirs == null) != (ours == null)) {
-            return conflict((theirs == null ? "here" : "there") + " the cluster has administrators, "
+            return conflictReason((theirs == null ? "here" : "there") + " the cluster has administrators, "
                     + (theirs == null ? "there" : "here") + " it has none: pbft upgrade activate was not run on all"
                     + " machines");
         }
         if (theirs != null && !theirs.equals(ours)) {
-            return conflict("the two replicas have different initial clients or administrators");
+            return conflictReason("the two replicas have different initial clients or administrators");
         }
         // Parameters that apply from 0 match any starting point, because a replica that lost its disk reports 0.
-        boolean sameStart = there.get().afterSeq() == here.get().afterSeq()
-                || there.get().afterSeq() == 0
-                || here.get().afterSeq() == 0;
-        if (there.get().hasSameValues(here.get()) && sameStart) {
+        boolean sameStart = remoteValue.get().afterSeq() == localValue.get().afterSeq()
+                || remoteValue.get().afterSeq() == 0
+                || localValue.get().afterSeq() == 0;
+        if (remoteValue.get().hasSameValues(localValue.get()) && sameStart) {
             return Optional.empty();
         }
-        return conflict("operations are executed under " + ExecutionParametersFile.formatLine(there.get())
+        return conflictReason("operations are executed under " + ExecutionParametersFile.formatLine(remoteValue.get())
                 + " there, and under "
-                + ExecutionParametersFile.formatLine(here.get()) + " here"
-                + (sameStart && there.get().clients() != here.get().clients()
+                + ExecutionParametersFile.formatLine(localValue.get()) + " here"
+                + (sameStart && remoteValue.get().clients() != localValue.get().clients()
                         ? ""
                         : ": pbft params set was not run on all machines"));
     }
@@ -247,22 +249,22 @@ public final class Greeting {
      * Returns whether the only difference is the number of clients that share the result cache. This happens if {@code
      * cluster.json} changed while replicas were first started with this version. It matters only if the cache is full.
      */
-    boolean differsOnlyInClientCount(Greeting own) {
-        return !values.containsKey(GENESIS_REGISTRY)
-                && !own.values.containsKey(GENESIS_REGISTRY)
-                && withoutClients(values).equals(withoutClients(own.values));
+    boolean differsOnlyInClientCount(Greeting local) {
+        return !values.containsKey(GENESIS_REGISTRY_KEY)
+                && !local.values.containsKey(GENESIS_REGISTRY_KEY)
+                && parametersWithoutClientCount(values).equals(parametersWithoutClientCount(local.values));
     }
 
-    private static String withoutClients(Map<String, String> values) {
-        return values.getOrDefault(EXECUTION_PARAMETERS, "").replaceFirst(" clients=[0-9]+", "");
+    private static String parametersWithoutClientCount(Map<String, String> values) {
+        return values.getOrDefault(EXECUTION_PARAMETERS_KEY, "").replaceFirst(" clients=[0-9]+", "");
     }
 
     /** Configurations of different eras are not comparable, because one replica has yet to reach an era boundary. */
-    private boolean isInSameEra(Greeting own) {
-        return Objects.equals(values.get(ERA), own.values.get(ERA));
+    private boolean isInSameEra(Greeting local) {
+        return Objects.equals(values.get(ERA_KEY), local.values.get(ERA_KEY));
     }
 
-    private static Optional<String> conflict(String reason) {
+    private static Optional<String> conflictReason(String reason) {
         return Optional.of(reason + ". Stop the replicas on the misconfigured machine. From a correct"
                 + " machine, copy cluster.json, and copy the files terms and cluster.first.json (if it"
                 + " exists) into each data directory");
@@ -276,7 +278,7 @@ public final class Greeting {
 
     private ServiceIdentity service() {
         try {
-            return ServiceIdentity.parse(sanitize(values.getOrDefault(SERVICE, "")));
+            return ServiceIdentity.parse(sanitize(values.getOrDefault(SERVICE_KEY, "")));
         } catch (NumberFormatException e) {
             return ServiceIdentity.UNNAMED;
         }
@@ -284,46 +286,46 @@ public final class Greeting {
 
     private Optional<ExecutionParameters> executionParameters() {
         try {
-            return Optional.ofNullable(values.get(EXECUTION_PARAMETERS)).map(ExecutionParametersFile::parse);
+            return Optional.ofNullable(values.get(EXECUTION_PARAMETERS_KEY)).map(ExecutionParametersFile::parse);
         } catch (IllegalArgumentException e) {
             return Optional.empty();
         }
     }
 
-    /** Describes the differences between this peer's configuration and {@code own}, with the peer's values first. */
-    List<String> differences(Greeting own) {
+    /** Describes the differences between this peer's configuration and {@code local}, with the peer's values first. */
+    List<String> differences(Greeting local) {
         List<String> differences = new ArrayList<>();
-        if (!isInSameEra(own)) {
+        if (!isInSameEra(local)) {
             return differences;
         }
-        own.values.forEach((name, here) -> {
-            String there = values.get(name);
+        local.values.forEach((name, localValue) -> {
+            String remoteValue = values.get(name);
             boolean isLeft = !name.startsWith("clients")
-                    && !name.equals(EXECUTION_PARAMETERS)
-                    && !name.equals(GENESIS_REGISTRY)
-                    && !name.equals(PREPARED)
-                    && !name.equals(JARS)
-                    && !name.equals(SERVICE);
-            if (isLeft && there != null && !there.equals(here)) {
-                differences.add(name + " is " + sanitize(there) + " there, " + here + " here");
+                    && !name.equals(EXECUTION_PARAMETERS_KEY)
+                    && !name.equals(GENESIS_REGISTRY_KEY)
+                    && !name.equals(PREPARED_REGISTRY_KEY)
+                    && !name.equals(JARS_KEY)
+                    && !name.equals(SERVICE_KEY);
+            if (isLeft && remoteValue != null && !remoteValue.equals(localValue)) {
+                differences.add(name + " is " + sanitize(remoteValue) + " there, " + localValue + " here");
             }
         });
-        conflict(own).ifPresent(differences::add);
-        if (!jars().map(Set::copyOf).equals(own.jars().map(Set::copyOf))) {
+        conflictReason(local).ifPresent(differences::add);
+        if (!jars().map(Set::copyOf).equals(local.jars().map(Set::copyOf))) {
             differences.add(SERVICE_DIFFERENCE_PREFIX + "with "
                     + sanitize(ServiceBuild.describe(jars().orElse(List.of()))) + ", this replica with "
-                    + ServiceBuild.describe(own.jars().orElse(List.of())));
-        } else if (!service().equals(own.service()) && !service().conflictsWith(own.service())) {
-            differences.add(SERVICE_DIFFERENCE_PREFIX + service() + ", this replica " + own.service());
+                    + ServiceBuild.describe(local.jars().orElse(List.of())));
+        } else if (!service().equals(local.service()) && !service().conflictsWith(local.service())) {
+            differences.add(SERVICE_DIFFERENCE_PREFIX + service() + ", this replica " + local.service());
         }
-        if (!listsClients() || !own.listsClients()) {
+        if (!listsClients() || !local.listsClients()) {
             return differences;
         }
-        int same = matchingClientCount(own);
+        int same = matchingClientCount(local);
         if (same < 0) {
             differences.add("some clients have a different key there");
-        } else if (clientCount() != own.clientCount()) {
-            differences.add("it knows " + clientCount() + " clients, this replica " + own.clientCount());
+        } else if (clientCount() != local.clientCount()) {
+            differences.add("it knows " + clientCount() + " clients, this replica " + local.clientCount());
         }
         return differences;
     }

@@ -64,15 +64,16 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
         List<ServiceBuild> before = recordedBuilds(folder).orElse(List.of());
         builds.forEach(build -> requireActiveVersion(build, before, state));
         if (builds.isEmpty()) {
-            DurableFile.delete(file(folder));
+            DurableFile.delete(recordedBuildsFile(folder));
         } else if (!builds.equals(before)) {
-            DurableFile.write(file(folder), (ServiceBuild.format(builds) + "\n").getBytes(StandardCharsets.UTF_8));
+            DurableFile.write(
+                    recordedBuildsFile(folder), (ServiceBuild.format(builds) + "\n").getBytes(StandardCharsets.UTF_8));
         }
     }
 
     private void requireActiveVersion(ServiceBuild build, List<ServiceBuild> before, State state) {
         int active = VersionedService.find(machine, build.name()).activeVersion(state);
-        if (isEmpty(build, state)) {
+        if (hasEmptyState(build, state)) {
             // An empty service starts at the earliest version, and the journal may contain operations for that version.
             if (changeAllowed) {
                 return;
@@ -103,7 +104,7 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
         }
     }
 
-    private static boolean isEmpty(ServiceBuild build, State state) {
+    private static boolean hasEmptyState(ServiceBuild build, State state) {
         Bytes prefix = Service.prefix(build.name());
         return state.scan(prefix, prefix, 1).isEmpty();
     }
@@ -112,29 +113,30 @@ public record JarServices(StateMachine machine, List<ServiceBuild> builds, boole
      * Returns the builds whose earliest version could become active in this state. A state that stores no version
      * counts as version 1 only while the service has keys, and a state transfer can remove those.
      */
-    public List<ServiceBuild> undeterminedBuilds(State state) {
+    public List<ServiceBuild> buildsWithUndeterminedVersion(State state) {
         return builds.stream()
                 .filter(build -> VersionedService.find(machine, build.name()).activeVersion(state) == 1
-                        && (build.versions().get(0) > 1 || isEmpty(build, state)))
+                        && (build.versions().get(0) > 1 || hasEmptyState(build, state)))
                 .toList();
     }
 
     private static Optional<List<ServiceBuild>> recordedBuilds(ReplicaFolder folder) {
-        if (!Files.exists(file(folder))) {
+        if (!Files.exists(recordedBuildsFile(folder))) {
             return Optional.empty();
         }
         try {
-            return Optional.of(ServiceBuild.parse(Files.readString(file(folder)).strip())
+            return Optional.of(ServiceBuild.parse(
+                            Files.readString(recordedBuildsFile(folder)).strip())
                     .orElseThrow(() -> new IOException("its content is malformed")));
         } catch (IOException e) {
             throw new StorageFailure(
-                    "cannot read " + file(folder) + ": " + e.getMessage()
+                    "cannot read " + recordedBuildsFile(folder) + ": " + e.getMessage()
                             + ". Delete it, and start once with the cluster's jars and --allow-service-change",
                     e);
         }
     }
 
-    private static Path file(ReplicaFolder folder) {
+    private static Path recordedBuildsFile(ReplicaFolder folder) {
         return folder.path().resolve("service-jars");
     }
 

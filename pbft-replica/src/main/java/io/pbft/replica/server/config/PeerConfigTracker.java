@@ -66,17 +66,18 @@ public final class PeerConfigTracker {
         this.storedConfig = storedConfig;
         this.localGreeting = Greeting.of(
                         cluster, activeParameters(storedConfig.parameterHistory()), storedConfig.genesisRegistry())
-                .with(storedConfig.service())
+                .withService(storedConfig.service())
                 .withJars(jars);
         this.nanoTime = nanoTime;
         this.startedNanos = nanoTime.getAsLong();
         this.clientsConfirmed =
-                cluster.administrators().exist() || cluster.clients().equals(storedConfig.previousClients());
+                cluster.administrators().exist() || cluster.clients().equals(storedConfig.confirmedClients());
     }
 
     /** Returns the active execution parameters, skipping those that await activation. */
-    private static ExecutionParameters activeParameters(List<ExecutionParameters> terms) {
-        return terms.get(terms.size() - (ProtocolUpgradeWatcher.isPending(terms) ? 2 : 1));
+    private static ExecutionParameters activeParameters(List<ExecutionParameters> parameterHistory) {
+        return parameterHistory.get(
+                parameterHistory.size() - (ProtocolUpgradeWatcher.isActivationPending(parameterHistory) ? 2 : 1));
     }
 
     /** Returns the greeting that this replica sends to its peers. */
@@ -86,10 +87,10 @@ public final class PeerConfigTracker {
 
     /** Records the greeting of a peer that has connected. */
     public synchronized void onGreeting(int replica, Bytes greeting) {
-        Greeting said = Greeting.decode(greeting);
+        Greeting peerGreeting = Greeting.decode(greeting);
         List<String> before = differences.getOrDefault(replica, List.of());
-        List<String> now = said.differences(localGreeting);
-        peerGreetings.put(replica, said);
+        List<String> now = peerGreeting.differences(localGreeting);
+        peerGreetings.put(replica, peerGreeting);
         Map<Integer, List<String>> next = new TreeMap<>(differences);
         next.put(replica, now);
         next.values().removeIf(List::isEmpty);
@@ -108,7 +109,7 @@ public final class PeerConfigTracker {
                     replica,
                     String.join("; ", now));
         }
-        checkClientsConfirmed();
+        confirmClientsIfPeersAgree();
     }
 
     /** Returns the differences for each peer that has a different configuration. */
@@ -120,11 +121,11 @@ public final class PeerConfigTracker {
      * Returns the reason why this replica must halt, if more than f peers have a configuration that would lead to a
      * different state. At least one of those peers is correct.
      */
-    public synchronized Optional<String> conflict() {
+    public synchronized Optional<String> conflictReason() {
         List<Integer> others = new ArrayList<>();
         String reason = "";
         for (Map.Entry<Integer, Greeting> each : peerGreetings.entrySet()) {
-            Optional<String> found = each.getValue().conflict(localGreeting);
+            Optional<String> found = each.getValue().conflictReason(localGreeting);
             if (found.isPresent() && !each.getValue().differsOnlyInClientCount(localGreeting)) {
                 others.add(each.getKey());
                 reason = found.get();
@@ -137,21 +138,21 @@ public final class PeerConfigTracker {
 
     private boolean areClientsConfirmed() {
         if (!clientsConfirmed) {
-            checkClientsConfirmed();
+            confirmClientsIfPeersAgree();
         }
         return clientsConfirmed;
     }
 
-    private synchronized void checkClientsConfirmed() {
+    private synchronized void confirmClientsIfPeersAgree() {
         long sinceStart = TimeUnit.NANOSECONDS.toMillis(nanoTime.getAsLong() - startedNanos);
         boolean complete =
                 peerGreetings.size() >= cluster.replicas().size() - 1 || sinceStart >= GREETING_TIMEOUT_MILLIS;
         if (clientsConfirmed || !complete || peerGreetings.isEmpty()) {
             return;
         }
-        for (Greeting said : peerGreetings.values()) {
+        for (Greeting peerGreeting : peerGreetings.values()) {
             // If a peer's build does not report its clients, trust that the operator has updated it.
-            if (said.listsClients() && !said.hasSameClients(localGreeting)) {
+            if (peerGreeting.listsClients() && !peerGreeting.hasSameClients(localGreeting)) {
                 return;
             }
         }
@@ -166,14 +167,14 @@ public final class PeerConfigTracker {
     /** Returns the keys that are accepted on requests from clients. */
     public ClientKeys keysForNewRequests() {
         ClientKeys now = ClientKeys.fromList(keys(cluster.clients()));
-        ClientKeys before = ClientKeys.fromList(keys(storedConfig.previousClients()));
+        ClientKeys before = ClientKeys.fromList(keys(storedConfig.confirmedClients()));
         return client -> (areClientsConfirmed() ? now : before).of(client);
     }
 
     /** Returns the keys that are accepted on ordered requests: both the current and the previous ones. */
     public ClientKeys keysForOrderedRequests() {
         List<PublicKey> now = keys(cluster.clients());
-        List<PublicKey> before = keys(storedConfig.previousClients());
+        List<PublicKey> before = keys(storedConfig.confirmedClients());
         ClientKeys inFile = ClientKeys.fromList(now);
         if (now.equals(before)) {
             return inFile;

@@ -38,9 +38,9 @@ public final class PeerJars {
     private static final Logger LOG = LoggerFactory.getLogger(PeerJars.class);
 
     private final int self;
-    private final int faulty;
+    private final int faultyMax;
     private final List<ServiceBuild> localBuilds;
-    private final BooleanSupplier emptyState;
+    private final BooleanSupplier isStateEmpty;
     private final boolean lostState;
     private final Set<Integer> greetedPeers = new TreeSet<>();
 
@@ -52,44 +52,44 @@ public final class PeerJars {
     private boolean stateIsCurrent;
 
     /** Whether too few peers start one of the {@link #undeterminedBuilds} services at this replica's version. */
-    private volatile boolean versionInDoubt;
+    private volatile boolean versionUnconfirmed;
 
     /** Whether the cluster may have started at other versions than this replica would on an empty state. */
-    private volatile boolean startInDoubt;
+    private volatile boolean startUnconfirmed;
 
     /** The peers whose jars may conflict. Replaced as a whole, because every frame reads it. */
     private volatile Map<Integer, Conflict> conflicts = Map.of();
 
     /** A description of a peer's jars, which conflict either always or only while the state is empty. */
-    private record Conflict(String jars, boolean always) {}
+    private record Conflict(String jarsDescription, boolean unconditional) {}
 
     /**
      * Creates the comparison for one era.
      *
-     * @param faulty the number of faulty replicas that the cluster tolerates
+     * @param faultyMax the number of faulty replicas that the cluster tolerates
      * @param era the current era. After era 0, a replica without a state fetches one and never executes on an empty one
-     * @param emptyState returns whether this replica has no checkpoint yet
+     * @param isStateEmpty returns whether this replica has no checkpoint yet
      * @param lostState whether the replica has run before, in which case it waits for a checkpoint instead of halting
      */
     public PeerJars(
             int self,
-            int faulty,
+            int faultyMax,
             long era,
             List<ServiceBuild> localBuilds,
-            BooleanSupplier emptyState,
+            BooleanSupplier isStateEmpty,
             boolean lostState) {
         this.self = self;
-        this.faulty = faulty;
+        this.faultyMax = faultyMax;
         this.localBuilds = List.copyOf(localBuilds);
-        this.emptyState = era == 0 ? emptyState : () -> false;
+        this.isStateEmpty = era == 0 ? isStateEmpty : () -> false;
         this.lostState = lostState;
-        this.startInDoubt = isStartInDoubt();
+        this.startUnconfirmed = isStartUnconfirmed();
     }
 
     /** The absence of conflicts is not enough, because a faulty peer can connect before the correct ones. */
-    private boolean isStartInDoubt() {
+    private boolean isStartUnconfirmed() {
         int agreeing = greetedPeers.size() - conflicts.size();
-        return conflicts.size() > faulty || (!localBuilds.isEmpty() && (lostState || agreeing <= faulty));
+        return conflicts.size() > faultyMax || (!localBuilds.isEmpty() && (lostState || agreeing <= faultyMax));
     }
 
     /**
@@ -110,7 +110,7 @@ public final class PeerJars {
         greetedPeers.add(peer);
         compatiblePeers.compute(peer, (id, old) -> compatible ? theirs.orElseThrow() : null);
         Optional<String> dropped = compareStartVersions();
-        startInDoubt = isStartInDoubt();
+        startUnconfirmed = isStartUnconfirmed();
         if (isIgnored(peer) && !Objects.equals(before, next.get(peer))) {
             LOG.warn(
                     "replica {}: ignoring replica {}, which runs with {}, while this replica has {}",
@@ -122,9 +122,9 @@ public final class PeerJars {
         List<String> ignored = next.entrySet().stream()
                 .filter(entry -> isIgnored(entry.getKey()))
                 .map(entry ->
-                        "replica " + entry.getKey() + " has " + entry.getValue().jars())
+                        "replica " + entry.getKey() + " has " + entry.getValue().jarsDescription())
                 .toList();
-        if (ignored.size() <= faulty) {
+        if (ignored.size() <= faultyMax) {
             return dropped;
         }
         return Optional.of(
@@ -139,16 +139,17 @@ public final class PeerJars {
      * @param current whether the state contains every activation from before this replica received its jars
      * @return the reason to halt, as for {@link #onGreeting}
      */
-    public synchronized Optional<String> stateChanged(List<ServiceBuild> undeterminedServices, boolean current) {
+    public synchronized Optional<String> onStateChanged(List<ServiceBuild> undeterminedServices, boolean current) {
         stateIsCurrent = current;
         undeterminedBuilds = List.copyOf(undeterminedServices);
         return compareStartVersions();
     }
 
     private Optional<String> compareStartVersions() {
-        versionInDoubt = undeterminedBuilds.stream().anyMatch(build -> countPeersByStartVersion(build, 0) <= faulty);
+        versionUnconfirmed =
+                undeterminedBuilds.stream().anyMatch(build -> countPeersByStartVersion(build, 0) <= faultyMax);
         for (ServiceBuild build : undeterminedBuilds) {
-            if (stateIsCurrent && countPeersByStartVersion(build, 1) > faulty) {
+            if (stateIsCurrent && countPeersByStartVersion(build, 1) > faultyMax) {
                 LOG.warn(
                         "replica {}: its peers have dropped version {} of the service \"{}\", so it waits for a"
                                 + " checkpoint with a later version. If the service is unused, install their jar",
@@ -158,7 +159,7 @@ public final class PeerJars {
             }
         }
         return undeterminedBuilds.stream()
-                .filter(build -> stateIsCurrent && countPeersByStartVersion(build, -1) > faulty)
+                .filter(build -> stateIsCurrent && countPeersByStartVersion(build, -1) > faultyMax)
                 .findFirst()
                 .map(build -> "this replica has " + ServiceBuild.describe(List.of(build)) + ", but its peers run an"
                         + " earlier version, because the cluster has not activated version "
@@ -183,17 +184,17 @@ public final class PeerJars {
 
     private boolean isIgnored(int peer) {
         Conflict conflict = conflicts.get(peer);
-        return conflict != null && (conflict.always() || (!lostState && emptyState.getAsBoolean()));
+        return conflict != null && (conflict.unconditional() || (!lostState && isStateEmpty.getAsBoolean()));
     }
 
     /** Returns whether this frame from a replica must be dropped. */
     public boolean shouldDrop(int peer, Bytes frame) {
         Conflict conflict = conflicts.get(peer);
-        if (conflict != null && conflict.always()) {
+        if (conflict != null && conflict.unconditional()) {
             return true;
         }
         return isCommitOrDecision(frame)
-                && (versionInDoubt || ((conflict != null || startInDoubt) && emptyState.getAsBoolean()));
+                && (versionUnconfirmed || ((conflict != null || startUnconfirmed) && isStateEmpty.getAsBoolean()));
     }
 
     private static boolean isCommitOrDecision(Bytes frame) {

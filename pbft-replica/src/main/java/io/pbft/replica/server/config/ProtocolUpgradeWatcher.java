@@ -35,10 +35,10 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProtocolUpgradeWatcher.class);
     private static final long POLL_MILLIS = 200;
 
-    private final ReplicaFolder folder;
+    private final ReplicaFolder directory;
     private final Supplier<ClusterConfig> currentConfig;
     private final Consumer<ClusterConfig> onPrepared;
-    private final ScheduledExecutorService thread;
+    private final ScheduledExecutorService pollExecutor;
 
     /**
      * Polls for the files while the cluster has no administrators.
@@ -47,37 +47,38 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
      * @param onPrepared restarts the replica with the given configuration
      */
     public ProtocolUpgradeWatcher(
-            ReplicaFolder folder, Supplier<ClusterConfig> currentConfig, Consumer<ClusterConfig> onPrepared) {
-        this.folder = folder;
+            ReplicaFolder directory, Supplier<ClusterConfig> currentConfig, Consumer<ClusterConfig> onPrepared) {
+        this.directory = directory;
         this.currentConfig = currentConfig;
         this.onPrepared = onPrepared;
-        this.thread = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread made = new Thread(task, "pbft-preparation");
-            made.setDaemon(true);
-            return made;
+        this.pollExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
+            Thread newThread = new Thread(task, "pbft-preparation");
+            newThread.setDaemon(true);
+            return newThread;
         });
         if (!currentConfig.get().administrators().exist()) {
-            var unused = thread.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
+            var unused =
+                    pollExecutor.scheduleWithFixedDelay(this::poll, POLL_MILLIS, POLL_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
     private void poll() {
         try {
             ClusterConfig running = currentConfig.get();
-            ClusterConfig prepared = applyPreparedUpgrade(folder, running);
+            ClusterConfig prepared = applyPreparedUpgrade(directory, running);
             if (prepared.administrators().exist()) {
-                thread.shutdown();
+                pollExecutor.shutdown();
                 onPrepared.accept(prepared);
             }
         } catch (ConfigException | StorageFailure e) {
             LOG.warn("cannot prepare the replica for the protocol upgrade: {}", e.getMessage());
-            thread.shutdown();
+            pollExecutor.shutdown();
         }
     }
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        pollExecutor.shutdownNow();
     }
 
     /** Returns {@code cluster} with the initial clients and administrators added, if the replica was prepared. */
@@ -85,7 +86,7 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
         if (cluster.administrators().exist()
                 || !Files.exists(folder.firstCluster())
                 || !Files.exists(folder.terms())
-                || !isPending(ExecutionParametersFile.read(folder.terms()))) {
+                || !isActivationPending(ExecutionParametersFile.read(folder.terms()))) {
             return cluster;
         }
         ClusterConfig first = ClusterConfig.read(folder.firstCluster(), new Ed25519());
@@ -101,8 +102,8 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
     }
 
     /** Returns whether the last parameters await activation by an administrator. */
-    static boolean isPending(List<ExecutionParameters> terms) {
-        return terms.get(terms.size() - 1).afterSeq() == GenesisRegistry.NOT_ACTIVATED;
+    static boolean isActivationPending(List<ExecutionParameters> history) {
+        return history.get(history.size() - 1).afterSeq() == GenesisRegistry.NOT_ACTIVATED;
     }
 
     /**
@@ -111,11 +112,11 @@ public final class ProtocolUpgradeWatcher implements AutoCloseable {
      * @param next the configuration with administrators
      * @throws StorageFailure if the directory cannot be read or written
      */
-    public static void prepare(ReplicaFolder folder, ClusterConfig next) {
-        List<ExecutionParameters> terms = new ArrayList<>(ExecutionParametersFile.read(folder.terms()));
-        if (!isPending(terms)) {
-            terms.add(ExecutionParametersChange.deriveParameters(GenesisRegistry.NOT_ACTIVATED, next));
-            ExecutionParametersFile.write(folder.terms(), terms);
+    public static void prepareUpgrade(ReplicaFolder folder, ClusterConfig next) {
+        List<ExecutionParameters> history = new ArrayList<>(ExecutionParametersFile.read(folder.terms()));
+        if (!isActivationPending(history)) {
+            history.add(ExecutionParametersChange.deriveParameters(GenesisRegistry.NOT_ACTIVATED, next));
+            ExecutionParametersFile.write(folder.terms(), history);
         }
         if (!Files.exists(folder.firstCluster())) {
             folder.keepFirstCluster(next);

@@ -51,7 +51,7 @@ public record ServiceBuild(String name, String digest, List<Integer> versions) {
      */
     static boolean areCompatible(List<ServiceBuild> some, List<ServiceBuild> others) {
         return some.size() == others.size()
-                && some.stream().allMatch(one -> others.stream().anyMatch(one::isCompatibleWith));
+                && some.stream().allMatch(candidate -> others.stream().anyMatch(candidate::isCompatibleWith));
     }
 
     private boolean isCompatibleWith(ServiceBuild other) {

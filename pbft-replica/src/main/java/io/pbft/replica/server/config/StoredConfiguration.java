@@ -34,7 +34,7 @@ import java.util.Optional;
  * <p>Thread-safe.
  */
 public final class StoredConfiguration {
-    private static final String CONFIGURATION = "cluster configuration";
+    private static final String ERROR_SOURCE_NAME = "cluster configuration";
 
     private static final String MANUAL_EDIT_MESSAGE =
             "they were edited by hand, which has no effect. Change them on the running cluster with"
@@ -42,11 +42,11 @@ public final class StoredConfiguration {
 
     private static final String NO_REJOIN_ADVICE = "Do not start it with --rejoin for this";
 
-    private final ReplicaFolder folder;
+    private final ReplicaFolder directory;
     private final ClusterConfig cluster;
-    private final List<ClientInfo> previousClients;
+    private final List<ClientInfo> confirmedClients;
     private final List<ExecutionParameters> parameterHistory;
-    private Optional<String> ignoredEdit = Optional.empty();
+    private Optional<String> ignoredEditWarning = Optional.empty();
 
     /** The initial configuration, if it is stored. */
     private final Optional<ClusterConfig> initialConfig;
@@ -55,8 +55,8 @@ public final class StoredConfiguration {
     private final Path storedConfigPath;
 
     /** Checks and stores the configuration of a replica that is starting. */
-    public StoredConfiguration(ReplicaFolder folder, ClusterConfig cluster) {
-        this(folder, cluster, false);
+    public StoredConfiguration(ReplicaFolder directory, ClusterConfig cluster) {
+        this(directory, cluster, false);
     }
 
     /**
@@ -67,49 +67,51 @@ public final class StoredConfiguration {
      * @throws ConfigException if the replica cannot run with this configuration
      * @throws io.pbft.checkpoint.StorageFailure if the data directory cannot be written
      */
-    public StoredConfiguration(ReplicaFolder folder, ClusterConfig cluster, boolean crosses) {
-        this.folder = folder;
+    public StoredConfiguration(ReplicaFolder directory, ClusterConfig cluster, boolean crosses) {
+        this.directory = directory;
         this.cluster = cluster;
         Optional<ClusterConfig> found = readInitialConfig();
-        boolean first = DirectoryMarkers.isNew(folder) || !Files.exists(folder.lastCluster());
-        ClusterConfig before = first ? cluster : ClusterConfig.read(folder.lastCluster(), new Ed25519());
+        boolean first = DirectoryMarkers.hasNeverStarted(directory) || !Files.exists(directory.lastCluster());
+        ClusterConfig before = first ? cluster : ClusterConfig.read(directory.lastCluster(), new Ed25519());
         requireSameCluster(before);
         requireSameAdministrators(first, found);
         requireMatchingGenesis(found);
         boolean newEra = before.era().number() != cluster.era().number();
         this.storedConfigPath =
-                newEra && Files.exists(folder.eraCluster()) ? folder.eraCluster() : folder.lastCluster();
-        ClusterConfig begun = newEra ? new EraStore(folder).configAtEraStart(cluster) : before;
-        requireSameReplicas(begun);
-        requireSame("checkpointInterval", begun.parameters().checkpointInterval(), cluster.parameters());
+                newEra && Files.exists(directory.eraCluster()) ? directory.eraCluster() : directory.lastCluster();
+        ClusterConfig eraStartConfig = newEra ? new EraStore(directory).configAtEraStart(cluster) : before;
+        requireSameReplicas(eraStartConfig);
+        requireSameParameter(
+                "checkpointInterval", eraStartConfig.parameters().checkpointInterval(), cluster.parameters());
         // The end of an era is computed from the window, so replicas must never disagree on it, not even during a
         // rolling restart.
         if (cluster.administrators().exist()
-                || cluster.parameters().window() < begun.parameters().window()) {
-            requireSame("window", begun.parameters().window(), cluster.parameters());
+                || cluster.parameters().window() < eraStartConfig.parameters().window()) {
+            requireSameParameter("window", eraStartConfig.parameters().window(), cluster.parameters());
         }
         // Operations before the start of an era are never re-executed, so earlier parameters can be dropped.
-        List<ExecutionParameters> fromTheBeginning = List.of(ExecutionParametersChange.deriveParameters(0, begun));
-        if (!Files.exists(folder.terms())
-                || (newEra && !ExecutionParametersFile.read(folder.terms()).equals(fromTheBeginning))) {
-            ExecutionParametersFile.write(folder.terms(), fromTheBeginning);
+        List<ExecutionParameters> fromTheBeginning =
+                List.of(ExecutionParametersChange.deriveParameters(0, eraStartConfig));
+        if (!Files.exists(directory.terms())
+                || (newEra && !ExecutionParametersFile.read(directory.terms()).equals(fromTheBeginning))) {
+            ExecutionParametersFile.write(directory.terms(), fromTheBeginning);
         }
         if (cluster.administrators().exist() && found.isEmpty()) {
-            folder.keepFirstCluster(cluster);
+            directory.keepFirstCluster(cluster);
         }
         this.initialConfig = found.isPresent() ? found : readInitialConfig();
-        this.parameterHistory = ExecutionParametersFile.read(folder.terms());
+        this.parameterHistory = ExecutionParametersFile.read(directory.terms());
         requireSameExecutionParameters(parameterHistory.get(parameterHistory.size() - 1));
         requireCompleteUpgrade();
-        this.previousClients = before.clients();
+        this.confirmedClients = before.clients();
         if (!crosses) {
-            storeWithClients(previousClients);
+            storeWithClients(confirmedClients);
         }
     }
 
     private Optional<ClusterConfig> readInitialConfig() {
-        return Files.exists(folder.firstCluster())
-                ? Optional.of(ClusterConfig.read(folder.firstCluster(), new Ed25519()))
+        return Files.exists(directory.firstCluster())
+                ? Optional.of(ClusterConfig.read(directory.firstCluster(), new Ed25519()))
                 : Optional.empty();
     }
 
@@ -121,7 +123,7 @@ public final class StoredConfiguration {
                 cluster.parameters(),
                 cluster.administrators(),
                 cluster.era());
-        DurableFile.write(folder.lastCluster(), last.toJson().getBytes(StandardCharsets.UTF_8));
+        DurableFile.write(directory.lastCluster(), last.toJson().getBytes(StandardCharsets.UTF_8));
     }
 
     private void requireSameCluster(ClusterConfig before) {
@@ -158,17 +160,19 @@ public final class StoredConfiguration {
      * Journaled batches include client keys only if the cluster has administrators. A journal would therefore appear
      * corrupt if administrators were added or removed in the file.
      */
-    private void requireSameAdministrators(boolean first, Optional<ClusterConfig> made) {
+    private void requireSameAdministrators(boolean first, Optional<ClusterConfig> originalConfig) {
         int found = cluster.administrators().needed();
-        Path kept = made.isPresent() ? folder.firstCluster() : folder.lastCluster();
-        boolean isKept = made.isPresent() || !first;
-        int known = isKept
-                ? made.orElseGet(() -> ClusterConfig.read(kept, new Ed25519()))
+        Path storedFile = originalConfig.isPresent() ? directory.firstCluster() : directory.lastCluster();
+        boolean isStored = originalConfig.isPresent() || !first;
+        int known = isStored
+                ? originalConfig
+                        .orElseGet(() -> ClusterConfig.read(storedFile, new Ed25519()))
                         .administrators()
                         .needed()
                 : 0;
         // Version 1 stored no configuration, so its journal is the only sign that it ran.
-        boolean ran = isKept || (!DirectoryMarkers.isNew(folder) && SegmentJournal.exists(folder.path()));
+        boolean ran =
+                isStored || (!DirectoryMarkers.hasNeverStarted(directory) && SegmentJournal.exists(directory.path()));
         if (!ran || found == known) {
             return;
         }
@@ -183,28 +187,29 @@ public final class StoredConfiguration {
                 "administrators",
                 (found == 0 ? "they were removed" : "found \"needed\": " + found)
                         + ", and this replica's cluster was created with \"needed\": " + known
-                        + ", which cannot change. Restore the previous value from " + kept + ". " + NO_REJOIN_ADVICE
-                        + (DirectoryMarkers.isNew(folder)
+                        + ", which cannot change. Restore the previous value from " + storedFile + ". "
+                        + NO_REJOIN_ADVICE
+                        + (DirectoryMarkers.hasNeverStarted(directory)
                                 ? ". If no replica of this cluster has ever run, delete that file in"
                                         + " all data directories instead"
                                 : ""));
     }
 
     /** Checks that the initial configuration belongs to this cluster and that its keys were not edited by hand. */
-    private void requireMatchingGenesis(Optional<ClusterConfig> made) {
-        if (!cluster.administrators().exist() || made.isEmpty()) {
+    private void requireMatchingGenesis(Optional<ClusterConfig> originalConfig) {
+        if (!cluster.administrators().exist() || originalConfig.isEmpty()) {
             return;
         }
-        ClusterConfig first = made.get();
+        ClusterConfig first = originalConfig.get();
         if (!first.clusterId().equals(cluster.clusterId())) {
             throw new ConfigException(
-                    folder.firstCluster().toString(),
+                    directory.firstCluster().toString(),
                     "clusterId",
                     "found " + first.clusterId() + ", but cluster.json belongs to cluster " + cluster.clusterId()
                             + ". Copy this file from another replica's data directory");
         }
         Optional<String> edited = manuallyEditedField(first);
-        if (edited.isPresent() && DirectoryMarkers.isNew(folder)) {
+        if (edited.isPresent() && DirectoryMarkers.hasNeverStarted(directory)) {
             throw changedFieldException(
                     edited.get(),
                     MANUAL_EDIT_MESSAGE + describeClients(first)
@@ -212,11 +217,11 @@ public final class StoredConfiguration {
                             + " cluster has ever run, delete that file in all data directories, so that"
                             + " the cluster starts from cluster.json");
         }
-        ignoredEdit = edited.map(field -> field + ": " + MANUAL_EDIT_MESSAGE + describeClients(first));
+        ignoredEditWarning = edited.map(field -> field + ": " + MANUAL_EDIT_MESSAGE + describeClients(first));
     }
 
     private String describeClients(ClusterConfig first) {
-        return first.clients().size() + " clients of " + folder.firstCluster();
+        return first.clients().size() + " clients of " + directory.firstCluster();
     }
 
     /** Returns the field that was edited by hand, if any. Commands would have raised the configuration number. */
@@ -236,11 +241,11 @@ public final class StoredConfiguration {
         boolean counted = parameterHistory.get(0).clients() > 0;
         if (!cluster.administrators().exist()
                 && counted
-                && !ProtocolUpgradeWatcher.isPending(parameterHistory)
+                && !ProtocolUpgradeWatcher.isActivationPending(parameterHistory)
                 && parameterHistory.get(parameterHistory.size() - 1).clients() == 0) {
             throw changedFieldException(
                     "administrators",
-                    "they are missing, and " + folder.terms() + " requires them, so pbft upgrade"
+                    "they are missing, and " + directory.terms() + " requires them, so pbft upgrade"
                             + " activate was interrupted. Run it again, or copy cluster.json from a"
                             + " machine where it completed");
         }
@@ -266,7 +271,7 @@ public final class StoredConfiguration {
         }
     }
 
-    private void requireSame(String name, int before, ProtocolParameters parameters) {
+    private void requireSameParameter(String name, int before, ProtocolParameters parameters) {
         int found = name.equals("window") ? parameters.window() : parameters.checkpointInterval();
         if (before != found) {
             throw changedFieldException(
@@ -285,7 +290,7 @@ public final class StoredConfiguration {
     }
 
     private static ConfigException changedFieldException(String field, String problem) {
-        return new ConfigException(CONFIGURATION, field, problem);
+        return new ConfigException(ERROR_SOURCE_NAME, field, problem);
     }
 
     /** Returns the history of execution parameters, in ascending order. */
@@ -306,24 +311,24 @@ public final class StoredConfiguration {
                 .map(each -> founders.activatedAfter(each.afterSeq()))
                 .orElseThrow(() -> changedFieldException(
                         "administrators",
-                        "this replica has run in a cluster without any, and " + folder.terms()
+                        "this replica has run in a cluster without any, and " + directory.terms()
                                 + " does not record when they become active. Stop the replica, then"
                                 + " run: pbft upgrade activate --dir D"));
     }
 
     /** Returns the service that the replica runs. */
     ServiceIdentity service() {
-        return ServiceIdentity.read(folder);
+        return ServiceIdentity.read(directory);
     }
 
     /** Describes a manual edit of {@code cluster.json} that has no effect, if there is one. */
-    public Optional<String> ignoredEdit() {
-        return ignoredEdit;
+    public Optional<String> ignoredEditWarning() {
+        return ignoredEditWarning;
     }
 
     /** Returns the last client list that all replicas were known to have. */
-    List<ClientInfo> previousClients() {
-        return previousClients;
+    List<ClientInfo> confirmedClients() {
+        return confirmedClients;
     }
 
     /** Records that all replicas have the clients of this replica's {@code cluster.json}. */

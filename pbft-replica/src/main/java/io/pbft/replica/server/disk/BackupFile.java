@@ -51,7 +51,7 @@ import org.jspecify.annotations.Nullable;
 public final class BackupFile {
     private static final byte[] MAGIC = "PBFTBKUP".getBytes(StandardCharsets.US_ASCII);
     private static final byte VERSION_PLAIN = 1;
-    private static final byte VERSION_WITH_PAGE = 2;
+    private static final byte VERSION_WITH_PROOF_PAGE = 2;
     private static final byte VERSION_WITH_HISTORY = 3;
 
     private static final int END_MARKER = 0;
@@ -74,7 +74,7 @@ public final class BackupFile {
     }
 
     /** Receives the number of entries and bytes processed so far. */
-    public interface Progress {
+    public interface ProgressListener {
         void onProgress(long entries, long bytes);
     }
 
@@ -82,15 +82,15 @@ public final class BackupFile {
      * The header of a backup.
      *
      * @param cluster the configuration stored in the backup, which is not authenticated
-     * @param entries the number of entries, including system entries
-     * @param history consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup.
+     * @param entryCount the number of entries, including system entries
+     * @param eraProofPages consecutive era transition proofs, with which an earlier {@code cluster.json} verifies the backup.
      *     In a head that was read from a stream, they can be iterated only once, before the entries
      */
     public record Header(
             ClusterConfig cluster,
             CheckpointCertificate checkpoint,
-            long entries,
-            Iterable<EraProofChain.ProofResponse> history) {}
+            long entryCount,
+            Iterable<EraProofChain.ProofResponse> eraProofPages) {}
 
     /**
      * A summary of the entries that were read or written.
@@ -113,7 +113,7 @@ public final class BackupFile {
      * @throws InvalidBackupException if the entries do not match the certificate
      * @throws io.pbft.checkpoint.StorageFailure if the state is corrupt
      */
-    public static EntrySummary write(OutputStream out, Header head, StateSnapshot state, Progress progress)
+    public static EntrySummary write(OutputStream out, Header head, StateSnapshot state, ProgressListener progress)
             throws IOException {
         DataOutputStream data = new DataOutputStream(out);
         writeHeader(data, head);
@@ -126,17 +126,17 @@ public final class BackupFile {
 
     /** Writes a header in the lowest sufficient version, so that earlier releases can read the backup if possible. */
     public static void writeHeader(DataOutputStream out, Header head) throws IOException {
-        Iterator<EraProofChain.ProofResponse> pages = head.history().iterator();
+        Iterator<EraProofChain.ProofResponse> pages = head.eraProofPages().iterator();
         EraProofChain.ProofResponse first = pages.hasNext() ? pages.next() : null;
         boolean isLong = pages.hasNext();
         out.write(MAGIC);
-        out.writeByte(first == null ? VERSION_PLAIN : isLong ? VERSION_WITH_HISTORY : VERSION_WITH_PAGE);
+        out.writeByte(first == null ? VERSION_PLAIN : isLong ? VERSION_WITH_HISTORY : VERSION_WITH_PROOF_PAGE);
         put(out, head.cluster().toJson().getBytes(StandardCharsets.UTF_8));
         put(out, Codec.encode(head.checkpoint()));
         if (first != null && !isLong) {
             EraHistory.write(out, first);
         }
-        out.writeLong(head.entries());
+        out.writeLong(head.entryCount());
         if (first != null && isLong) {
             EraHistory.write(out, first);
             while (pages.hasNext()) {
@@ -172,8 +172,8 @@ public final class BackupFile {
             ClusterConfig cluster = ClusterConfig.parse("cluster.json in the backup", readSection(in), new Ed25519());
             CheckpointCertificate checkpoint = Codec.decodeCheckpointCertificate(Bytes.wrap(readSection(in)));
             Iterable<EraProofChain.ProofResponse> history = switch (version) {
-                case VERSION_WITH_PAGE -> readPage(in).stream().toList();
-                case VERSION_WITH_HISTORY -> EraHistory.singleUseIterable(() -> readPage(in));
+                case VERSION_WITH_PROOF_PAGE -> readProofPage(in).stream().toList();
+                case VERSION_WITH_HISTORY -> EraHistory.singleUseIterable(() -> readProofPage(in));
                 default -> List.of();
             };
             return new Header(cluster, checkpoint, in.readLong(), history);
@@ -182,7 +182,7 @@ public final class BackupFile {
         }
     }
 
-    private static Optional<EraProofChain.ProofResponse> readPage(DataInputStream in) {
+    private static Optional<EraProofChain.ProofResponse> readProofPage(DataInputStream in) {
         try {
             return EraHistory.read(in);
         } catch (MalformedMessage | EOFException e) {
@@ -211,8 +211,8 @@ public final class BackupFile {
      */
     public static void requireCertified(Header head, ClusterConfig cluster) {
         requireSameCluster(head, cluster);
-        new Verifier(cluster, new Ed25519(), 0).verify(head.checkpoint()).ifPresent(why -> {
-            throw new InvalidBackupException("its certificate is invalid: " + why.reason() + ", " + why.detail());
+        new Verifier(cluster, new Ed25519(), 0).verify(head.checkpoint()).ifPresent(reason -> {
+            throw new InvalidBackupException("its certificate is invalid: " + reason.reason() + ", " + reason.detail());
         });
     }
 
@@ -241,10 +241,10 @@ public final class BackupFile {
      * @param sink receives each entry. The entries are unverified until this method returns
      * @throws InvalidBackupException if the entries do not match the certificate
      */
-    public static EntrySummary readEntries(DataInputStream in, Header head, Progress progress, EntrySink sink)
+    public static EntrySummary readEntries(DataInputStream in, Header head, ProgressListener progress, EntrySink sink)
             throws IOException {
         // Skip the proofs that the caller did not need.
-        head.history().forEach(page -> {});
+        head.eraProofPages().forEach(page -> {});
         CountingIterator read = new CountingIterator(new EntryIterator(in), progress, sink);
         requireCertifiedEntries(head, read);
         if (in.read() >= 0) {
@@ -267,8 +267,8 @@ public final class BackupFile {
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
-        if (entries.entries != head.entries()) {
-            throw new InvalidBackupException("it has " + entries.entries + " of " + head.entries() + " entries");
+        if (entries.entries != head.entryCount()) {
+            throw new InvalidBackupException("it has " + entries.entries + " of " + head.entryCount() + " entries");
         }
         if (!root.equals(head.checkpoint().state())) {
             throw new InvalidBackupException("its entries do not match the state that the replicas signed");
@@ -278,13 +278,13 @@ public final class BackupFile {
     /** Counts entries and passes them to a sink as they are iterated. */
     private static final class CountingIterator implements Iterator<StateEntry> {
         private final Iterator<StateEntry> source;
-        private final Progress progress;
+        private final ProgressListener progress;
         private final EntrySink sink;
         private long entries;
         private long bytes;
         private long timeMillis;
 
-        CountingIterator(Iterator<StateEntry> source, Progress progress, EntrySink sink) {
+        CountingIterator(Iterator<StateEntry> source, ProgressListener progress, EntrySink sink) {
             this.source = source;
             this.progress = progress;
             this.sink = sink;
@@ -323,7 +323,7 @@ public final class BackupFile {
         private static final List<Integer> KINDS = List.of(END_MARKER, APPLICATION_ENTRY, SYSTEM_ENTRY);
 
         private final DataInputStream in;
-        private @Nullable Integer kind;
+        private @Nullable Integer nextEntryKind;
 
         EntryIterator(DataInputStream in) {
             this.in = in;
@@ -331,11 +331,11 @@ public final class BackupFile {
 
         @Override
         public boolean hasNext() {
-            return kind() != END_MARKER;
+            return peekEntryKind() != END_MARKER;
         }
 
-        private int kind() {
-            Integer known = kind;
+        private int peekEntryKind() {
+            Integer known = nextEntryKind;
             if (known == null) {
                 try {
                     known = in.readUnsignedByte();
@@ -348,25 +348,25 @@ public final class BackupFile {
                 if (!KINDS.contains(known)) {
                     throw new InvalidBackupException("it is damaged");
                 }
-                kind = known;
+                nextEntryKind = known;
             }
             return known;
         }
 
         @Override
         public StateEntry next() {
-            int next = kind();
+            int next = peekEntryKind();
             if (next == END_MARKER) {
                 throw new NoSuchElementException();
             }
-            kind = null;
+            nextEntryKind = null;
             try {
-                Bytes key = bytes(in.readUnsignedShort());
+                Bytes key = readBytes(in.readUnsignedShort());
                 int size = in.readInt();
                 if (key.isEmpty() || size < 0 || size > VALUE_BYTES_MAX) {
                     throw new InvalidBackupException("it is damaged");
                 }
-                return new StateEntry(next == SYSTEM_ENTRY, key, bytes(size));
+                return new StateEntry(next == SYSTEM_ENTRY, key, readBytes(size));
             } catch (EOFException e) {
                 throw new InvalidBackupException(
                         "its end is missing: the file is truncated or the backup did not finish");
@@ -375,7 +375,7 @@ public final class BackupFile {
             }
         }
 
-        private Bytes bytes(int size) throws IOException {
+        private Bytes readBytes(int size) throws IOException {
             byte[] bytes = new byte[size];
             in.readFully(bytes);
             return Bytes.wrap(bytes);

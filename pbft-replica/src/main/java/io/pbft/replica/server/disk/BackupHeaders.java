@@ -34,37 +34,37 @@ public final class BackupHeaders {
         ProofFiles proofs = new ProofFiles(folder.path());
         Optional<Link> last = proofs.read(era);
         if (last.isEmpty()) {
-            return new BackupFile.Header(cluster, stable, state.size(), List.of());
+            return new BackupFile.Header(cluster, stable, state.entryCount(), List.of());
         }
         Iterable<EraProofChain.ProofResponse> history =
-                history(proofs, era, StoredSuccessions.read(state::systemEntry));
+                eraProofPages(proofs, era, StoredSuccessions.read(state::systemEntry));
         if (stable.equals(cluster.era().base()) && Files.exists(folder.firstCluster())) {
             // The checkpoint that starts an era has no signatures in that era. The previous era signed it.
             ClusterConfig previous = folder.inEra(ClusterConfig.read(folder.firstCluster(), new Ed25519()), era - 1);
             BackupFile.Header signed =
-                    new BackupFile.Header(previous, last.get().border(), state.size(), history);
+                    new BackupFile.Header(previous, last.get().border(), state.entryCount(), history);
             if (BackupFile.isCertified(signed)) {
                 return signed;
             }
         }
-        return new BackupFile.Header(cluster, stable, state.size(), history);
+        return new BackupFile.Header(cluster, stable, state.entryCount(), history);
     }
 
     /** A replica lacks the links from before it joined, and a link is useless without the ones that follow it. */
-    public static Iterable<EraProofChain.ProofResponse> history(
+    public static Iterable<EraProofChain.ProofResponse> eraProofPages(
             ProofFiles proofs, long era, List<Succession> successions) {
         long earliest = proofs.earliestEra(era);
-        Iterable<Link> links = () -> LongStream.rangeClosed(earliest + 1, era)
+        Iterable<Link> eraProofs = () -> LongStream.rangeClosed(earliest + 1, era)
                 .mapToObj(number -> proofs.read(number)
                         .orElseThrow(() -> new StorageFailure("the proof of era " + number + " was removed from "
                                 + proofs.directory() + " during the backup. Repeat the backup")))
                 .iterator();
-        return EraHistory.pages(links, successions);
+        return EraHistory.splitIntoPages(eraProofs, successions);
     }
 
     /** Returns the earliest era from which the proofs in a head that {@link #of} built lead to the backup. */
     public static long earliestEra(BackupFile.Header head) {
-        Iterator<EraProofChain.ProofResponse> pages = head.history().iterator();
+        Iterator<EraProofChain.ProofResponse> pages = head.eraProofPages().iterator();
         return pages.hasNext()
                 ? pages.next().proofs().get(0).plan().plan().era() - 1
                 : head.cluster().era().number();

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterRestorer implements AutoCloseable {
     /** The bytes written per intermediate checkpoint, which bounds the changes held in memory. */
-    private static final long PART_BYTES = 16L << 20;
+    private static final long BYTES_PER_CHECKPOINT = 16L << 20;
 
     /** 2025-01-01T00:00:00Z. */
     private static final long SEQ_ORIGIN_MILLIS = 1_735_689_600_000L;
@@ -58,21 +58,21 @@ public final class ClusterRestorer implements AutoCloseable {
 
     private final Path directory;
     private final ClusterConfig cluster;
-    private final Completions completions = new Completions();
+    private final CallbackExecutor completions = new CallbackExecutor();
     private final LmdbStateStore store;
     private Bytes agreedTime = Bytes.wrap(new byte[Long.BYTES]);
     private @Nullable StoredSettings settings;
-    private long partCount;
-    private long partBytes;
+    private long checkpointCount;
+    private long bytesSinceCheckpoint;
 
     /** Starts a restore into {@code directory}, whose replica directories must contain keys but no data. */
     public ClusterRestorer(Path directory, ClusterConfig cluster) {
         this.directory = directory;
         this.cluster = cluster;
-        this.store = LmdbStateStore.open(folder(0).path(), completions, completions::failed);
+        this.store = LmdbStateStore.open(replicaDirectory(0).path(), completions, completions::onFailure);
     }
 
-    private ReplicaFolder folder(int id) {
+    private ReplicaFolder replicaDirectory(int id) {
         return ReplicaFolder.of(directory, id);
     }
 
@@ -80,10 +80,10 @@ public final class ClusterRestorer implements AutoCloseable {
     public void addEntry(StateEntry entry) {
         if (!entry.system()) {
             store.state().put(entry.key(), entry.value());
-            partBytes += entry.key().size() + entry.value().size();
-            if (partBytes >= PART_BYTES) {
+            bytesSinceCheckpoint += entry.key().size() + entry.value().size();
+            if (bytesSinceCheckpoint >= BYTES_PER_CHECKPOINT) {
                 completions.await();
-                checkpoint(++partCount, Map.of());
+                startCheckpoint(++checkpointCount, Map.of());
             }
         } else if (InitialSystemEntries.isAgreedTimeKey(entry.key())) {
             agreedTime = entry.value();
@@ -98,11 +98,11 @@ public final class ClusterRestorer implements AutoCloseable {
         return store.state();
     }
 
-    private void checkpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
-        partBytes = 0;
-        completions.expect();
-        store.checkpoint(seq, system, root -> {
-            store.release(seq, Set.of());
+    private void startCheckpoint(long seq, Map<Bytes, Optional<Bytes>> system) {
+        bytesSinceCheckpoint = 0;
+        completions.expectCallback();
+        store.takeCheckpoint(seq, system, root -> {
+            store.markStable(seq, Set.of());
             completions.markCompleted();
         });
     }
@@ -115,23 +115,26 @@ public final class ClusterRestorer implements AutoCloseable {
      */
     public long finish(long former) throws IOException {
         long interval = cluster.parameters().checkpointInterval();
-        long begins =
-                (Math.max(Math.max(former, partCount + 1), firstUnusedSeq()) + interval - 1) / interval * interval;
+        long begins = (Math.max(Math.max(former, checkpointCount + 1), firstUnusedSeq()) + interval - 1)
+                / interval
+                * interval;
         completions.await();
         Map<Bytes, Optional<Bytes>> system = InitialSystemEntries.entries(GenesisRegistry.of(cluster), agreedTime);
         if (settings != null) {
             system.put(StoredSettings.KEY, Optional.of(settings.encode()));
         }
-        checkpoint(begins, system);
+        startCheckpoint(begins, system);
         completions.await();
-        Digest root = store.root();
+        Digest root = store.durableRoot();
         store.close();
         for (int id = 1; id < cluster.replicas().size(); id++) {
-            copy(folder(0).state().resolve("data.mdb"), folder(id).state());
+            copy(
+                    replicaDirectory(0).state().resolve("data.mdb"),
+                    replicaDirectory(id).state());
         }
         CheckpointCertificate proof = signCertificate(begins, root);
         for (int id = 0; id < cluster.replicas().size(); id++) {
-            journalCertificate(proof, folder(id));
+            journalCertificate(proof, replicaDirectory(id));
         }
         return begins;
     }
@@ -159,7 +162,8 @@ public final class ClusterRestorer implements AutoCloseable {
             Sealer sealer = new Sealer(
                     cluster.clusterId(),
                     NodeId.replica(id),
-                    new Ed25519().signer(KeyFiles.readPrivate(folder(id).key())));
+                    new Ed25519()
+                            .signer(KeyFiles.readPrivate(replicaDirectory(id).key())));
             signed.add(sealer.seal(new Checkpoint(seq, root, id)).message());
         }
         return new CheckpointCertificate(seq, root, signed);
@@ -168,9 +172,9 @@ public final class ClusterRestorer implements AutoCloseable {
     /** Journals the certificate and marks the replica as having run. */
     private void journalCertificate(CheckpointCertificate proof, ReplicaFolder folder) {
         JournalEntry entry = new JournalEntry(JournalEntry.Kind.STABLE, 0, 0, Bytes.wrap(Codec.encode(proof)));
-        try (SegmentJournal journal = SegmentJournal.open(folder.path(), completions, completions::failed)) {
+        try (SegmentJournal journal = SegmentJournal.open(folder.path(), completions, completions::onFailure)) {
             journal.load();
-            completions.expect();
+            completions.expectCallback();
             journal.append(() -> List.of(entry), completions::markCompleted);
             completions.await();
         }
@@ -184,7 +188,7 @@ public final class ClusterRestorer implements AutoCloseable {
     }
 
     /** Runs storage callbacks on the calling thread. */
-    private static final class Completions implements Executor {
+    private static final class CallbackExecutor implements Executor {
         private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
         private int pendingCount;
         private @Nullable StorageFailure failure;
@@ -194,11 +198,11 @@ public final class ClusterRestorer implements AutoCloseable {
             tasks.add(task);
         }
 
-        void failed(StorageFailure cause) {
+        void onFailure(StorageFailure cause) {
             tasks.add(() -> failure = cause);
         }
 
-        void expect() {
+        void expectCallback() {
             pendingCount++;
         }
 

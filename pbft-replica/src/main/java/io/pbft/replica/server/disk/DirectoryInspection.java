@@ -9,9 +9,9 @@ import io.pbft.protocol.ClusterConfig;
 import io.pbft.protocol.Era;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verifier;
 import io.pbft.protocol.VerifierContext;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Checkpoint;
 import io.pbft.protocol.message.CheckpointCertificate;
@@ -37,8 +37,8 @@ import java.util.Optional;
  *
  * @param view the last view that the replica entered
  * @param requestedView the target of an unfinished view change, or {@code view} if there is none
- * @param stable the certificate of the last stable checkpoint
- * @param promises the journal entries, summarized by kind
+ * @param stableCheckpoint the certificate of the last stable checkpoint
+ * @param entryRangesByKind the journal entries, summarized by kind
  * @param checkpoints the replica's own CHECKPOINTs
  * @param rejoining whether the replica is rejoining and may not vote yet
  * @param neverStarted whether the replica has never run
@@ -48,8 +48,8 @@ import java.util.Optional;
 public record DirectoryInspection(
         long view,
         long requestedView,
-        CheckpointCertificate stable,
-        Map<Kind, Range> promises,
+        CheckpointCertificate stableCheckpoint,
+        Map<Kind, EntryRange> entryRangesByKind,
         List<Checkpoint> checkpoints,
         SegmentJournal.JournalSummary journal,
         LmdbStateStore.StateSummary state,
@@ -60,9 +60,9 @@ public record DirectoryInspection(
     private static final int VERIFIER_CACHE_ENTRIES = 10_000;
 
     /** The number of entries of one kind, and their lowest and highest sequence numbers. */
-    public record Range(int entries, long first, long last) {
-        private Range with(long seq) {
-            return new Range(entries + 1, Math.min(first, seq), Math.max(last, seq));
+    public record EntryRange(int entries, long first, long last) {
+        private EntryRange with(long seq) {
+            return new EntryRange(entries + 1, Math.min(first, seq), Math.max(last, seq));
         }
     }
 
@@ -76,12 +76,12 @@ public record DirectoryInspection(
         DirectoryMarkers.requireDirectory(folder);
         SegmentJournal.JournalSummary journal = SegmentJournal.inspect(folder.path());
         LmdbStateStore.StateSummary state = LmdbStateStore.inspect(folder.path());
-        Reader reader = new Reader(new EraStore(folder).newestConfig(cluster), id);
-        journal.entries().forEach(reader::read);
+        JournalChecker reader = new JournalChecker(new EraStore(folder).newestConfig(cluster), id);
+        journal.entries().forEach(reader::checkEntry);
         List<String> damages = new ArrayList<>(journal.problems());
         damages.addAll(reader.corruptions);
         damages.addAll(state.problems());
-        boolean neverStarted = DirectoryMarkers.isNew(folder);
+        boolean neverStarted = DirectoryMarkers.hasNeverStarted(folder);
         boolean gone = !neverStarted && !SegmentJournal.exists(folder.path());
         if (gone) {
             damages.add(folder.path() + ": there is no journal, and the replica is not marked as new");
@@ -90,7 +90,7 @@ public record DirectoryInspection(
                 reader.view,
                 Math.max(reader.view, reader.requestedView),
                 reader.stable,
-                reader.promises,
+                reader.entryRangesByKind,
                 reader.checkpoints,
                 journal,
                 state,
@@ -111,10 +111,10 @@ public record DirectoryInspection(
     }
 
     /** Verifies and summarizes journal entries. */
-    private static final class Reader {
+    private static final class JournalChecker {
         private final NodeId self;
         private final Verifier verifier;
-        private final EnumMap<Kind, Range> promises = new EnumMap<>(Kind.class);
+        private final EnumMap<Kind, EntryRange> entryRangesByKind = new EnumMap<>(Kind.class);
         private final List<Checkpoint> checkpoints = new ArrayList<>();
         private final List<String> corruptions = new ArrayList<>();
         private final Era era;
@@ -122,7 +122,7 @@ public record DirectoryInspection(
         private long view;
         private long requestedView;
 
-        Reader(ClusterConfig cluster, int id) {
+        JournalChecker(ClusterConfig cluster, int id) {
             this.self = NodeId.replica(id);
             this.era = cluster.era();
             this.stable = era.base();
@@ -132,9 +132,11 @@ public record DirectoryInspection(
                     .forLocalJournal();
         }
 
-        void read(JournalEntry entry) {
-            Range none = new Range(0, Long.MAX_VALUE, 0);
-            promises.put(entry.kind(), promises.getOrDefault(entry.kind(), none).with(entry.seq()));
+        void checkEntry(JournalEntry entry) {
+            EntryRange none = new EntryRange(0, Long.MAX_VALUE, 0);
+            entryRangesByKind.put(
+                    entry.kind(),
+                    entryRangesByKind.getOrDefault(entry.kind(), none).with(entry.seq()));
             String name = entry.kind() + " of sequence number " + entry.seq() + " in view " + Era.text(entry.view());
             try {
                 verifyEntry(entry)
@@ -145,7 +147,7 @@ public record DirectoryInspection(
         }
 
         /** Entries from earlier eras are no longer binding and are not verified. */
-        private Optional<Verdict.Rejected> verifyEntry(JournalEntry entry) {
+        private Optional<VerifierResult.Rejected> verifyEntry(JournalEntry entry) {
             switch (entry.kind()) {
                 case STABLE -> {
                     CheckpointCertificate found = Codec.decodeCheckpointCertificate(entry.content());
@@ -170,7 +172,7 @@ public record DirectoryInspection(
             throw new IllegalStateException("unknown journal entry kind: " + entry.kind());
         }
 
-        private Optional<Verdict.Rejected> verifyMessage(Message message) {
+        private Optional<VerifierResult.Rejected> verifyMessage(Message message) {
             if (Era.of(message) < era.number()) {
                 return Optional.empty();
             }
@@ -183,7 +185,7 @@ public record DirectoryInspection(
                     checkpoints.add(checkpoint);
                 }
             }
-            return verifier.verify(self, message) instanceof Verdict.Rejected rejected
+            return verifier.verify(self, message) instanceof VerifierResult.Rejected rejected
                     ? Optional.of(rejected)
                     : Optional.empty();
         }

@@ -1,7 +1,7 @@
 package io.pbft.replica.server.disk;
 
+import io.pbft.checkpoint.durable.BackgroundScrubber;
 import io.pbft.checkpoint.durable.LmdbStateStore;
-import io.pbft.checkpoint.durable.Scrubber;
 import io.pbft.checkpoint.journal.SegmentJournal;
 import io.pbft.replica.server.DiskStatus;
 import java.time.Duration;
@@ -23,12 +23,12 @@ public final class DiskScrubber implements AutoCloseable {
     }
 
     static DiskScrubber start(SegmentJournal journal, LmdbStateStore store, Duration pass, Consumer<Throwable> failed) {
-        Scrubber scrub = Scrubber.start(journal, store, pass, failed::accept);
+        BackgroundScrubber scrub = BackgroundScrubber.start(journal, store, pass, failed::accept);
         return new DiskScrubber(
                 () -> new DiskStatus(
                         scrub.report().passes(),
-                        store.repairs().found(),
-                        store.repairs().repaired(),
+                        store.repairCounts().found(),
+                        store.repairCounts().repaired(),
                         scrub.report().journalProblems()),
                 scrub::close);
     }

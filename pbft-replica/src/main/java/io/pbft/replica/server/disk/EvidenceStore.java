@@ -57,7 +57,7 @@ public final class EvidenceStore {
                 + Digest.of(content).toHex().substring(0, 16) + SUFFIX;
         try {
             Path file = Files.createDirectories(directory).resolve(name);
-            if (Files.exists(file) || count(accused) >= FILES_PER_REPLICA_MAX) {
+            if (Files.exists(file) || proofCount(accused) >= FILES_PER_REPLICA_MAX) {
                 return;
             }
             Path temporary = directory.resolve(name + ".new");
@@ -74,12 +74,12 @@ public final class EvidenceStore {
         }
     }
 
-    /** Returns the replicas against which {@code folder} contains proofs. Thread-safe. */
-    public static List<Integer> accusedReplicas(Path folder) {
-        if (!Files.isDirectory(folder)) {
+    /** Returns the replicas against which {@code directory} contains proofs. Thread-safe. */
+    public static List<Integer> accusedReplicas(Path directory) {
+        if (!Files.isDirectory(directory)) {
             return List.of();
         }
-        try (Stream<Path> files = Files.list(folder)) {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.map(file -> PROOF_FILE_PATTERN.matcher(String.valueOf(file.getFileName())))
                     .filter(Matcher::matches)
                     .map(proof -> Integer.valueOf(proof.group(1)))
@@ -87,12 +87,12 @@ public final class EvidenceStore {
                     .sorted()
                     .toList();
         } catch (IOException | UncheckedIOException e) {
-            LOG.debug("{} cannot be listed", folder, e);
+            LOG.debug("{} cannot be listed", directory, e);
             return List.of();
         }
     }
 
-    private int count(NodeId accused) throws IOException {
+    private int proofCount(NodeId accused) throws IOException {
         Integer known = proofCounts.get(accused);
         if (known != null) {
             return known;

@@ -193,10 +193,10 @@ public final class LostVoteDetector {
         }
     }
 
-    private static StorageFailure lostVoteFailure(String what) {
+    private static StorageFailure lostVoteFailure(String evidence) {
         return StorageFailure.damaged(
                 Part.JOURNAL,
-                "the journal is missing votes of this replica: its peers have " + what
+                "the journal is missing votes of this replica: its peers have " + evidence
                         + ", which is not in the journal. Either an old copy of its data directory was"
                         + " restored, or another process uses its key. Stop any such process, then"
                         + " start this replica once with --rejoin");

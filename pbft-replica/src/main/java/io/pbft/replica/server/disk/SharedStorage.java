@@ -26,7 +26,7 @@ public final class SharedStorage implements Executor, AutoCloseable {
     @GuardedBy("this")
     private @Nullable Throwable failure;
 
-    private volatile Storage.@Nullable OpenStores disk;
+    private volatile Storage.@Nullable OpenStores openStores;
     private volatile DiskScrubber scrubber = DiskScrubber.NONE;
 
     /** Creates an instance with nothing open yet. */
@@ -54,7 +54,7 @@ public final class SharedStorage implements Executor, AutoCloseable {
     /** Switches to the next era's core. Pending callbacks move with it, because a write may depend on them. */
     public synchronized void switchCore(Inbox next, Consumer<Throwable> nextFailed) {
         List<Runnable> left = new ArrayList<>();
-        coreInbox.drain(left, 0);
+        coreInbox.drainCompletions(left, 0);
         coreInbox = next;
         onFailure = nextFailed;
         left.forEach(next::execute);
@@ -63,13 +63,13 @@ public final class SharedStorage implements Executor, AutoCloseable {
         }
     }
 
-    public void setOpened(Storage.OpenStores now, DiskScrubber over) {
-        disk = now;
+    public void setOpenStores(Storage.OpenStores now, DiskScrubber over) {
+        openStores = now;
         scrubber = over;
     }
 
-    public Storage.OpenStores disk() {
-        Storage.OpenStores open = disk;
+    public Storage.OpenStores openStores() {
+        Storage.OpenStores open = openStores;
         if (open == null) {
             throw new IllegalStateException("the storage is not open");
         }
@@ -87,8 +87,8 @@ public final class SharedStorage implements Executor, AutoCloseable {
     public synchronized boolean isAtCheckpoint(CheckpointCertificate checkpoint, long executed) {
         return failure == null
                 && executed == checkpoint.seq()
-                && disk().store().seq() == checkpoint.seq()
-                && disk().store().root().equals(checkpoint.state());
+                && openStores().store().durableSeq() == checkpoint.seq()
+                && openStores().store().durableRoot().equals(checkpoint.state());
     }
 
     /** Idempotent. */
@@ -96,8 +96,8 @@ public final class SharedStorage implements Executor, AutoCloseable {
     public void close() {
         scrubber.close();
         scrubber = DiskScrubber.NONE;
-        Storage.OpenStores open = disk;
-        disk = null;
+        Storage.OpenStores open = openStores;
+        openStores = null;
         if (open != null) {
             open.close();
         }

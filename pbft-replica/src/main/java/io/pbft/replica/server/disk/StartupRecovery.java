@@ -28,17 +28,17 @@ public final class StartupRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(StartupRecovery.class);
 
     private final int id;
-    private final ReplicaFolder folder;
+    private final ReplicaFolder directory;
     private final Storage storage;
     private final RejoinMarker rejoinMarker;
     private final EnumSet<Part> quarantinedParts = EnumSet.noneOf(Part.class);
 
     /** The open storage and the content recovered from it. */
-    public record RecoveredStorage(Storage.OpenStores disk, Recovered recovered) {}
+    public record RecoveredStorage(Storage.OpenStores stores, Recovered recovered) {}
 
-    public StartupRecovery(int id, ReplicaFolder folder, Storage storage, RejoinMarker rejoinMarker) {
+    public StartupRecovery(int id, ReplicaFolder directory, Storage storage, RejoinMarker rejoinMarker) {
         this.id = id;
-        this.folder = folder;
+        this.directory = directory;
         this.storage = storage;
         this.rejoinMarker = rejoinMarker;
     }
@@ -51,44 +51,44 @@ public final class StartupRecovery {
      * @param failed notified of a failed write
      * @throws StorageFailure if the replica must not start
      */
-    public RecoveredStorage start(
+    public RecoveredStorage openAndRecover(
             Config config, Verifier verifier, boolean rejoin, Executor core, Consumer<Throwable> failed) {
         if (rejoin || rejoinMarker.isSet()) {
             rejoinMarker.set();
         }
-        if (!storage.hasJournal(folder) && !DirectoryMarkers.isNew(folder) && !rejoinMarker.isSet()) {
+        if (!storage.hasJournal(directory) && !DirectoryMarkers.hasNeverStarted(directory) && !rejoinMarker.isSet()) {
             throw StorageFailure.damaged(
                     Part.JOURNAL,
-                    "there is no journal in " + folder.path() + ", and replica " + id
+                    "there is no journal in " + directory.path() + ", and replica " + id
                             + " is not marked as new, so it may have lost its votes. If its disk was"
                             + " lost and its peers are healthy, start it once with --rejoin. To create"
                             + " a new cluster, run: pbft init");
         }
-        if (DirectoryMarkers.isStateCorrupt(folder)) {
+        if (DirectoryMarkers.isStateCorrupt(directory)) {
             LOG.warn("replica {}: its state is corrupt; quarantining it and fetching the state from peers", id);
-            storage.quarantine(folder, Part.STATE);
-            DirectoryMarkers.setStateCorrupt(folder, false);
+            storage.quarantine(directory, Part.STATE);
+            DirectoryMarkers.setStateCorrupt(directory, false);
         }
         while (true) {
             try {
                 return open(config, verifier, core, failed);
             } catch (StorageFailure damage) {
-                repair(damage);
+                quarantineOrRethrow(damage);
             }
         }
     }
 
     private RecoveredStorage open(Config config, Verifier verifier, Executor core, Consumer<Throwable> failed) {
-        Storage.OpenStores disk = storage.open(folder, core, failed);
+        Storage.OpenStores disk = storage.open(directory, core, failed);
         try {
             Recovered recovered = JournalRecovery.recover(
                     config,
                     disk.journal(),
                     disk.store(),
                     verifier,
-                    folder.journal().toString(),
+                    directory.journal().toString(),
                     rejoinMarker.isSet());
-            DirectoryMarkers.setStarted(folder);
+            DirectoryMarkers.setStarted(directory);
             return new RecoveredStorage(disk, recovered);
         } catch (RuntimeException e) {
             disk.close();
@@ -96,15 +96,15 @@ public final class StartupRecovery {
         }
     }
 
-    private void repair(StorageFailure damage) {
+    private void quarantineOrRethrow(StorageFailure damage) {
         if (damage.isDamageOf(Part.STATE) && quarantinedParts.add(Part.STATE)) {
             LOG.warn(
                     "replica {}: {}. Quarantining the state and fetching it from peers",
                     id,
                     String.valueOf(damage.getMessage()));
-            storage.quarantine(folder, Part.STATE);
+            storage.quarantine(directory, Part.STATE);
         } else if (damage.isDamageOf(Part.JOURNAL)
-                && (rejoinMarker.isSet() || DirectoryMarkers.isNew(folder))
+                && (rejoinMarker.isSet() || DirectoryMarkers.hasNeverStarted(directory))
                 && quarantinedParts.add(Part.JOURNAL)) {
             LOG.warn(
                     "replica {}: {}. Quarantining the journal, because the replica {}",
@@ -112,7 +112,7 @@ public final class StartupRecovery {
                     String.valueOf(damage.getMessage()),
                     rejoinMarker.isSet() ? "is rejoining" : "has never voted");
             boolean rejoins = rejoinMarker.isSet();
-            storage.quarantine(folder, Part.JOURNAL);
+            storage.quarantine(directory, Part.JOURNAL);
             if (rejoins) {
                 rejoinMarker.set();
             }

@@ -32,23 +32,23 @@ final class AvailabilityChecks {
         return absences.findings;
     }
 
-    private void add(Finding.Summary what, String how, String todo) {
-        findings.add(new Finding(false, what, how, todo));
+    private void addFinding(Finding.Summary summary, String detail, String advice) {
+        findings.add(new Finding(false, summary, detail, advice));
     }
 
     private void checkReplica(ProbeResult seen) {
         if (seen.silent()) {
-            add(
+            addFinding(
                     Kind.STATUS_UNAVAILABLE.summary(seen.id()),
                     "Probed at " + seen.address() + ": " + seen.problem() + ".",
                     "If it runs version 0.1.0, upgrade it; otherwise check its load and retry.");
         } else if (seen.news() == null) {
-            add(
+            addFinding(
                     Kind.REPLICA_UNREACHABLE.summary(seen.id()),
                     "Probed at " + seen.address() + ": " + seen.problem() + ".",
                     unreachableRemedy(seen));
         } else if (Diagnosis.status(seen).halted() != null) {
-            add(
+            addFinding(
                     Kind.REPLICA_HALTED.summary(seen.id()),
                     "Reported cause: " + Diagnosis.status(seen).halted(),
                     "Fix the cause and restart the replica normally.");
@@ -82,12 +82,12 @@ final class AvailabilityChecks {
     /** Reports each missing connection once, under the replica that lacks the most connections. */
     private void reportMissingConnections(List<ProbeResult> working) {
         Map<Integer, Set<Integer>> broken = new TreeMap<>();
-        for (ProbeResult one : working) {
+        for (ProbeResult probe : working) {
             for (ProbeResult other : working) {
-                if (one.id() != other.id()
-                        && !Diagnosis.status(one).connectedReplicas().contains(other.id())) {
-                    broken.computeIfAbsent(one.id(), id -> new TreeSet<>()).add(other.id());
-                    broken.computeIfAbsent(other.id(), id -> new TreeSet<>()).add(one.id());
+                if (probe.id() != other.id()
+                        && !Diagnosis.status(probe).connectedReplicas().contains(other.id())) {
+                    broken.computeIfAbsent(probe.id(), id -> new TreeSet<>()).add(other.id());
+                    broken.computeIfAbsent(other.id(), id -> new TreeSet<>()).add(probe.id());
                 }
             }
         }
@@ -101,7 +101,7 @@ final class AvailabilityChecks {
             broken.remove(worst);
             broken.values().forEach(others -> others.remove(worst));
             broken.values().removeIf(Set::isEmpty);
-            add(
+            addFinding(
                     Kind.PEERS_UNREACHABLE.summary(worst, unreached),
                     "All of these replicas are reachable from here, but the connections between them are down.",
                     "Allow connections in both directions between its machine and: "

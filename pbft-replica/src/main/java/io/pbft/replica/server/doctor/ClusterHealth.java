@@ -27,7 +27,7 @@ public record ClusterHealth(int self, String headline, List<Finding> findings, L
                 return new ClusterHealth(
                         self,
                         "This replica was removed from the cluster. Ask a current member for the cluster's health.",
-                        List.of(Diagnosis.removedFinding(self)),
+                        List.of(Diagnosis.replicaRemovedFinding(self)),
                         List.of(seen));
             }
         }

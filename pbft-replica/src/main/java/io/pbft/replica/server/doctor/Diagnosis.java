@@ -123,7 +123,7 @@ public final class Diagnosis {
 
     /** Reports the timeouts without blaming individual replicas. */
     private void reportTimeouts() {
-        add(
+        addFinding(
                 false,
                 Kind.PROBES_TIMED_OUT.summary(),
                 "The machines of "
@@ -146,7 +146,7 @@ public final class Diagnosis {
                                 .contains(status(seen).state()));
     }
 
-    private boolean reachesQuorum(ProbeResult seen) {
+    private boolean isConnectedToQuorum(ProbeResult seen) {
         return Readiness.hasQuorum(quorum, status(seen).connectedReplicas().size());
     }
 
@@ -158,8 +158,8 @@ public final class Diagnosis {
         return seen.news().status();
     }
 
-    private void add(boolean blocks, Finding.Summary what, String how, String todo) {
-        findings.add(new Finding(blocks, what, how, todo));
+    private void addFinding(boolean blocks, Finding.Summary summary, String detail, String advice) {
+        findings.add(new Finding(blocks, summary, detail, advice));
     }
 
     private void checkQuorum() {
@@ -168,8 +168,8 @@ public final class Diagnosis {
         long up = probes.stream().filter(Diagnosis::isAbleToVote).count();
         if (voting + silent < quorum.quorum()) {
             boolean cut = up >= quorum.quorum();
-            boolean leaderless = cut && runningReplicas.stream().allMatch(this::reachesQuorum);
-            add(
+            boolean leaderless = cut && runningReplicas.stream().allMatch(this::isConnectedToQuorum);
+            addFinding(
                     true,
                     Kind.NO_QUORUM.summary(),
                     cut
@@ -177,22 +177,22 @@ public final class Diagnosis {
                                     + (leaderless ? "they have no primary." : "they cannot reach each other.")
                             : "A quorum needs " + quorum.quorum() + " of " + quorum.replicas()
                                     + " replicas. Unavailable: "
-                                    + idsNotMatching(Diagnosis::isAbleToVote) + ".",
+                                    + formatIdsNotMatching(Diagnosis::isAbleToVote) + ".",
                     leaderless
                             ? "Wait a few seconds. If this persists, the network between them is losing messages."
                             : cut
                                     ? "Repair the network between them; see the findings below."
                                     : quorumRemedy(up) + " No acknowledged operation is lost.");
         } else if (voting == quorum.quorum() && silent == 0 && voting < quorum.replicas()) {
-            add(
+            addFinding(
                     false,
                     Kind.NO_FAULT_MARGIN.summary(),
-                    "Not voting now: " + idsNotMatching(Diagnosis::isVoting) + ".",
+                    "Not voting now: " + formatIdsNotMatching(Diagnosis::isVoting) + ".",
                     "Bring it back before you stop or restart another one.");
         }
     }
 
-    private String idsNotMatching(Predicate<ProbeResult> condition) {
+    private String formatIdsNotMatching(Predicate<ProbeResult> condition) {
         return probes.stream()
                 .filter(seen -> !condition.test(seen) && !seen.silent())
                 .map(seen -> Integer.toString(seen.id()))
@@ -210,7 +210,7 @@ public final class Diagnosis {
         return seen.reportsRunning() && status(seen).state().equals(Readiness.REMOVED);
     }
 
-    static Finding removedFinding(int id) {
+    static Finding replicaRemovedFinding(int id) {
         return new Finding(
                 false,
                 Kind.REPLICA_REMOVED.summary(id),
@@ -222,10 +222,10 @@ public final class Diagnosis {
     private void checkReplica(ProbeResult seen) {
         ReplicaStatus status = status(seen);
         if (isRemoved(seen)) {
-            findings.add(removedFinding(seen.id()));
+            findings.add(replicaRemovedFinding(seen.id()));
         } else if (status.transfer() != null
                 && status.events().getOrDefault(CoreEvent.STATE_PARTS_LOST.name(), 0L) > 0) {
-            add(
+            addFinding(
                     false,
                     Kind.STATE_PARTS_LOST.summary(seen.id()),
                     status.transfer().entriesMissing() + " of "
@@ -234,7 +234,7 @@ public final class Diagnosis {
                     "Do not delete anything. Place another copy of any replica's state directory in"
                             + " this replica's data directory as state.aside-9, and restart the replica.");
         } else if (status.transfer() != null) {
-            add(
+            addFinding(
                     false,
                     Kind.STATE_TRANSFER.summary(seen.id()),
                     status.transfer().bytesReceived() / 1_000_000 + " of about "
@@ -243,7 +243,7 @@ public final class Diagnosis {
                             + status.transfer().timeInWords() + ".",
                     "Wait. Do not restart another replica until this one is ready.");
         } else if (status.state().equals("REJOINING")) {
-            add(
+            addFinding(
                     false,
                     Kind.REJOINING.summary(seen.id()),
                     "It was started with --rejoin and is waiting for a later checkpoint.",
@@ -276,7 +276,7 @@ public final class Diagnosis {
                 .toList();
         if (near.size() > quorum.faulty()) {
             SettingsStatus median = near.get(near.size() / 2);
-            add(
+            addFinding(
                     false,
                     Kind.STATE_NEAR_LIMIT.summary(),
                     median.stateBytes() + " of " + median.limitBytes() + " bytes are in use.",
@@ -289,7 +289,7 @@ public final class Diagnosis {
         checkDiskSpace(seen.id(), seen.news() == null ? -1 : seen.news().freeBytes())
                 .ifPresent(findings::add);
         if (status.disk().damaged() > 0 || !status.disk().journal().isEmpty()) {
-            add(
+            addFinding(
                     false,
                     Kind.DISK_FAILING.summary(seen.id()),
                     status.disk().damaged() + " state records were corrupt, "
@@ -310,11 +310,11 @@ public final class Diagnosis {
         for (ProbeResult seen : runningReplicas) {
             ReplicaStatus status = status(seen);
             // A replica without a quorum of connections is already covered by a connectivity finding.
-            if (!status.state().equals("VIEW_CHANGE") || !reachesQuorum(seen)) {
+            if (!status.state().equals("VIEW_CHANGE") || !isConnectedToQuorum(seen)) {
                 continue;
             }
             boolean alone = inView.getOrDefault(status.view(), 0) < quorum.weak();
-            add(
+            addFinding(
                     false,
                     (alone ? Kind.ISOLATED_VIEW_CHANGE : Kind.VIEW_CHANGE).summary(seen.id(), status.view()),
                     alone
@@ -331,7 +331,7 @@ public final class Diagnosis {
     /** Uses the count that at least f + 1 replicas observed, because one of them is correct. */
     private void checkPrimaryChanges() {
         List<List<Integer>> seen = runningReplicas.stream()
-                .flatMap(one -> Stream.ofNullable(one.news()))
+                .flatMap(probe -> Stream.ofNullable(probe.news()))
                 .map(HealthReport::replacedPrimaries)
                 .sorted(Comparator.comparing((List<Integer> replaced) -> replaced.size())
                         .reversed())
@@ -341,7 +341,7 @@ public final class Diagnosis {
         }
         Map<Integer, Integer> times = new TreeMap<>();
         seen.get(quorum.weak() - 1).forEach(replica -> times.merge(replica, 1, Integer::sum));
-        add(
+        addFinding(
                 false,
                 Kind.FREQUENT_VIEW_CHANGES.summary(),
                 "In the last ten minutes: "
@@ -364,7 +364,7 @@ public final class Diagnosis {
             long ahead = seen.clockAheadMillis()
                     - middle.map(ProbeResult::clockAheadMillis).orElse(0L);
             if (Math.abs(ahead) - seen.roundTripMillis() > clockSkewMillis / 2) {
-                add(
+                addFinding(
                         false,
                         Kind.CLOCK_SKEW.summary(seen.id()),
                         "It is " + Math.abs(ahead) / 1_000.0 + " s " + (ahead > 0 ? "ahead of" : "behind")
@@ -375,7 +375,7 @@ public final class Diagnosis {
         }
         long here = middle.map(ProbeResult::clockAheadMillis).orElse(0L);
         if (Math.abs(here) > clockSkewMillis / 2) {
-            add(
+            addFinding(
                     false,
                     Kind.LOCAL_CLOCK_SKEW.summary(),
                     "It is " + Math.abs(here) / 1_000.0 + " s " + (here < 0 ? "ahead of" : "behind")
@@ -392,7 +392,7 @@ public final class Diagnosis {
         for (ProbeResult seen : runningReplicas) {
             ReplicaStatus status = status(seen);
             if (furthest - status.lastExecuted() > window && status.transfer() == null) {
-                add(
+                addFinding(
                         false,
                         Kind.REPLICA_LAGGING.summary(seen.id()),
                         "It has executed up to " + status.lastExecuted() + ", and a peer up to " + furthest + ".",
@@ -404,7 +404,7 @@ public final class Diagnosis {
                 .distinct()
                 .collect(Collectors.joining(", "));
         if (versions.contains(",")) {
-            add(
+            addFinding(
                     false,
                     Kind.VERSION_MISMATCH.summary(),
                     "Reported versions: " + versions + ".",
@@ -425,19 +425,19 @@ public final class Diagnosis {
                 same.computeIfAbsent(different.stream().map(Concern::replica).toList(), others -> new ArrayList<>())
                         .add(seen.id());
             }
-            long wrong = status(seen).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
-            if (wrong >= DIVERGENCE_THRESHOLD) {
-                add(
+            long mismatchCount = status(seen).events().getOrDefault(CoreEvent.CHECKPOINT_DIVERGED.name(), 0L);
+            if (mismatchCount >= DIVERGENCE_THRESHOLD) {
+                addFinding(
                         false,
                         Kind.REPLICA_DIVERGES.summary(seen.id()),
-                        "Since its start it had to replace its state " + wrong + " times.",
+                        "Since its start it had to replace its state " + mismatchCount + " times.",
                         "Check whether it runs a different build of the application. If not, the state machine may not"
                                 + " be deterministic; test it with SimulatedCluster. Otherwise its memory or disk is"
                                 + " failing, and the machine should be replaced.");
             }
         }
         if (!same.isEmpty()) {
-            add(
+            addFinding(
                     true,
                     Kind.STATES_DIFFER.summary(),
                     "At checkpoint " + checkpoint + ": "
@@ -460,7 +460,7 @@ public final class Diagnosis {
                 .map(Concern::replica)
                 .distinct()
                 .sorted()
-                .forEach(replica -> add(
+                .forEach(replica -> addFinding(
                         false,
                         Kind.LEARNER_NOT_READY.summary(replica),
                         "It was added as a learner and has not yet reported that it is ready.",

@@ -70,28 +70,28 @@ public record Finding(String code, boolean blocks, String what, String how, Stri
         /** Matches the placeholders in a sentence. */
         private static final Pattern PLACEHOLDER = Pattern.compile("\\b[IJV]\\b");
 
-        private final String sentence;
+        private final String summaryTemplate;
 
-        Kind(String sentence) {
-            this.sentence = sentence;
+        Kind(String summaryTemplate) {
+            this.summaryTemplate = summaryTemplate;
         }
 
         /** Returns the sentence with the placeholders I (a replica or client), J (several replicas) and V (a view). */
-        String sentence() {
-            return sentence;
+        String summaryTemplate() {
+            return summaryTemplate;
         }
 
         /** Fills in the placeholders in order. */
-        public Summary summary(Object... these) {
-            Matcher open = PLACEHOLDER.matcher(sentence);
-            StringBuilder said = new StringBuilder();
-            for (Object one : these) {
+        public Summary summary(Object... arguments) {
+            Matcher open = PLACEHOLDER.matcher(summaryTemplate);
+            StringBuilder text = new StringBuilder();
+            for (Object argument : arguments) {
                 if (!open.find()) {
-                    throw new IllegalArgumentException(this + " has fewer than " + these.length + " placeholders");
+                    throw new IllegalArgumentException(this + " has fewer than " + arguments.length + " placeholders");
                 }
-                open.appendReplacement(said, Matcher.quoteReplacement(one.toString()));
+                open.appendReplacement(text, Matcher.quoteReplacement(argument.toString()));
             }
-            return new Summary(this, open.appendTail(said).toString());
+            return new Summary(this, open.appendTail(text).toString());
         }
     }
 }

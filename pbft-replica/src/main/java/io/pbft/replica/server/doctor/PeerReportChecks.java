@@ -65,8 +65,8 @@ final class PeerReportChecks {
         return accusations.findings;
     }
 
-    private void add(Finding.Summary what, String how, String todo) {
-        findings.add(new Finding(false, what, how, todo));
+    private void addFinding(Finding.Summary description, String detail, String advice) {
+        findings.add(new Finding(false, description, detail, advice));
     }
 
     /** Two replicas that differ report each other, so blame only a replica that f + 1 peers report. */
@@ -74,24 +74,24 @@ final class PeerReportChecks {
         Map<Integer, List<String>> differences = new TreeMap<>();
         Map<Integer, Integer> namedBy = new TreeMap<>();
         for (ProbeResult seen : runningReplicas) {
-            Diagnosis.status(seen).otherConfigurations().forEach((other, what) -> {
-                differences.putIfAbsent(other, what);
+            Diagnosis.status(seen).otherConfigurations().forEach((other, description) -> {
+                differences.putIfAbsent(other, description);
                 namedBy.merge(other, 1, Integer::sum);
             });
         }
-        differences.forEach((other, what) -> {
+        differences.forEach((other, description) -> {
             if (namedBy.getOrDefault(other, 0) < quorum.weak()) {
                 return;
             }
-            if (Greeting.areServiceDifferences(what)) {
-                add(
+            if (Greeting.areServiceDifferences(description)) {
+                addFinding(
                         Kind.SERVICE_MISMATCH.summary(other),
-                        "Its peers report: " + String.join("; ", what) + ".",
+                        "Its peers report: " + String.join("; ", description) + ".",
                         "Install the same build on all machines, one at a time.");
             } else {
-                add(
+                addFinding(
                         Kind.CONFIG_MISMATCH.summary(other),
-                        "Its peers report: " + String.join("; ", what) + ".",
+                        "Its peers report: " + String.join("; ", description) + ".",
                         "Stop it, copy cluster.json from a peer, and restart it.");
             }
         });
@@ -105,33 +105,35 @@ final class PeerReportChecks {
             if (seen.news() != null) {
                 seen.news()
                         .liars()
-                        .forEach(liar -> provenBy.computeIfAbsent(liar, other -> new ArrayList<>())
+                        .forEach(suspect -> provenBy.computeIfAbsent(suspect, other -> new ArrayList<>())
                                 .add(seen.id()));
             }
             for (int other : members.ids()) {
-                Set<String> wrong = new TreeSet<>(Diagnosis.status(seen)
+                Set<String> byzantineReasons = new TreeSet<>(Diagnosis.status(seen)
                         .refused()
                         .getOrDefault(NodeId.replica(other).toString(), Map.of())
                         .keySet());
-                wrong.retainAll(BYZANTINE_REJECTIONS);
-                if (!wrong.isEmpty()) {
-                    refusedBy.computeIfAbsent(other, liar -> new ArrayList<>()).add(seen.id());
-                    reasons.computeIfAbsent(other, liar -> new TreeSet<>()).addAll(wrong);
+                byzantineReasons.retainAll(BYZANTINE_REJECTIONS);
+                if (!byzantineReasons.isEmpty()) {
+                    refusedBy
+                            .computeIfAbsent(other, suspect -> new ArrayList<>())
+                            .add(seen.id());
+                    reasons.computeIfAbsent(other, suspect -> new TreeSet<>()).addAll(byzantineReasons);
                 }
             }
         }
-        provenBy.forEach((liar, holders) -> add(
-                Kind.EQUIVOCATION.summary(liar),
+        provenBy.forEach((suspect, holders) -> addFinding(
+                Kind.EQUIVOCATION.summary(suspect),
                 "Replicas " + holders + " have the proof in their evidence directories.",
                 "Check the proof with: pbft verify --config D/cluster.json D/replica-" + holders.get(0)
                         + "/evidence/FILE. If it is valid, treat the machine as compromised and run"
                         + " pbft member replace. Then move the proof out of the directory."));
-        refusedBy.forEach((liar, refusing) -> {
-            if (refusing.size() >= quorum.weak() && !provenBy.containsKey(liar)) {
-                add(
-                        Kind.INVALID_MESSAGES.summary(liar),
+        refusedBy.forEach((suspect, refusing) -> {
+            if (refusing.size() >= quorum.weak() && !provenBy.containsKey(suspect)) {
+                addFinding(
+                        Kind.INVALID_MESSAGES.summary(suspect),
                         "Replicas " + refusing + " have rejected its messages since they started: "
-                                + String.join(", ", reasons.getOrDefault(liar, Set.of())) + ".",
+                                + String.join(", ", reasons.getOrDefault(suspect, Set.of())) + ".",
                         "Restart it with the same version and cluster.json as its peers. If the problem"
                                 + " persists, its memory is faulty or its machine is compromised, so replace it.");
             }
@@ -148,7 +150,7 @@ final class PeerReportChecks {
         }
         namedBy.forEach((slow, naming) -> {
             if (naming.size() >= quorum.weak()) {
-                add(
+                addFinding(
                         Kind.SLOW_PRIMARY.summary(slow),
                         "Replicas " + naming + " were idle while they waited for its proposals.",
                         "Check its CPU, disk and network load. If these are normal, it may have delayed"
@@ -164,7 +166,7 @@ final class PeerReportChecks {
                 Kind.CLIENT_BAD_SIGNATURES,
                 "They block the client for 100 ms after each one.");
         checkClientRejections(
-                MessageCounters.CONTRADICTION,
+                MessageCounters.CLIENT_EQUIVOCATION,
                 Kind.CLIENT_EQUIVOCATION,
                 "While this continues, each replica limits the client to 40 messages per second.");
     }
@@ -182,7 +184,7 @@ final class PeerReportChecks {
         }
         refusedBy.forEach((client, refusing) -> {
             if (refusing.size() >= quorum.weak()) {
-                add(
+                addFinding(
                         kind.summary(client),
                         "Replicas " + refusing + " have rejected such requests since they started. " + meanwhile,
                         clientRemedy(client));
@@ -203,7 +205,7 @@ final class PeerReportChecks {
                 "had a backlog of replies that it did not" + " read for several seconds");
     }
 
-    private void checkClientAbuse(Function<AbuseReport, List<Integer>> clients, Kind kind, String what) {
+    private void checkClientAbuse(Function<AbuseReport, List<Integer>> clients, Kind kind, String description) {
         Map<Integer, List<Integer>> namedBy = new TreeMap<>();
         for (ProbeResult seen : runningReplicas) {
             for (int client : clients.apply(abuseReport(seen))) {
@@ -212,9 +214,9 @@ final class PeerReportChecks {
         }
         namedBy.forEach((client, naming) -> {
             if (naming.size() >= quorum.weak()) {
-                add(
+                addFinding(
                         kind.summary(client),
-                        "In the last minute, replicas " + naming + " " + what + ".",
+                        "In the last minute, replicas " + naming + " " + description + ".",
                         clientRemedy(client.toString()));
             }
         });
@@ -226,7 +228,7 @@ final class PeerReportChecks {
                 .filter(seen -> !abuseReport(seen).strangers().isEmpty())
                 .toList();
         if (!crowded.isEmpty()) {
-            add(
+            addFinding(
                     Kind.HANDSHAKE_SLOTS_EXHAUSTED.summary(
                             crowded.stream().map(ProbeResult::id).toList()),
                     "In the last minute, new connections were rejected because unfinished TLS"

@@ -70,7 +70,7 @@ public final class Admission {
     private volatile boolean hasPenalties;
 
     @GuardedBy("this")
-    private boolean ended;
+    private boolean eraEnded;
 
     /** The penalty of a sender, which is blocked for one period and may then be rate limited for several more. */
     private static final class Penalty {
@@ -78,7 +78,7 @@ public final class Admission {
         private final List<FlowControl> pausedFlows = new ArrayList<>();
 
         /** The end of the current period. It is set on the next tick, because only the core's thread has the clock. */
-        private @Nullable Long untilNanos;
+        private @Nullable Long periodEndNanos;
 
         private boolean blocked = true;
 
@@ -110,16 +110,16 @@ public final class Admission {
 
     /** Admits a frame if there is capacity. An admitted frame must be {@linkplain #release released} exactly once. */
     public synchronized boolean admit(NodeId from, int bytes, FlowControl flow) {
-        Penalty liar = penalties.get(from);
-        if (liar == null) {
+        Penalty penalty = penalties.get(from);
+        if (penalty == null) {
             return tryReserve(from, bytes, flow);
         }
-        boolean taken = liar.remainingMessages > 0 && tryReserve(from, bytes, flow);
-        liar.remainingMessages -= taken ? 1 : 0;
+        boolean taken = penalty.remainingMessages > 0 && tryReserve(from, bytes, flow);
+        penalty.remainingMessages -= taken ? 1 : 0;
         SenderUsage use = usageBySender.get(from);
-        boolean isPaused = liar.pausedFlows.contains(flow) || (use != null && use.pausedFlows.contains(flow));
-        if (liar.remainingMessages == 0 && !isPaused) {
-            liar.pausedFlows.add(flow);
+        boolean isPaused = penalty.pausedFlows.contains(flow) || (use != null && use.pausedFlows.contains(flow));
+        if (penalty.remainingMessages == 0 && !isPaused) {
+            penalty.pausedFlows.add(flow);
             flow.pause();
         }
         return taken;
@@ -138,7 +138,7 @@ public final class Admission {
         boolean crowded = from.isClient() && allClientsBytes >= ALL_CLIENTS_BYTES_MAX / 2;
         if (use.isIdle()) {
             usageBySender.remove(from);
-        } else if (!ended && (crowded || use.exceedsFraction(from, 2)) && !use.pausedFlows.contains(flow)) {
+        } else if (!eraEnded && (crowded || use.exceedsFraction(from, 2)) && !use.pausedFlows.contains(flow)) {
             // A client may open and close many connections while it is held.
             use.pausedFlows.removeIf(FlowControl::isClosed);
             use.pausedFlows.add(flow);
@@ -186,20 +186,20 @@ public final class Admission {
     /** Blocks a misbehaving sender for {@code BLOCK_NANOS}. */
     synchronized void block(NodeId from) {
         Penalty before = penalties.get(from);
-        if (ended || (before != null && before.blocked)) {
+        if (eraEnded || (before != null && before.blocked)) {
             return;
         }
-        Penalty liar = new Penalty();
+        Penalty penalty = new Penalty();
         if (before != null) {
-            liar.pausedFlows.addAll(before.pausedFlows);
-            liar.rateLimitedPeriods = before.rateLimitedPeriods;
+            penalty.pausedFlows.addAll(before.pausedFlows);
+            penalty.rateLimitedPeriods = before.rateLimitedPeriods;
         }
         SenderUsage use = usageBySender.get(from);
         if (use != null) {
-            liar.pausedFlows.addAll(use.pausedFlows);
+            penalty.pausedFlows.addAll(use.pausedFlows);
             use.pausedFlows.clear();
         }
-        penalties.put(from, liar);
+        penalties.put(from, penalty);
         hasPenalties = true;
     }
 
@@ -209,9 +209,9 @@ public final class Admission {
      */
     synchronized void blockAndRateLimit(NodeId from) {
         block(from);
-        Penalty liar = penalties.get(from);
-        if (liar != null) {
-            liar.rateLimitedPeriods = RATE_LIMITED_PERIODS;
+        Penalty penalty = penalties.get(from);
+        if (penalty != null) {
+            penalty.rateLimitedPeriods = RATE_LIMITED_PERIODS;
         }
     }
 
@@ -221,8 +221,8 @@ public final class Admission {
             return false;
         }
         synchronized (this) {
-            Penalty liar = penalties.get(from);
-            return liar != null && liar.blocked;
+            Penalty penalty = penalties.get(from);
+            return penalty != null && penalty.blocked;
         }
     }
 
@@ -232,34 +232,34 @@ public final class Admission {
             return;
         }
         synchronized (this) {
-            penalties.values().removeIf(liar -> advancePenalty(liar, nowNanos));
+            penalties.values().removeIf(penalty -> advancePenalty(penalty, nowNanos));
             hasPenalties = !penalties.isEmpty();
         }
     }
 
-    private static boolean advancePenalty(Penalty liar, long nowNanos) {
-        if (liar.untilNanos == null) {
-            liar.untilNanos = nowNanos + BLOCK_NANOS;
+    private static boolean advancePenalty(Penalty penalty, long nowNanos) {
+        if (penalty.periodEndNanos == null) {
+            penalty.periodEndNanos = nowNanos + BLOCK_NANOS;
         }
-        if (nowNanos - liar.untilNanos < 0) {
+        if (nowNanos - penalty.periodEndNanos < 0) {
             return false;
         }
-        liar.blocked = false;
-        liar.remainingMessages = RATE_LIMITED_MESSAGES_MAX;
-        liar.untilNanos = nowNanos + BLOCK_NANOS;
-        liar.pausedFlows.forEach(FlowControl::resume);
-        liar.pausedFlows.clear();
-        return liar.rateLimitedPeriods-- == 0;
+        penalty.blocked = false;
+        penalty.remainingMessages = RATE_LIMITED_MESSAGES_MAX;
+        penalty.periodEndNanos = nowNanos + BLOCK_NANOS;
+        penalty.pausedFlows.forEach(FlowControl::resume);
+        penalty.pausedFlows.clear();
+        return penalty.rateLimitedPeriods-- == 0;
     }
 
     /** Resumes all connections at the end of an era. The next era applies its own backpressure. */
     public synchronized void endEra() {
-        ended = true;
+        eraEnded = true;
         usageBySender.values().forEach(use -> {
             use.pausedFlows.forEach(FlowControl::resume);
             use.pausedFlows.clear();
         });
-        penalties.values().forEach(liar -> liar.pausedFlows.forEach(FlowControl::resume));
+        penalties.values().forEach(penalty -> penalty.pausedFlows.forEach(FlowControl::resume));
         penalties.clear();
         hasPenalties = false;
     }

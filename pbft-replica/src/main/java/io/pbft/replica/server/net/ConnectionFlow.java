@@ -1,9 +1,9 @@
 package io.pbft.replica.server.net;
 
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 
 /** Pauses and resumes a connection. Instances for the same connection are equal. */
-public record ConnectionFlow(Inbound connection) implements Admission.FlowControl {
+public record ConnectionFlow(InboundConnection connection) implements Admission.FlowControl {
     /** The flow for frames that do not come directly from a connection. */
     public static final Admission.FlowControl NONE = new Admission.FlowControl() {
         @Override

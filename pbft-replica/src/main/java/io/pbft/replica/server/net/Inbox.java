@@ -30,7 +30,7 @@ public final class Inbox implements Executor {
         NodeId from();
 
         /** Returns the size of the frame. */
-        int bytes();
+        int sizeBytes();
 
         /** Returns the encoded frame. */
         Bytes frame();
@@ -41,7 +41,7 @@ public final class Inbox implements Executor {
     }
 
     /** A verified message with the size of its frame. */
-    public record VerifiedFrame(Verified<?> message, int bytes) implements ReceivedFrame {
+    public record VerifiedFrame(Verified<?> message, int sizeBytes) implements ReceivedFrame {
         @Override
         public NodeId from() {
             return message.from();
@@ -61,10 +61,10 @@ public final class Inbox implements Executor {
 
     /** A FIFO queue for each sender that has pending messages, in round-robin order. */
     @GuardedBy("lock")
-    private final Map<NodeId, Deque<ReceivedFrame>> messages = new LinkedHashMap<>();
+    private final Map<NodeId, Deque<ReceivedFrame>> framesBySender = new LinkedHashMap<>();
 
     @GuardedBy("lock")
-    private int size;
+    private int messageCount;
 
     private volatile Runnable insertListener = () -> {};
 
@@ -89,9 +89,10 @@ public final class Inbox implements Executor {
     public void put(ReceivedFrame message) {
         lock.lock();
         try {
-            messages.computeIfAbsent(message.from(), sender -> new ArrayDeque<>())
+            framesBySender
+                    .computeIfAbsent(message.from(), sender -> new ArrayDeque<>())
                     .add(message);
-            size++;
+            messageCount++;
             notEmpty.signal();
         } finally {
             lock.unlock();
@@ -102,7 +103,7 @@ public final class Inbox implements Executor {
     public boolean isEmpty() {
         lock.lock();
         try {
-            return completionQueue.isEmpty() && size == 0;
+            return completionQueue.isEmpty() && messageCount == 0;
         } finally {
             lock.unlock();
         }
@@ -112,11 +113,11 @@ public final class Inbox implements Executor {
      * Appends all completions to the list. If the inbox is empty, waits up to {@code waitNanos} for a completion or a
      * message. An interrupt ends the wait.
      */
-    public void drain(List<Runnable> completions, long waitNanos) {
+    public void drainCompletions(List<Runnable> completions, long waitNanos) {
         lock.lock();
         try {
             long left = waitNanos;
-            while (completionQueue.isEmpty() && size == 0 && left > 0) {
+            while (completionQueue.isEmpty() && messageCount == 0 && left > 0) {
                 left = notEmpty.awaitNanos(left);
             }
             completions.addAll(completionQueue);
@@ -132,19 +133,19 @@ public final class Inbox implements Executor {
      * Returns the next message, or null if there is none. Senders are served round-robin, so a sender whose messages
      * are slow to verify cannot starve other senders.
      */
-    public @Nullable ReceivedFrame next() {
+    public @Nullable ReceivedFrame pollMessage() {
         lock.lock();
         try {
-            Iterator<Deque<ReceivedFrame>> lanes = messages.values().iterator();
+            Iterator<Deque<ReceivedFrame>> lanes = framesBySender.values().iterator();
             if (!lanes.hasNext()) {
                 return null;
             }
             Deque<ReceivedFrame> lane = lanes.next();
             lanes.remove();
             ReceivedFrame next = lane.remove();
-            size--;
+            messageCount--;
             if (!lane.isEmpty()) {
-                messages.put(next.from(), lane);
+                framesBySender.put(next.from(), lane);
             }
             return next;
         } finally {
@@ -156,13 +157,13 @@ public final class Inbox implements Executor {
     public int size() {
         lock.lock();
         try {
-            return size;
+            return messageCount;
         } finally {
             lock.unlock();
         }
     }
 
-    /** Returns how long {@link #drain} may wait if the next tick is due at {@code dueNanos}. */
+    /** Returns how long {@link #drainCompletions} may wait if the next tick is due at {@code dueNanos}. */
     public static long maxWaitNanos(long dueNanos, long nowNanos) {
         return Math.max(0, Math.min(dueNanos - nowNanos, TimeUnit.SECONDS.toNanos(1)));
     }

@@ -14,22 +14,22 @@ import java.util.concurrent.atomic.LongAdder;
  */
 public final class MessageCounters {
     /** Dropped without decoding, because the sender has too many pending messages. */
-    public static final String NO_ROOM = "NO_ROOM";
+    public static final String SENDER_QUEUE_FULL = "NO_ROOM";
 
     /** Dropped without decoding, because the sender is blocked for recent misbehavior. */
-    public static final String SHUT_OUT = "SHUT_OUT";
+    public static final String SENDER_BLOCKED = "SHUT_OUT";
 
     /** The client signed a different request with the same number. */
-    public static final String CONTRADICTION = "CONTRADICTION";
+    public static final String CLIENT_EQUIVOCATION = "CONTRADICTION";
 
     /** The replica sent more votes than a correct one would; see {@link VoteQuota}. */
-    public static final String MORE_VOTES = "MORE_VOTES";
+    public static final String VOTE_QUOTA_EXCEEDED = "MORE_VOTES";
 
     /** The frame is not a valid encoding of a message. */
     public static final String MALFORMED = "MALFORMED";
 
     /** The verifier threw an exception, which indicates a bug. */
-    public static final String NOT_VERIFIABLE = "NOT_VERIFIABLE";
+    public static final String VERIFIER_FAILED = "NOT_VERIFIABLE";
 
     private final Map<NodeId, Map<String, LongAdder>> rejections = new ConcurrentHashMap<>();
     private final Map<CoreEvent, LongAdder> events = new EnumMap<>(CoreEvent.class);
@@ -46,7 +46,7 @@ public final class MessageCounters {
     boolean countRejection(NodeId from, String reason) {
         LongAdder count = rejections
                 .computeIfAbsent(from, node -> new ConcurrentHashMap<>())
-                .computeIfAbsent(reason, why -> new LongAdder());
+                .computeIfAbsent(reason, key -> new LongAdder());
         count.increment();
         return count.sum() == 1;
     }
@@ -60,19 +60,19 @@ public final class MessageCounters {
         obsoleteVoteCount.increment();
     }
 
-    public long obsoleteVotes() {
+    public long obsoleteVoteCount() {
         return obsoleteVoteCount.sum();
     }
 
     public void countEvent(CoreEvent event) {
-        count(event).increment();
+        eventCounter(event).increment();
     }
 
     public long eventCount(CoreEvent event) {
-        return count(event).sum();
+        return eventCounter(event).sum();
     }
 
-    public long acceptedMessages() {
+    public long acceptedCount() {
         return accepted.sum();
     }
 
@@ -94,7 +94,7 @@ public final class MessageCounters {
         return bySender;
     }
 
-    private LongAdder count(CoreEvent event) {
+    private LongAdder eventCounter(CoreEvent event) {
         LongAdder count = events.get(event);
         if (count == null) {
             throw new IllegalStateException("no counter for " + event);

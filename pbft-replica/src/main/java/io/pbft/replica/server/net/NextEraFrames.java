@@ -39,16 +39,16 @@ public final class NextEraFrames {
         if (!from.isReplica() || Era.of(message) != nextEra) {
             return;
         }
-        PeerBuffer own = buffers.computeIfAbsent(from, sender -> new PeerBuffer());
-        if (own.frames.size() < FRAMES_MAX && own.bytes + frame.size() <= BYTES_MAX) {
-            own.frames.add(frame);
-            own.bytes += frame.size();
+        PeerBuffer buffer = buffers.computeIfAbsent(from, sender -> new PeerBuffer());
+        if (buffer.frames.size() < FRAMES_MAX && buffer.bytes + frame.size() <= BYTES_MAX) {
+            buffer.frames.add(frame);
+            buffer.bytes += frame.size();
         }
     }
 
     /** Passes all buffered frames to {@code to} and clears the buffer. */
     public synchronized void drain(BiConsumer<NodeId, Bytes> to) {
-        buffers.forEach((from, own) -> own.frames.forEach(frame -> to.accept(from, frame)));
+        buffers.forEach((from, buffer) -> buffer.frames.forEach(frame -> to.accept(from, frame)));
         buffers.clear();
     }
 }

@@ -14,12 +14,12 @@ import java.util.function.BooleanSupplier;
  * member rejects that connection.
  */
 public final class RemovalDetector implements AutoCloseable {
-    private static final int CHECK_SECONDS = 3;
+    private static final int CHECK_INTERVAL_SECONDS = 3;
     private static final int CHECKS_BETWEEN_PROBES = 20;
 
     private final Transport transport;
     private final BooleanSupplier lacksQuorum;
-    private final Future<?> checks;
+    private final Future<?> scheduledCheck;
 
     /** Confined to the transport's executor. */
     private long checksWithoutQuorum;
@@ -28,12 +28,13 @@ public final class RemovalDetector implements AutoCloseable {
     public RemovalDetector(Transport transport, BooleanSupplier lacksQuorum) {
         this.transport = transport;
         this.lacksQuorum = lacksQuorum;
-        this.checks = transport
+        this.scheduledCheck = transport
                 .executor()
-                .scheduleWithFixedDelay(this::check, CHECK_SECONDS, CHECK_SECONDS, TimeUnit.SECONDS);
+                .scheduleWithFixedDelay(
+                        this::probeIfNoQuorum, CHECK_INTERVAL_SECONDS, CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS);
     }
 
-    private void check() {
+    private void probeIfNoQuorum() {
         if (!lacksQuorum.getAsBoolean()) {
             checksWithoutQuorum = 0;
         } else if (checksWithoutQuorum++ % CHECKS_BETWEEN_PROBES == 0) {
@@ -43,6 +44,6 @@ public final class RemovalDetector implements AutoCloseable {
 
     @Override
     public void close() {
-        checks.cancel(false);
+        scheduledCheck.cancel(false);
     }
 }

@@ -26,7 +26,7 @@ public final class ReplicaIdentity {
      *
      * @throws ConfigException if the data directory has no matching key
      */
-    public static Bytes privateKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
+    public static Bytes loadOrPromoteKey(ClusterConfig cluster, int id, ReplicaFolder folder) {
         if (!cluster.has(NodeId.replica(id))) {
             // A learner is not in the configuration yet, so only the members can check its key.
             return KeyFiles.readPrivate(folder.key());
@@ -44,7 +44,7 @@ public final class ReplicaIdentity {
     }
 
     /**
-     * Checks the key like {@link #privateKey}, but modifies nothing.
+     * Checks the key like {@link #loadOrPromoteKey}, but modifies nothing.
      *
      * @throws ConfigException if the data directory has no matching key
      */
@@ -94,7 +94,7 @@ public final class ReplicaIdentity {
      */
     public static InetSocketAddress address(ClusterConfig cluster, int id, ReplicaFolder folder) {
         return cluster.replica(id)
-                .map(own -> InetSocketAddress.createUnresolved(own.host(), own.port()))
+                .map(ownAddress -> InetSocketAddress.createUnresolved(ownAddress.host(), ownAddress.port()))
                 .or(folder::joinsAt)
                 .orElseThrow(() -> new ConfigException(
                         "cluster configuration",
@@ -108,7 +108,7 @@ public final class ReplicaIdentity {
     /** Builds the transport configuration from the peers' addresses and keys and the bind address. */
     public static TransportConfig transportConfig(
             ClusterConfig cluster, NodeId self, ReplicaFolder folder, Bytes privateKey, ServerOptions options) {
-        InetSocketAddress own = address(cluster, self.index(), folder);
+        InetSocketAddress ownAddress = address(cluster, self.index(), folder);
         Map<NodeId, PublicKey> keys = TransportConfig.keys(cluster);
         keys.putIfAbsent(self, publicKey(privateKey));
         // If the replicated state defines the clients, none is accepted until the state has been read.
@@ -117,7 +117,7 @@ public final class ReplicaIdentity {
         }
         InetSocketAddress listen = options.listen()
                 .map(chosen -> new InetSocketAddress(chosen.getHostString(), chosen.getPort()))
-                .orElseGet(() -> ListenAddress.of(self.index(), own.getHostString(), own.getPort()));
+                .orElseGet(() -> ListenAddress.of(self.index(), ownAddress.getHostString(), ownAddress.getPort()));
         return TransportConfig.replica(self, privateKey, listen, TransportConfig.addresses(cluster), keys);
     }
 }

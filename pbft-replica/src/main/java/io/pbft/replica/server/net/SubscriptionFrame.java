@@ -13,7 +13,7 @@ public final class SubscriptionFrame {
     private SubscriptionFrame() {}
 
     /** Returns the ID that the response will carry, or empty for any other frame. */
-    public static OptionalLong id(NodeId from, Bytes frame) {
+    public static OptionalLong subscriptionId(NodeId from, Bytes frame) {
         return from.isClient() && frame.get(0) == MessageType.FOLLOW.code() && frame.size() > Long.BYTES
                 ? OptionalLong.of(frame.asReadOnlyBuffer().getLong(1))
                 : OptionalLong.empty();

@@ -27,7 +27,7 @@ public final class TransportOutbox implements Outbox {
         boolean send(NodeId to, Lane lane, Bytes frame);
 
         /** Sends a response on the connection that sent the request with the given ID. */
-        default boolean respond(NodeId to, long question, Lane lane, Bytes frame) {
+        default boolean respond(NodeId to, long requestId, Lane lane, Bytes frame) {
             return send(to, lane, frame);
         }
 
@@ -40,8 +40,8 @@ public final class TransportOutbox implements Outbox {
                 }
 
                 @Override
-                public boolean respond(NodeId to, long question, Lane lane, Bytes frame) {
-                    return transport.respond(to, question, lane, frame);
+                public boolean respond(NodeId to, long requestId, Lane lane, Bytes frame) {
+                    return transport.respond(to, requestId, lane, frame);
                 }
             };
         }
@@ -66,7 +66,7 @@ public final class TransportOutbox implements Outbox {
 
     @Override
     public void send(NodeId to, Message message) {
-        Bytes frame = Codec.frame(message);
+        Bytes frame = Codec.encodeShared(message);
         if (message instanceof Events events && !stopped) {
             // Other processes with the same key did not subscribe, and their builds may not know this message type.
             sender.respond(to, events.id(), lane(message.type()), frame);
@@ -77,7 +77,7 @@ public final class TransportOutbox implements Outbox {
 
     @Override
     public void broadcast(Message message) {
-        Bytes frame = Codec.frame(message);
+        Bytes frame = Codec.encodeShared(message);
         for (NodeId to : peers) {
             send(to, message.type(), frame);
         }

@@ -4,9 +4,9 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.MalformedMessage;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Rejection;
-import io.pbft.protocol.Verdict;
 import io.pbft.protocol.Verified;
 import io.pbft.protocol.Verifier;
+import io.pbft.protocol.VerifierResult;
 import io.pbft.protocol.codec.Codec;
 import io.pbft.protocol.message.Message;
 import io.pbft.protocol.message.Signed;
@@ -41,7 +41,7 @@ public final class VerifierPool implements AutoCloseable {
 
     private final Verifier verifier;
     private final Predicate<Message> isObsolete;
-    private final VoteQuota quota;
+    private final VoteQuota voteQuota;
     private final Admission admission;
     private final Inbox inbox;
     private final MessageCounters counters;
@@ -66,7 +66,7 @@ public final class VerifierPool implements AutoCloseable {
         }
 
         @Override
-        public int bytes() {
+        public int sizeBytes() {
             return content.size();
         }
 
@@ -85,14 +85,14 @@ public final class VerifierPool implements AutoCloseable {
      * Creates the pool and starts its workers.
      *
      * @param isObsolete identifies messages that are no longer needed; called on any verifying thread
-     * @param quota limits the votes per replica
+     * @param voteQuota limits the votes per replica
      * @param nextEraFrames buffers the messages of the next era
      */
     public VerifierPool(
             int threads,
             Verifier verifier,
             Predicate<Message> isObsolete,
-            VoteQuota quota,
+            VoteQuota voteQuota,
             Admission admission,
             Inbox inbox,
             MessageCounters counters,
@@ -101,7 +101,7 @@ public final class VerifierPool implements AutoCloseable {
             String name) {
         this.verifier = verifier;
         this.isObsolete = isObsolete;
-        this.quota = quota;
+        this.voteQuota = voteQuota;
         this.admission = admission;
         this.inbox = inbox;
         this.counters = counters;
@@ -121,9 +121,9 @@ public final class VerifierPool implements AutoCloseable {
         }
         if (!admission.admit(from, bytes.size(), flow)) {
             if (admission.isBlocked(from)) {
-                rejectBlocked(from);
+                recordBlockedRejection(from);
             } else {
-                reject(from, MessageCounters.NO_ROOM, "the sender has too many pending messages");
+                recordRejection(from, MessageCounters.SENDER_QUEUE_FULL, "the sender has too many pending messages");
             }
             return;
         }
@@ -154,13 +154,13 @@ public final class VerifierPool implements AutoCloseable {
     public void drain(BiConsumer<NodeId, Bytes> to) {
         for (Worker worker : workers) {
             for (Frame frame = worker.frames.poll(); frame != null; frame = worker.frames.poll()) {
-                admission.release(frame.from(), frame.bytes());
+                admission.release(frame.from(), frame.sizeBytes());
                 to.accept(frame.from(), frame.frame());
             }
         }
     }
 
-    private void reject(NodeId from, String reason, String detail) {
+    private void recordRejection(NodeId from, String reason, String detail) {
         if (counters.countRejection(from, reason)) {
             // Messages from a different era are normal, because replicas do not switch at the same moment.
             LOG.atLevel(reason.equals(Rejection.OTHER_ERA.name()) ? Level.DEBUG : Level.WARN)
@@ -173,13 +173,14 @@ public final class VerifierPool implements AutoCloseable {
         }
     }
 
-    private void rejectBlocked(NodeId from) {
-        reject(from, MessageCounters.SHUT_OUT, "the sender is temporarily blocked for misbehavior");
+    private void recordBlockedRejection(NodeId from) {
+        recordRejection(from, MessageCounters.SENDER_BLOCKED, "the sender is temporarily blocked for misbehavior");
     }
 
     /** Penalizes a client that signed two different requests with the same number. */
     public void penalizeEquivocation(NodeId client) {
-        reject(client, MessageCounters.CONTRADICTION, "it signed two different requests with the same number");
+        recordRejection(
+                client, MessageCounters.CLIENT_EQUIVOCATION, "it signed two different requests with the same number");
         admission.blockAndRateLimit(client);
     }
 
@@ -188,21 +189,21 @@ public final class VerifierPool implements AutoCloseable {
         try {
             Verified<?> message = frame.message();
             if (message != null) {
-                inbox.put(new Inbox.VerifiedFrame(message, frame.bytes()));
+                inbox.put(new Inbox.VerifiedFrame(message, frame.sizeBytes()));
                 taken = true;
             }
         } catch (Error e) {
             onFailure.accept(e);
         } finally {
             if (!taken) {
-                admission.release(frame.from(), frame.bytes());
+                admission.release(frame.from(), frame.sizeBytes());
             }
         }
     }
 
     private @Nullable Verified<?> decodeAndVerify(NodeId from, Bytes content) {
         if (admission.isBlocked(from)) {
-            rejectBlocked(from);
+            recordBlockedRejection(from);
             return null;
         }
         try {
@@ -211,32 +212,33 @@ public final class VerifierPool implements AutoCloseable {
                 counters.countObsoleteVote();
                 return null;
             }
-            if (quota.isEquivocation(from, message)) {
+            if (voteQuota.isEquivocation(from, message)) {
                 // If the quota allows, this vote still reaches the core, which keeps both votes as evidence.
                 admission.block(from);
             }
-            if (!quota.tryAdmit(from, message)) {
-                reject(from, MessageCounters.MORE_VOTES, "it votes more often than a correct replica does");
+            if (!voteQuota.tryAdmit(from, message)) {
+                recordRejection(
+                        from, MessageCounters.VOTE_QUOTA_EXCEEDED, "it votes more often than a correct replica does");
                 return null;
             }
-            Verdict verdict = verifier.verify(from, message);
-            if (verdict instanceof Verdict.Accepted accepted) {
+            VerifierResult verdict = verifier.verify(from, message);
+            if (verdict instanceof VerifierResult.Accepted accepted) {
                 counters.countAccepted();
                 return accepted.message();
             }
-            Verdict.Rejected rejected = (Verdict.Rejected) verdict;
+            VerifierResult.Rejected rejected = (VerifierResult.Rejected) verdict;
             if (rejected.reason() == Rejection.OTHER_ERA) {
                 nextEraFrames.offer(from, message, content);
             }
-            reject(from, rejected.reason().name(), rejected.detail());
+            recordRejection(from, rejected.reason().name(), rejected.detail());
             if (rejected.reason() == Rejection.BAD_SIGNATURE && isSignedBySender(from, message)) {
                 admission.block(from);
             }
         } catch (MalformedMessage e) {
-            reject(from, MessageCounters.MALFORMED, String.valueOf(e.getMessage()));
+            recordRejection(from, MessageCounters.MALFORMED, String.valueOf(e.getMessage()));
         } catch (RuntimeException e) {
             // This is a local bug, but a peer can trigger it. Halting would let that peer stop the replica.
-            reject(from, MessageCounters.NOT_VERIFIABLE, e.toString());
+            recordRejection(from, MessageCounters.VERIFIER_FAILED, e.toString());
             LOG.error("the verifier failed on a message from {}", from, e);
         }
         return null;

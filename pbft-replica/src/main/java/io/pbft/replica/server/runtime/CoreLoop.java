@@ -29,7 +29,7 @@ final class CoreLoop {
     /** The message limit per pass, which bounds how long a flood can delay a tick. */
     static final int MESSAGES_PER_PASS_MAX = 256;
 
-    static final long REPORT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    static final long REPORT_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /**
      * A client with this many pending requests is paused until half of them complete. Further requests would only cost
@@ -52,7 +52,7 @@ final class CoreLoop {
     private long reportDueNanos;
     private long wallMillis;
     private volatile ReplicaReport report;
-    private volatile Optional<TransferReport> transfer = Optional.empty();
+    private volatile Optional<TransferReport> transferReport = Optional.empty();
 
     /**
      * Creates the loop.
@@ -80,7 +80,7 @@ final class CoreLoop {
         this.wallClock = wallClock;
         this.tickNanos = TimeUnit.MILLISECONDS.toNanos(tickMillis);
         this.tickDueNanos = nanoClock.getAsLong() + tickNanos;
-        this.reportDueNanos = nanoClock.getAsLong() + REPORT_NANOS;
+        this.reportDueNanos = nanoClock.getAsLong() + REPORT_INTERVAL_NANOS;
         this.wallMillis = wallClock.getAsLong();
         this.report = driver.report();
     }
@@ -101,7 +101,7 @@ final class CoreLoop {
     }
 
     private void runPass(long waitNanos) {
-        inbox.drain(completions, waitNanos);
+        inbox.drainCompletions(completions, waitNanos);
         for (Runnable completion : completions) {
             completion.run();
         }
@@ -110,7 +110,7 @@ final class CoreLoop {
         long enough = now + tickNanos;
         // If the driver has stopped, leave the remaining messages for the next era.
         for (int i = 0; i < MESSAGES_PER_PASS_MAX && !driver.isHalted(); i++) {
-            Inbox.ReceivedFrame arrival = inbox.next();
+            Inbox.ReceivedFrame arrival = inbox.pollMessage();
             if (arrival == null) {
                 break;
             }
@@ -120,10 +120,10 @@ final class CoreLoop {
                     messageCheck.accept(message.message());
                     updateClock();
                     driver.handle(new Input.Received(message));
-                    throttleIfOverloaded(arrival.from());
+                    throttleClientIfOverloaded(arrival.from());
                 }
             } finally {
-                admission.release(arrival.from(), arrival.bytes());
+                admission.release(arrival.from(), arrival.sizeBytes());
             }
             now = nanoClock.getAsLong();
             if (now - enough >= 0) {
@@ -143,8 +143,8 @@ final class CoreLoop {
         // A halted core may be inconsistent, so keep its last report.
         if (now - reportDueNanos >= 0 && !driver.isHalted()) {
             report = driver.report();
-            transfer = driver.transferReport();
-            reportDueNanos = now + REPORT_NANOS;
+            transferReport = driver.transferReport();
+            reportDueNanos = now + REPORT_INTERVAL_NANOS;
         }
     }
 
@@ -157,7 +157,7 @@ final class CoreLoop {
         }
     }
 
-    private void throttleIfOverloaded(NodeId from) {
+    private void throttleClientIfOverloaded(NodeId from) {
         if (from.isClient()
                 && driver.pendingRequestCount(from.index()) >= PENDING_REQUESTS_MAX
                 && throttledClients.add(from)) {
@@ -180,7 +180,7 @@ final class CoreLoop {
     }
 
     /** Returns the progress of the state transfer as of the latest report. */
-    Optional<TransferReport> transfer() {
-        return transfer;
+    Optional<TransferReport> transferReport() {
+        return transferReport;
     }
 }

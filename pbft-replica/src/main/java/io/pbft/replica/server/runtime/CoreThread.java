@@ -19,7 +19,7 @@ interface CoreThread {
         boolean runPass(boolean mayWait);
 
         /** Returns the time until the next pass is due if no work arrives. */
-        long untilNextNanos();
+        long nanosUntilNextPass();
     }
 
     /** Starts running passes. */
@@ -63,19 +63,19 @@ interface CoreThread {
     }
 
     /** Runs a pass on the single-threaded {@code eventLoop} whenever work arrives in {@code inbox}. */
-    static CoreThread shared(ScheduledExecutorService eventLoop, Inbox inbox, Work work) {
-        return new Shared(eventLoop, inbox, work);
+    static CoreThread onEventLoop(ScheduledExecutorService eventLoop, Inbox inbox, Work work) {
+        return new OnEventLoop(eventLoop, inbox, work);
     }
 
-    /** See {@link #shared}. */
-    final class Shared implements CoreThread {
+    /** See {@link #onEventLoop}. */
+    final class OnEventLoop implements CoreThread {
         private final ScheduledExecutorService eventLoop;
         private final Inbox inbox;
         private final Work work;
         private final AtomicBoolean passScheduled = new AtomicBoolean();
         private volatile boolean stopped;
 
-        private Shared(ScheduledExecutorService eventLoop, Inbox inbox, Work work) {
+        private OnEventLoop(ScheduledExecutorService eventLoop, Inbox inbox, Work work) {
             this.eventLoop = eventLoop;
             this.inbox = inbox;
             this.work = work;
@@ -114,7 +114,7 @@ interface CoreThread {
         private void tick() {
             runPass();
             if (!stopped) {
-                var unused = eventLoop.schedule(this::tick, work.untilNextNanos(), TimeUnit.NANOSECONDS);
+                var unused = eventLoop.schedule(this::tick, work.nanosUntilNextPass(), TimeUnit.NANOSECONDS);
             }
         }
 

@@ -41,10 +41,10 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
     private static final int SMOOTHING_INTERVALS = 8;
 
     /** The interval between throttling decisions. */
-    static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    static final long DECISION_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /** The longest pause. It is shorter than the time after which sources release an idle checkpoint. */
-    static final long WAIT_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1_000);
+    static final long PAUSE_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(1_000);
 
     /** The requests in flight per source under contention. */
     static final int THROTTLED_REQUESTS_MAX = 1;
@@ -53,7 +53,7 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
 
     /** CPU statistics of the machine. */
     interface CpuStats {
-        int count();
+        int cpuCount();
 
         /** Returns the CPU time that this process has used since it started. */
         long processCpuNanos();
@@ -76,7 +76,7 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
     private long lastDecisionNanos;
 
     @GuardedBy("this")
-    private long usedNanos;
+    private long lastProcessCpuNanos;
 
     /** The unused CPU share in CPU nanoseconds, which is negative if the process has overdrawn it. */
     @GuardedBy("this")
@@ -102,7 +102,7 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
         this.onContention = onContention;
         this.lastDecisionNanos = nanoClock.getAsLong();
         this.lastPermitNanos = lastDecisionNanos;
-        this.usedNanos = cpuStats.processCpuNanos();
+        this.lastProcessCpuNanos = cpuStats.processCpuNanos();
     }
 
     /** Returns a throttle for this process that calls {@code giveWay} once, when contention is first detected. */
@@ -111,7 +111,7 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
         return new CpuTransferThrottle(
                 new CpuStats() {
                     @Override
-                    public int count() {
+                    public int cpuCount() {
                         return system.getAvailableProcessors();
                     }
 
@@ -149,21 +149,21 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
     /** Returns the allowed requests per source, if the process may also use {@code ofTheRest} of the idle time. */
     synchronized int allowedRequests(double ofTheRest) {
         long now = nanoClock.getAsLong();
-        if (now - lastDecisionNanos >= INTERVAL_NANOS) {
-            decide(now, ofTheRest);
+        if (now - lastDecisionNanos >= DECISION_INTERVAL_NANOS) {
+            updateAllowedRequests(now, ofTheRest);
         }
         return allowedRequests;
     }
 
     @GuardedBy("this")
-    private void decide(long now, double ofTheRest) {
+    private void updateAllowedRequests(long now, double ofTheRest) {
         long elapsed = now - lastDecisionNanos;
         long used = cpuStats.processCpuNanos();
         double busy = cpuStats.systemLoad();
-        double available = (double) cpuStats.count() * elapsed;
-        double own = (used - usedNanos) / available;
+        double available = (double) cpuStats.cpuCount() * elapsed;
+        double ownUsage = (used - lastProcessCpuNanos) / available;
         double ownPart = cpuStats.processLoad();
-        double byOthers = busy >= 0 ? Math.max(0, busy - Math.max(own, ownPart >= 0 ? ownPart : 0)) : 0;
+        double byOthers = busy >= 0 ? Math.max(0, busy - Math.max(ownUsage, ownPart >= 0 ? ownPart : 0)) : 0;
         double idle = busy >= 0 ? 1 - busy : 0;
         otherProcessesLoad += (byOthers - otherProcessesLoad) / SMOOTHING_INTERVALS;
         if (otherProcessesLoad >= CONTENDED_LOAD || (busy >= SATURATED_LOAD && byOthers >= CPU_SHARE)) {
@@ -171,10 +171,10 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
                 contentionReported = true;
                 onContention.run();
             }
-            double most = WAIT_NANOS_MAX * CPU_SHARE * cpuStats.count();
-            cpuCreditNanos += (CPU_SHARE + idle * ofTheRest - own) * available;
+            double most = PAUSE_NANOS_MAX * CPU_SHARE * cpuStats.cpuCount();
+            cpuCreditNanos += (CPU_SHARE + idle * ofTheRest - ownUsage) * available;
             cpuCreditNanos = Math.max(-most, Math.min(most, cpuCreditNanos));
-            boolean isTurn = cpuCreditNanos >= 0 || now - lastPermitNanos >= WAIT_NANOS_MAX;
+            boolean isTurn = cpuCreditNanos >= 0 || now - lastPermitNanos >= PAUSE_NANOS_MAX;
             allowedRequests = isTurn ? THROTTLED_REQUESTS_MAX : 0;
         } else {
             cpuCreditNanos = 0;
@@ -183,7 +183,7 @@ final class CpuTransferThrottle implements TransferThrottle, AutoCloseable {
         if (allowedRequests > 0) {
             lastPermitNanos = now;
         }
-        usedNanos = used;
+        lastProcessCpuNanos = used;
         lastDecisionNanos = now;
     }
 

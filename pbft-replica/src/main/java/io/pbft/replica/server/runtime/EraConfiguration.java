@@ -39,31 +39,31 @@ final class EraConfiguration {
 
     private final int id;
     private final ClusterConfig cluster;
-    private final ReplicaFolder folder;
+    private final ReplicaFolder directory;
     private final JarServices services;
     private final StoredConfiguration storedConfig;
-    private final PeerConfigTracker peers;
+    private final PeerConfigTracker peerConfigs;
 
     /** @param followsEra whether this era follows an earlier one in the same process */
-    EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder folder, StateMachine machine, boolean followsEra) {
+    EraConfiguration(int id, ClusterConfig cluster, ReplicaFolder directory, StateMachine machine, boolean followsEra) {
         this.services = JarServices.of(machine);
-        services.requireCompatibleWithLastStart(folder);
+        services.requireCompatibleWithLastStart(directory);
         this.id = id;
         this.cluster = cluster;
-        this.folder = folder;
-        this.storedConfig = new StoredConfiguration(folder, cluster, followsEra);
-        storedConfig.ignoredEdit().ifPresent(what -> LOG.warn("replica {}: cluster.json: {}", id, what));
-        this.peers = new PeerConfigTracker(id, cluster, storedConfig, services.builds(), System::nanoTime);
+        this.directory = directory;
+        this.storedConfig = new StoredConfiguration(directory, cluster, followsEra);
+        storedConfig.ignoredEditWarning().ifPresent(warning -> LOG.warn("replica {}: cluster.json: {}", id, warning));
+        this.peerConfigs = new PeerConfigTracker(id, cluster, storedConfig, services.builds(), System::nanoTime);
     }
 
     /** Returns the tracker that compares this configuration with those of the peers. */
-    PeerConfigTracker peers() {
-        return peers;
+    PeerConfigTracker peerConfigs() {
+        return peerConfigs;
     }
 
     /** Checks the service jars against the recovered state, and returns their comparison with those of the peers. */
-    PeerJars adoptJars(State state, Recovered recovered, BooleanSupplier emptyState) {
-        services.checkAndRecord(folder, state);
+    PeerJars checkAndRecordJars(State state, Recovered recovered, BooleanSupplier emptyState) {
+        services.checkAndRecord(directory, state);
         boolean lostState = recovered.rejoining() || recovered.stable().seq() > 0;
         return new PeerJars(
                 id, cluster.quorum().faulty(), cluster.era().number(), services.builds(), emptyState, lostState);
@@ -82,16 +82,16 @@ final class EraConfiguration {
     }
 
     /** @param served supplies the current client keys, if the replicated state defines them */
-    Verifier verifier(Ed25519 scheme, Supplier<Map<Integer, PublicKey>> served) {
+    Verifier createVerifier(Ed25519 scheme, Supplier<Map<Integer, PublicKey>> served) {
         VerifierContext context = VerifierContext.of(cluster).withSelf(NodeId.replica(id));
         Verifier verifier = new Verifier(context, scheme, VERIFIER_CACHE_ENTRIES);
         GenesisRegistry founders = storedConfig.genesisRegistry();
         if (!founders.hasAdministrators()) {
-            return verifier.withClients(peers.keysForNewRequests(), peers.keysForOrderedRequests());
+            return verifier.withClients(peerConfigs.keysForNewRequests(), peerConfigs.keysForOrderedRequests());
         }
         return founders.activeAfterSeq() == 0
                 ? verifier.withClientsInState(client -> keysOf(client, served.get()))
-                : verifier.withClientsInState(client -> keysOf(client, served.get()), founders.keys());
+                : verifier.withClientsInState(client -> keysOf(client, served.get()), founders.preActivationKeys());
     }
 
     private static List<PublicKey> keysOf(int client, Map<Integer, PublicKey> served) {
@@ -100,7 +100,7 @@ final class EraConfiguration {
     }
 
     /** Returns the frames that prove to each former member that it was removed. */
-    Map<PublicKey, List<Bytes>> removalProofs(Config config) {
+    Map<PublicKey, List<Bytes>> proofsByRetiredKey(Config config) {
         return FormerMembers.proofsByRetiredKey(
                 cluster, storedConfig.genesisRegistry().replicaKeys(), config.links());
     }

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
 final class EraContext {
     final int id;
     final ClusterConfig cluster;
-    final ReplicaFolder folder;
+    final ReplicaFolder directory;
     final ServerOptions options;
     final OpenResources resources;
     final Inbox inbox = new Inbox();
@@ -34,12 +34,12 @@ final class EraContext {
     EraContext(
             int id,
             ClusterConfig cluster,
-            ReplicaFolder folder,
+            ReplicaFolder directory,
             ServerOptions options,
             Supplier<ReplicaDriver> driver) {
         this.id = id;
         this.cluster = cluster;
-        this.folder = folder;
+        this.directory = directory;
         this.options = options;
         this.driver = driver;
         this.resources = new OpenResources(id);

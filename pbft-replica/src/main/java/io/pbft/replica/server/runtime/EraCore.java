@@ -25,7 +25,7 @@ import java.util.function.Supplier;
 final class EraCore {
     private static final long CLOSE_MILLIS_MAX = 10_000;
 
-    private final EraContext era;
+    private final EraContext context;
     private final TransportOutbox outbox;
     private final ReplyThread replyThread;
     private final Supplier<EraMonitoring> monitoring;
@@ -36,35 +36,36 @@ final class EraCore {
 
     /** The replicated service, its configuration and its recovered state, and the key that signs its messages. */
     record StartParameters(
-            Config config, Sealer sealer, StateMachine stateMachine, Storage.OpenStores disk, Recovered recovered) {}
+            Config config, Sealer sealer, StateMachine stateMachine, Storage.OpenStores stores, Recovered recovered) {}
 
     /** @param monitoring supplies the monitoring, which is created later because it reads this core's reports */
     EraCore(
-            EraContext era,
+            EraContext context,
             StartParameters start,
             EraNetwork network,
             TransportOutbox outbox,
             ReplyThread replyThread,
             DriverListener listener,
             Supplier<EraMonitoring> monitoring) {
-        this.era = era;
+        this.context = context;
         this.outbox = outbox;
         this.replyThread = replyThread;
         this.monitoring = monitoring;
-        LostVoteDetector ownVotes = new LostVoteDetector(era.id, start.recovered());
-        this.driver =
-                createDriver(start, createParts(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
-        this.loop = coreLoop(ownVotes, network.admission());
-        this.thread = coreThread(network.transport());
+        LostVoteDetector ownVotes = new LostVoteDetector(context.id, start.recovered());
+        this.driver = createDriver(
+                start, createCoreAndOutbox(start.config(), start.sealer(), start.recovered(), ownVotes), listener);
+        this.loop = createCoreLoop(ownVotes, network.admission());
+        this.thread = createCoreThread(network.transport());
     }
 
-    private Corruption.Parts createParts(Config config, Sealer sealer, Recovered found, LostVoteDetector ownVotes) {
-        if (era.isLearner()) {
+    private Corruption.Parts createCoreAndOutbox(
+            Config config, Sealer sealer, Recovered found, LostVoteDetector ownVotes) {
+        if (context.isLearner()) {
             return new Corruption.Parts(
-                    new Learner(config, found), new LearnerOutbox(recordingOutbox(ownVotes), era.folder));
+                    new Learner(config, found), new LearnerOutbox(recordingOutbox(ownVotes), context.directory));
         }
         Corruption.Parts honest = new Corruption.Parts(new Replica(config, found), recordingOutbox(ownVotes));
-        return era.options
+        return context.options
                 .corruption()
                 .map(corruption -> corruption.corrupt(config, sealer, found, honest))
                 .orElse(honest);
@@ -78,42 +79,43 @@ final class EraCore {
     private ReplicaDriver createDriver(StartParameters start, Corruption.Parts parts, DriverListener listener) {
         ReplicaDriver.Dependencies seams = new ReplicaDriver.Dependencies(
                 start.sealer(),
-                start.disk().journal(),
-                start.disk().store(),
+                start.stores().journal(),
+                start.stores().store(),
                 start.stateMachine(),
                 parts.outbox(),
                 listener,
-                this::reply);
-        CpuTransferThrottle turns = era.resources.add(CpuTransferThrottle.ofThisProcess(
-                era.options.ownProcess() ? JitCompilerThreads::lowerPriority : () -> {}));
-        return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams, turns);
+                this::runReplyTask);
+        CpuTransferThrottle throttle = context.resources.add(CpuTransferThrottle.ofThisProcess(
+                context.options.ownProcess() ? JitCompilerThreads::lowerPriority : () -> {}));
+        return new ReplicaDriver(start.config(), parts.core(), start.recovered().reserved(), seams, throttle);
     }
 
-    private CoreLoop coreLoop(LostVoteDetector ownVotes, Admission admission) {
+    private CoreLoop createCoreLoop(LostVoteDetector ownVotes, Admission admission) {
         return new CoreLoop(
                 driver,
                 messageCheck(ownVotes),
-                era.inbox,
+                context.inbox,
                 admission,
                 client -> monitoring.get().clusterMonitor().abuseTracker().onClientThrottled(client),
-                era.cluster.parameters().tickMillis(),
+                context.cluster.parameters().tickMillis(),
                 System::nanoTime,
                 System::currentTimeMillis);
     }
 
     private Consumer<Message> messageCheck(LostVoteDetector ownVotes) {
         // A replica that is made Byzantine for a test may send votes that it did not record.
-        boolean lies = era.options.corruption().filter(Corruption::lies).isPresent();
+        boolean isByzantine =
+                context.options.corruption().filter(Corruption::lies).isPresent();
         return message -> {
-            monitoring.get().metrics().stages().onReceived(message);
-            if (!lies) {
+            monitoring.get().metrics().stageTimer().onReceived(message);
+            if (!isByzantine) {
                 ownVotes.check(message);
             }
         };
     }
 
-    private CoreThread coreThread(Transport transport) {
-        TransferLog transfers = new TransferLog(era.id);
+    private CoreThread createCoreThread(Transport transport) {
+        TransferLog transfers = new TransferLog(context.id);
         CoreThread.Work work = new CoreThread.Work() {
             private boolean begun;
 
@@ -121,21 +123,21 @@ final class EraCore {
             public boolean runPass(boolean mayWait) {
                 if (!begun) {
                     begun = true;
-                    runGuarded(EraCore.this::sendInitialInputs);
+                    runOrHalt(EraCore.this::sendInitialInputs);
                 }
-                runGuarded(mayWait ? loop::waitAndRunPass : loop::runPass);
-                runGuarded(() -> transfers.log(loop.transfer(), System.nanoTime()));
+                runOrHalt(mayWait ? loop::waitAndRunPass : loop::runPass);
+                runOrHalt(() -> transfers.log(loop.transferReport(), System.nanoTime()));
                 return !closing.get() && !driver.isHalted();
             }
 
             @Override
-            public long untilNextNanos() {
+            public long nanosUntilNextPass() {
                 return loop.untilTickNanos();
             }
         };
-        return era.options.verifierThreads() == 0
-                ? CoreThread.shared(transport.executor(), era.inbox, work)
-                : CoreThread.dedicated(era.threadNamePrefix() + "-core", work);
+        return context.options.verifierThreads() == 0
+                ? CoreThread.onEventLoop(transport.executor(), context.inbox, work)
+                : CoreThread.dedicated(context.threadNamePrefix() + "-core", work);
     }
 
     private void sendInitialInputs() {
@@ -144,7 +146,7 @@ final class EraCore {
         outbox.peers().forEach(other -> driver.handle(new Input.PeerNotConnected(other.index())));
     }
 
-    private void runGuarded(Runnable work) {
+    private void runOrHalt(Runnable work) {
         try {
             work.run();
         } catch (Throwable cause) {
@@ -152,11 +154,11 @@ final class EraCore {
         }
     }
 
-    private void reply(Runnable signing) {
+    private void runReplyTask(Runnable signing) {
         if (closing.get()) {
             return;
         }
-        if (era.options.verifierThreads() == 0) {
+        if (context.options.verifierThreads() == 0) {
             signing.run();
             return;
         }
@@ -176,7 +178,7 @@ final class EraCore {
     }
 
     /** Stops the core's thread, and returns whether its last pass ended in time. */
-    boolean stop() {
+    boolean stopCoreThread() {
         return thread.stop(CLOSE_MILLIS_MAX);
     }
 
@@ -186,8 +188,8 @@ final class EraCore {
             return false;
         }
         outbox.stop();
-        if (stop()) {
-            runGuarded(driver::releaseReservation);
+        if (stopCoreThread()) {
+            runOrHalt(driver::releaseReservation);
         }
         return true;
     }

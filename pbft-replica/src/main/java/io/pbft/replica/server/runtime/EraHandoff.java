@@ -6,7 +6,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.server.disk.SharedStorage;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Transport;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EraHandoff implements FrameHandler {
     /** A frame whose connection is paused until the switch completes. */
-    private record PausedFrame(Inbound from, Bytes frame) {}
+    private record PausedFrame(InboundConnection from, Bytes frame) {}
 
     private record UnprocessedFrame(NodeId from, Bytes frame) {}
 
@@ -47,10 +47,10 @@ public final class EraHandoff implements FrameHandler {
     private @Nullable FrameHandler nextHandler;
 
     @GuardedBy("this")
-    private @Nullable SharedStorage disk;
+    private @Nullable SharedStorage sharedStorage;
 
     /**
-     * Creates a handoff, which buffers frames once {@link #begin} is called.
+     * Creates a handoff, which buffers frames once {@link #startBuffering} is called.
      *
      * @param clientKeys the clients of the previous era and their keys, which carry over to the next
      * @param greetings the last greeting of each replica, which an open connection does not repeat
@@ -61,7 +61,7 @@ public final class EraHandoff implements FrameHandler {
         this.greetings = greetings;
     }
 
-    EraHandoff begin() {
+    EraHandoff startBuffering() {
         transport.setHandler(this);
         return this;
     }
@@ -79,21 +79,21 @@ public final class EraHandoff implements FrameHandler {
     }
 
     /** Returns the open storage if it is at the next era's initial state. Otherwise, that era must reopen it. */
-    synchronized Optional<SharedStorage> disk() {
-        return Optional.ofNullable(disk);
+    synchronized Optional<SharedStorage> sharedStorage() {
+        return Optional.ofNullable(sharedStorage);
     }
 
     synchronized void handOverStorage(SharedStorage open) {
-        disk = open;
+        sharedStorage = open;
     }
 
     /** Adds a frame that the previous era received but did not process. */
-    synchronized void add(NodeId from, Bytes frame) {
+    synchronized void addUnprocessedFrame(NodeId from, Bytes frame) {
         unprocessedFrames.add(new UnprocessedFrame(from, frame));
     }
 
     @Override
-    public synchronized void onFrame(Inbound from, Bytes frame) {
+    public synchronized void onFrame(InboundConnection from, Bytes frame) {
         if (nextHandler == null) {
             from.pauseReading();
             pausedFrames.add(new PausedFrame(from, frame));
@@ -112,14 +112,14 @@ public final class EraHandoff implements FrameHandler {
     }
 
     @Override
-    public void onPeer(NodeId peer, boolean up) {
+    public void onPeerConnection(NodeId peer, boolean up) {
         // The next handler is notified of the connected peers when it takes over.
     }
 
     /** Releases the resources if the next era cannot start. */
     public void close() {
         transport.close();
-        disk().ifPresent(SharedStorage::close);
+        sharedStorage().ifPresent(SharedStorage::close);
     }
 
     /**

@@ -27,42 +27,42 @@ import java.util.function.Supplier;
 
 /** Passes the driver's notifications to the storage, the network, the metrics and the log. Runs on the core's thread. */
 final class EraListener implements DriverListener {
-    private final EraContext era;
+    private final EraContext context;
     private final EraStorage eraStorage;
     private final Journal journal;
     private final EvidenceStore evidence;
     private final EraNetwork network;
     private final TransportOutbox outbox;
-    private final JarVersionCheck jars;
+    private final JarVersionCheck jarCheck;
     private final PrimaryHandover primaryHandover;
     private final Supplier<EraMonitoring> monitoring;
-    private final Consumer<Link> onBoundary;
+    private final Consumer<Link> eraEndHandler;
     private final FailureLog failureLog;
 
     /**
      * @param monitoring supplies the monitoring, which is created after the driver
-     * @param onBoundary receives the era transition proof when this era ends
+     * @param eraEndHandler receives the era transition proof when this era ends
      */
     EraListener(
-            EraContext era,
+            EraContext context,
             EraStorage eraStorage,
             EraNetwork network,
             TransportOutbox outbox,
-            JarVersionCheck jars,
+            JarVersionCheck jarCheck,
             PrimaryHandover primaryHandover,
             Supplier<EraMonitoring> monitoring,
-            Consumer<Link> onBoundary) {
-        this.era = era;
+            Consumer<Link> eraEndHandler) {
+        this.context = context;
         this.eraStorage = eraStorage;
-        this.journal = eraStorage.disk().journal();
-        this.evidence = new EvidenceStore(era.folder.evidence());
+        this.journal = eraStorage.openStores().journal();
+        this.evidence = new EvidenceStore(context.directory.evidence());
         this.network = network;
         this.outbox = outbox;
-        this.jars = jars;
+        this.jarCheck = jarCheck;
         this.primaryHandover = primaryHandover;
         this.monitoring = monitoring;
-        this.onBoundary = onBoundary;
-        this.failureLog = new FailureLog(era.id, System::nanoTime);
+        this.eraEndHandler = eraEndHandler;
+        this.failureLog = new FailureLog(context.id, System::nanoTime);
     }
 
     @Override
@@ -72,17 +72,17 @@ final class EraListener implements DriverListener {
 
     @Override
     public void onCoreEvent(Effect.ReportEvent note) {
-        era.counters.countEvent(note.event());
+        context.counters.countEvent(note.event());
         primaryHandover.onCoreEvent(note.event());
-        CoreEventLog.log(era.id, era.cluster.era().members(), note, era.recentEvents);
+        CoreEventLog.log(context.id, context.cluster.era().members(), note, context.recentEvents);
         if (note.event() == CoreEvent.REMOVED) {
             monitoring.get().clusterMonitor().stopPolling();
         }
         if (note.event() == CoreEvent.STATUS_CHANGED
-                && era.driver().report().status() != ReplicaReport.Status.REJOINING) {
+                && context.driver().report().status() != ReplicaReport.Status.REJOINING) {
             eraStorage.finishRejoin(journal);
-            if (era.driver().transferReport().isEmpty()) {
-                jars.checkState();
+            if (context.driver().transferReport().isEmpty()) {
+                jarCheck.checkActiveVersions();
             }
         }
     }
@@ -99,23 +99,23 @@ final class EraListener implements DriverListener {
 
     @Override
     public void onProposalReconstructed(NodeId from, Proposal proposal) {
-        network.verifiers().submit(from, Codec.frame(proposal), ConnectionFlow.NONE);
+        network.verifiers().submit(from, Codec.encodeShared(proposal), ConnectionFlow.NONE);
     }
 
     @Override
     public void onStageEntered(long seq, Stage stage) {
-        monitoring.get().metrics().stages().onStageEntered(seq, stage);
+        monitoring.get().metrics().stageTimer().onStageEntered(seq, stage);
     }
 
     @Override
     public void onRepliesSent(long seq, int operations) {
-        monitoring.get().metrics().stages().onRepliesSent(seq, operations);
+        monitoring.get().metrics().stageTimer().onRepliesSent(seq, operations);
     }
 
     @Override
     public void onCheckpointStable(CheckpointCertificate checkpoint) {
-        jars.checkState();
-        eraStorage.setStable(checkpoint);
+        jarCheck.checkActiveVersions();
+        eraStorage.setStableCheckpoint(checkpoint);
     }
 
     @Override
@@ -124,25 +124,25 @@ final class EraListener implements DriverListener {
     }
 
     @Override
-    public void onEraEnded(Link link) {
-        onBoundary.accept(link);
+    public void onEraEnded(Link proof) {
+        eraEndHandler.accept(proof);
     }
 
     @Override
     public void onHalted(Throwable cause) {
-        era.localStatus.recordHalt(cause);
+        context.localStatus.recordHalt(cause);
         outbox.stop();
         if (cause instanceof StorageFailure failure && failure.isDamageOf(StorageFailure.Part.STATE)) {
             eraStorage.recordStateCorrupt();
         }
-        HaltCause.log(era.id, cause);
+        HaltCause.log(context.id, cause);
         // Use a separate thread, because a handler that exits the process waits for this server, which waits for
         // the core.
-        daemon(() -> era.options.onHalt().accept(cause), era.threadNamePrefix() + "-halt")
+        newDaemonThread(() -> context.options.onHalt().accept(cause), context.threadNamePrefix() + "-halt")
                 .start();
     }
 
-    private static Thread daemon(Runnable task, String name) {
+    private static Thread newDaemonThread(Runnable task, String name) {
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);
         return thread;

@@ -14,43 +14,47 @@ import java.net.InetSocketAddress;
 
 /** Provides the status, the metrics and the admin endpoint's data for one era. Thread-safe. */
 final class EraMonitoring {
-    private final EraContext era;
+    private final EraContext context;
     private final CoreLoop loop;
     private final EraStorage eraStorage;
     private final PeerConfigTracker peerConfigs;
     private final ServerMetrics metrics;
     private final ClusterMonitor clusterMonitor;
-    private final AdminEndpoint.Sources sources;
+    private final AdminEndpoint.Sources adminSources;
 
     EraMonitoring(
-            EraContext era, CoreLoop loop, EraStorage eraStorage, Transport transport, PeerConfigTracker peerConfigs) {
-        this.era = era;
+            EraContext context,
+            CoreLoop loop,
+            EraStorage eraStorage,
+            Transport transport,
+            PeerConfigTracker peerConfigs) {
+        this.context = context;
         this.loop = loop;
         this.eraStorage = eraStorage;
         this.peerConfigs = peerConfigs;
-        this.metrics = era.resources.add(new ServerMetrics(
+        this.metrics = context.resources.add(new ServerMetrics(
                 loop::report,
-                loop::transfer,
-                era.counters,
+                loop::transferReport,
+                context.counters,
                 transport::stats,
-                eraStorage.disk().journal(),
-                eraStorage::status));
-        this.clusterMonitor = era.resources.add(
-                new ClusterMonitor(era.id, era.cluster, transport::send, this::status, era.folder.path()));
-        clusterMonitor.setSettingsSource(era.driver()::settings);
-        this.sources = new AdminEndpoint.Sources(
+                eraStorage.openStores().journal(),
+                eraStorage::diskStatus));
+        this.clusterMonitor = context.resources.add(new ClusterMonitor(
+                context.id, context.cluster, transport::send, this::status, context.directory.path()));
+        clusterMonitor.setSettingsSource(context.driver()::settings);
+        this.adminSources = new AdminEndpoint.Sources(
                 this::status,
                 metrics::scrape,
                 clusterMonitor::healthReport,
-                () -> ClusterHealth.of(era.id, era.cluster, clusterMonitor.probeResults()),
-                this::checkpoint,
-                () -> metrics.latencyTotals().set("events", era.recentEvents.toJson()));
+                () -> ClusterHealth.of(context.id, context.cluster, clusterMonitor.probeResults()),
+                this::requestBackupCheckpoint,
+                () -> metrics.latencyTotals().set("events", context.recentEvents.toJson()));
     }
 
     /** Registers the meters and starts to poll the peers. */
     void start(Admission admission, InetSocketAddress listenAddress) {
-        metrics.register(admission, era.inbox, era.driver()::settings);
-        metrics.registerClusterMetrics(era.cluster, era.id, clusterMonitor);
+        metrics.register(admission, context.inbox, context.driver()::settings);
+        metrics.registerClusterMetrics(context.cluster, context.id, clusterMonitor);
         clusterMonitor.start(listenAddress);
     }
 
@@ -62,19 +66,20 @@ final class EraMonitoring {
         return clusterMonitor;
     }
 
-    AdminEndpoint.Sources sources() {
-        return sources;
+    AdminEndpoint.Sources adminSources() {
+        return adminSources;
     }
 
     /** Returns the replica's status, which may be a few hundred milliseconds old. */
     ReplicaStatus status() {
-        return era.localStatus.of(loop.report(), loop.transfer(), eraStorage.status(), peerConfigs.differences());
+        return context.localStatus.buildStatus(
+                loop.report(), loop.transferReport(), eraStorage.diskStatus(), peerConfigs.differences());
     }
 
     /** Requests a checkpoint, because a backup must include everything executed so far, even on an idle cluster. */
-    private CertifiedCheckpoint checkpoint() {
+    private CertifiedCheckpoint requestBackupCheckpoint() {
         long executed = loop.report().lastExecuted();
-        era.submit(new Input.CheckpointAwaited(executed));
-        return CertifiedCheckpoint.of(executed, eraStorage.stable());
+        context.submit(new Input.CheckpointAwaited(executed));
+        return CertifiedCheckpoint.of(executed, eraStorage.stableCheckpoint());
     }
 }

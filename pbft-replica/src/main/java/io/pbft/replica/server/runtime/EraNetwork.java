@@ -5,7 +5,7 @@ import io.pbft.crypto.PublicKey;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Verifier;
-import io.pbft.protocol.membership.Learners;
+import io.pbft.protocol.membership.LearnerIds;
 import io.pbft.protocol.membership.Succession;
 import io.pbft.protocol.message.Message;
 import io.pbft.replica.server.net.Admission;
@@ -18,7 +18,7 @@ import io.pbft.replica.server.net.VerifierPool;
 import io.pbft.replica.server.net.VoteQuota;
 import io.pbft.replica.server.status.ClusterMonitor;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import java.net.InetAddress;
@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
  * inbox. It opens the transport or takes it over from the previous era. Thread-safe.
  */
 final class EraNetwork {
-    private final EraContext era;
-    private final JarVersionCheck jars;
+    private final EraContext context;
+    private final JarVersionCheck jarCheck;
     private final PeerConnections peers;
     private final Supplier<ClusterMonitor> clusterMonitor;
     private final Admission admission = new Admission();
@@ -59,58 +59,62 @@ final class EraNetwork {
      * @param before the handoff from the previous era in this process, or null
      */
     EraNetwork(
-            EraContext era,
+            EraContext context,
             Bytes privateKey,
             Verifier verifier,
             AtomicReference<Map<Integer, PublicKey>> clientKeys,
             PeerConnections peers,
-            JarVersionCheck jars,
+            JarVersionCheck jarCheck,
             Supplier<ClusterMonitor> clusterMonitor,
             @Nullable EraHandoff before) {
-        this.era = era;
+        this.context = context;
         this.clientKeys = clientKeys;
-        this.jars = jars;
+        this.jarCheck = jarCheck;
         this.clusterMonitor = clusterMonitor;
         this.peers = peers;
-        this.nextEraFrames = new NextEraFrames(era.cluster.era().number());
-        this.verifiers = era.resources.add(verifierPool(verifier));
+        this.nextEraFrames = new NextEraFrames(context.cluster.era().number());
+        this.verifiers = context.resources.add(createVerifierPool(verifier));
         this.transport = openTransport(
                 before,
                 ReplicaIdentity.transportConfig(
-                                era.cluster, NodeId.replica(era.id), era.folder, privateKey, era.options)
+                                context.cluster,
+                                NodeId.replica(context.id),
+                                context.directory,
+                                privateKey,
+                                context.options)
                         .withGreeting(peers.localGreeting()));
     }
 
-    private VerifierPool verifierPool(Verifier verifier) {
+    private VerifierPool createVerifierPool(Verifier verifier) {
         return new VerifierPool(
-                era.options.verifierThreads(),
+                context.options.verifierThreads(),
                 verifier,
                 this::isObsolete,
-                new VoteQuota(era.cluster.parameters().window(), System::nanoTime),
+                new VoteQuota(context.cluster.parameters().window(), System::nanoTime),
                 admission,
-                era.inbox,
-                era.counters,
+                context.inbox,
+                context.counters,
                 nextEraFrames,
-                era::halt,
-                era.threadNamePrefix());
+                context::halt,
+                context.threadNamePrefix());
     }
 
     private boolean isObsolete(Message message) {
-        return era.driver().obsoleteVotes().isObsolete(message);
+        return context.driver().obsoleteVotes().isObsolete(message);
     }
 
     private Transport openTransport(@Nullable EraHandoff before, TransportConfig config) {
-        Transport made = before == null ? new Transport(config, frameRouter) : before.transport();
-        era.resources.<AutoCloseable>add(() -> {
+        Transport newTransport = before == null ? new Transport(config, frameRouter) : before.transport();
+        context.resources.<AutoCloseable>add(() -> {
             if (!handingOff) {
-                made.close();
+                newTransport.close();
             }
         });
         if (before != null) {
             clientKeys.set(before.clientKeys());
-            made.reconfigure(config);
+            newTransport.reconfigure(config);
         }
-        return made;
+        return newTransport;
     }
 
     /** Starts to deliver frames, beginning with the frames that the previous era left. */
@@ -118,7 +122,7 @@ final class EraNetwork {
         if (before == null) {
             transport.start();
         } else {
-            before.greetings().forEach(peers::compareJars);
+            before.greetings().forEach(peers::storeGreetingAndCheckJars);
             before.complete(frameRouter, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
         }
     }
@@ -141,44 +145,48 @@ final class EraNetwork {
         clusterMonitor.get().setSuccessions(successions);
         Map<NodeId, PublicKey> keys = new TreeMap<>();
         clients.forEach((client, key) -> keys.put(
-                Learners.isLearner(client) ? NodeId.replica(Learners.replicaId(client)) : NodeId.client(client), key));
+                LearnerIds.isLearner(client) ? NodeId.replica(LearnerIds.replicaId(client)) : NodeId.client(client),
+                key));
         transport.setClients(keys);
     }
 
     /** Redirects further frames to a new handoff, and keeps the connections open when the era's resources close. */
     EraHandoff beginHandoff() {
         handingOff = true;
-        return new EraHandoff(transport, Objects.requireNonNull(clientKeys.get()), peers.greetings()).begin();
+        return new EraHandoff(transport, Objects.requireNonNull(clientKeys.get()), peers.greetings()).startBuffering();
     }
 
     /** Moves the unprocessed frames to the handoff. Must be called after the era's resources have closed. */
     void drainTo(EraHandoff crossing) {
         // Preserve each sender's order by draining the oldest queues first.
-        nextEraFrames.drain(crossing::add);
-        for (Inbox.ReceivedFrame arrival = era.inbox.next(); arrival != null; arrival = era.inbox.next()) {
-            admission.release(arrival.from(), arrival.bytes());
-            crossing.add(arrival.from(), arrival.frame());
+        nextEraFrames.drain(crossing::addUnprocessedFrame);
+        for (Inbox.ReceivedFrame arrival = context.inbox.pollMessage();
+                arrival != null;
+                arrival = context.inbox.pollMessage()) {
+            admission.release(arrival.from(), arrival.sizeBytes());
+            crossing.addUnprocessedFrame(arrival.from(), arrival.frame());
         }
-        verifiers.drain(crossing::add);
+        verifiers.drain(crossing::addUnprocessedFrame);
         admission.endEra();
     }
 
     private final class FrameRouter implements FrameHandler {
         @Override
-        public void onFrame(Inbound from, Bytes frame) {
+        public void onFrame(InboundConnection from, Bytes frame) {
             boolean wantsOnlyProofs =
-                    from.peer().isClient() && Learners.isLearner(from.peer().index());
+                    from.peer().isClient() && LearnerIds.isLearner(from.peer().index());
             if (clusterMonitor.get().tryHandleFrame(from, frame)
                     || wantsOnlyProofs
-                    || (from.peer().isReplica() && jars.shouldDrop(from.peer().index(), frame))) {
+                    || (from.peer().isReplica()
+                            && jarCheck.shouldDrop(from.peer().index(), frame))) {
                 return;
             }
-            if (era.localStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
+            if (context.localStatus.isRemoved() && frame.get(0) == MessageType.LINK.code()) {
                 // This peer is in a later era and will never accept this replica again. Peers that have not sent a LINK
                 // may still need this replica's vote for the era boundary.
                 transport.stopDialling(from.peer());
             }
-            SubscriptionFrame.id(from.peer(), frame).ifPresent(from::recordRequest);
+            SubscriptionFrame.subscriptionId(from.peer(), frame).ifPresent(from::recordRequest);
             verifiers.submit(from.peer(), frame, new ConnectionFlow(from));
         }
 
@@ -198,7 +206,7 @@ final class EraNetwork {
         }
 
         @Override
-        public void onPeer(NodeId peer, boolean up) {
+        public void onPeerConnection(NodeId peer, boolean up) {
             peers.onPeer(peer, up);
         }
     }

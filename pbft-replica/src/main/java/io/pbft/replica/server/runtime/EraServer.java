@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
 public final class EraServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
-    private final EraContext era;
+    private final EraContext context;
     private final EraStorage eraStorage;
     private final EraNetwork network;
     private final EraCore core;
@@ -75,70 +75,77 @@ public final class EraServer implements AutoCloseable {
             @Nullable EraHandoff before,
             Consumer<ClusterConfig> next,
             Consumer<ClusterConfig> missed) {
-        this.era = new EraContext(id, cluster, folder, options, this::driver);
-        this.primaryHandover = new PrimaryHandover(era.inbox);
+        this.context = new EraContext(id, cluster, folder, options, this::driver);
+        this.primaryHandover = new PrimaryHandover(context.inbox);
         EraStore eras = new EraStore(folder);
         MissedEraFinder missedEras =
-                era.resources.add(new MissedEraFinder(id, cluster, folder, era.connectedMembers, missed));
+                context.resources.add(new MissedEraFinder(id, cluster, folder, context.connectedMembers, missed));
         JarServices services = JarServices.of(stateMachine);
         try {
-            Bytes privateKey = ReplicaIdentity.privateKey(cluster, id, folder);
+            Bytes privateKey = ReplicaIdentity.loadOrPromoteKey(cluster, id, folder);
             Ed25519 scheme = Ed25519.accelerated();
             EraConfiguration configuration = new EraConfiguration(id, cluster, folder, stateMachine, before != null);
-            PeerConfigTracker neighbours = configuration.peers();
+            PeerConfigTracker neighbours = configuration.peerConfigs();
             AtomicReference<Map<Integer, PublicKey>> served = new AtomicReference<>(Map.of());
-            Verifier verifier = configuration.verifier(scheme, served::get);
+            Verifier verifier = configuration.createVerifier(scheme, served::get);
             Config config = configuration.coreConfig(eras);
 
-            this.eraStorage = new EraStorage(id, folder, before, era.inbox, era::halt);
+            this.eraStorage = new EraStorage(id, folder, before, context.inbox, context::halt);
             Recovered recovered = recover(config, verifier, storage, options);
-            Storage.OpenStores disk = eraStorage.disk();
-            PeerJars peerJars = configuration.adoptJars(disk.store().state(), recovered, () -> isEmpty(recovered));
-            JarVersionCheck jars = new JarVersionCheck(era, eraStorage, services, peerJars);
-            ReplyThread replies = era.resources.add(new ReplyThread(era.threadNamePrefix() + "-replies", era::halt));
+            Storage.OpenStores disk = eraStorage.openStores();
+            PeerJars peerJars =
+                    configuration.checkAndRecordJars(disk.store().state(), recovered, () -> hasNoCheckpoint(recovered));
+            JarVersionCheck jars = new JarVersionCheck(context, eraStorage, services, peerJars);
+            ReplyThread replies =
+                    context.resources.add(new ReplyThread(context.threadNamePrefix() + "-replies", context::halt));
 
-            PeerConnections peers = new PeerConnections(era, neighbours, jars, missedEras);
-            this.network = new EraNetwork(era, privateKey, verifier, served, peers, jars, this::watch, before);
+            PeerConnections peers = new PeerConnections(context, neighbours, jars, missedEras);
+            this.network =
+                    new EraNetwork(context, privateKey, verifier, served, peers, jars, this::clusterMonitor, before);
             Transport transport = network.transport();
-            transport.setRetiredKeyFrames(configuration.removalProofs(config));
-            if (recovered.holdsStable()) {
-                eraStorage.setStable(recovered.stable());
-            }
+            transport.setRetiredKeyFrames(configuration.proofsByRetiredKey(config));
+            adoptStableCheckpoint(recovered);
 
             TransportOutbox outbox =
                     new TransportOutbox(id, cluster.era().members(), TransportOutbox.Sender.of(transport));
             EraListener listener = new EraListener(
-                    era,
+                    context,
                     eraStorage,
                     network,
                     outbox,
                     jars,
                     primaryHandover,
                     this::monitoring,
-                    link -> endEra(link, eras, next));
+                    proof -> endEra(proof, eras, next));
             EraCore.StartParameters start =
                     new EraCore.StartParameters(config, sealer(scheme, privateKey), stateMachine, disk, recovered);
-            this.core = new EraCore(era, start, network, outbox, replies, listener, this::monitoring);
-            this.monitoring = new EraMonitoring(era, core.loop(), eraStorage, transport, neighbours);
+            this.core = new EraCore(context, start, network, outbox, replies, listener, this::monitoring);
+            this.monitoring = new EraMonitoring(context, core.loop(), eraStorage, transport, neighbours);
 
-            jars.checkState();
+            jars.checkActiveVersions();
             network.start(before);
             core.start();
             monitoring.start(network.admission(), transport.listenAddress());
             missedEras.start(transport, neighbours.greeting());
-            era.resources.add(new RemovalDetector(transport, this::mayBeRemoved));
+            context.resources.add(new RemovalDetector(transport, this::shouldProbeForRemoval));
             logStartup(scheme.accelerator().orElse("Bouncy Castle"));
         } catch (RuntimeException | Error e) {
-            era.resources.closeAll();
+            context.resources.closeAll();
             throw e;
         }
     }
 
     private Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {
-        if (!era.isLearner()) {
+        if (!context.isLearner()) {
             eraStorage.recordMembership();
         }
-        return era.resources.add(eraStorage).recover(config, verifier, storage, options);
+        return context.resources.add(eraStorage).recover(config, verifier, storage, options);
+    }
+
+    private void adoptStableCheckpoint(Recovered recovered) {
+        if (recovered.holdsStable()) {
+            eraStorage.setStableCheckpoint(recovered.stable());
+        }
     }
 
     // The parts refer to each other, so the earlier parts get the later parts through these three methods.
@@ -151,43 +158,44 @@ public final class EraServer implements AutoCloseable {
         return monitoring;
     }
 
-    private ClusterMonitor watch() {
+    private ClusterMonitor clusterMonitor() {
         return monitoring.clusterMonitor();
     }
 
     private Sealer sealer(Ed25519 scheme, Bytes privateKey) {
-        return new Sealer(era.cluster.clusterId(), NodeId.replica(era.id), scheme.signer(privateKey))
-                .in(era.cluster.era());
+        return new Sealer(context.cluster.clusterId(), NodeId.replica(context.id), scheme.signer(privateKey))
+                .in(context.cluster.era());
     }
 
     /** Returns whether the replica has neither recovered nor reached a checkpoint. */
-    private boolean isEmpty(Recovered recovered) {
-        return recovered.stateSeq() == 0 && eraStorage.stable().seq() == 0;
+    private boolean hasNoCheckpoint(Recovered recovered) {
+        return recovered.stateSeq() == 0 && eraStorage.stableCheckpoint().seq() == 0;
     }
 
-    private boolean mayBeRemoved() {
-        return !era.localStatus.isRemoved() && !Readiness.hasQuorum(era.cluster.quorum(), era.connectedMembers.size());
+    private boolean shouldProbeForRemoval() {
+        return !context.localStatus.isRemoved()
+                && !Readiness.hasQuorum(context.cluster.quorum(), context.connectedMembers.size());
     }
 
-    private void endEra(Link link, EraStore eras, Consumer<ClusterConfig> next) {
-        ClusterConfig following = era.cluster.next(link);
-        eras.storeEra(link, following);
+    private void endEra(Link proof, EraStore eras, Consumer<ClusterConfig> next) {
+        ClusterConfig following = context.cluster.next(proof);
+        eras.storeEra(proof, following);
         next.accept(following);
     }
 
     private void logStartup(String signatures) {
         ReplicaReport report = core.loop().report();
-        if (era.isLearner()) {
+        if (context.isLearner()) {
             LOG.info(
                     "replica {} is joining on {}: it fetches the state from replicas {} and then starts voting",
-                    era.id,
+                    context.id,
                     listenAddress(),
-                    era.cluster.era().members().ids());
+                    context.cluster.era().members().ids());
             return;
         }
         LOG.info(
                 "replica {} serves on {}: view {}, executed up to {}, stable checkpoint {}; signatures by {}",
-                era.id,
+                context.id,
                 listenAddress(),
                 Era.text(report.view()),
                 report.lastExecuted(),
@@ -201,17 +209,17 @@ public final class EraServer implements AutoCloseable {
     }
 
     /** Returns the data sources for the admin endpoint. */
-    public AdminEndpoint.Sources sources() {
-        return monitoring.sources();
+    public AdminEndpoint.Sources adminSources() {
+        return monitoring.adminSources();
     }
 
     public RecentEvents recentEvents() {
-        return era.recentEvents;
+        return context.recentEvents;
     }
 
     /** Returns the configuration of this era. */
     public ClusterConfig cluster() {
-        return era.cluster;
+        return context.cluster;
     }
 
     /** Returns the address on which the replica accepts connections. */
@@ -238,34 +246,35 @@ public final class EraServer implements AutoCloseable {
     }
 
     private void fillHandoff(EraHandoff crossing, CheckpointCertificate base) {
-        boolean ended = core.stop();
+        boolean ended = core.stopCoreThread();
         if (ended) {
             eraStorage.handOff(crossing, base, driver().report().lastExecuted());
         }
         close();
         for (Signed<Request> request : ended ? driver().pendingRequests() : List.<Signed<Request>>of()) {
-            crossing.add(NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
+            crossing.addUnprocessedFrame(
+                    NodeId.client(request.statement().client()), Bytes.wrap(Codec.encode(request)));
         }
         network.drainTo(crossing);
     }
 
     /** If this replica is the primary, hands over to the next one before the process exits. */
     public void handOverPrimaryRole() {
-        if (!era.isLearner() && isConnectedToQuorum()) {
+        if (!context.isLearner() && isConnectedToQuorum()) {
             primaryHandover.run(driver(), this::isConnectedToQuorum);
         }
     }
 
     private boolean isConnectedToQuorum() {
-        return era.connectedMembers.size() >= era.cluster.quorum().quorum();
+        return context.connectedMembers.size() >= context.cluster.quorum().quorum();
     }
 
     /** Shuts the server down gracefully. All its promises are durable when this method returns. Idempotent. */
     @Override
     public void close() {
         if (core.shutDown()) {
-            era.resources.closeAll();
-            LOG.info("replica {} is closed", era.id);
+            context.resources.closeAll();
+            LOG.info("replica {} is closed", context.id);
         }
     }
 }

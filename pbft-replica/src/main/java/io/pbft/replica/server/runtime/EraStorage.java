@@ -34,70 +34,73 @@ final class EraStorage implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
     private final int id;
-    private final ReplicaFolder folder;
+    private final ReplicaFolder directory;
     private final Inbox inbox;
     private final Consumer<Throwable> onFailure;
     private final RejoinMarker rejoinMarker;
     private final SharedStorage sharedStorage;
-    private final boolean inherited;
+    private final boolean inheritedFromLastEra;
 
     private volatile boolean handedOff;
-    private volatile CheckpointCertificate stable = CheckpointCertificate.GENESIS;
+    private volatile CheckpointCertificate stableCheckpoint = CheckpointCertificate.GENESIS;
 
     /** @param before the handoff from the previous era in this process, or null */
-    EraStorage(int id, ReplicaFolder folder, @Nullable EraHandoff before, Inbox inbox, Consumer<Throwable> onFailure) {
+    EraStorage(
+            int id, ReplicaFolder directory, @Nullable EraHandoff before, Inbox inbox, Consumer<Throwable> onFailure) {
         this.id = id;
-        this.folder = folder;
+        this.directory = directory;
         this.inbox = inbox;
         this.onFailure = onFailure;
-        this.rejoinMarker = new RejoinMarker(folder);
-        Optional<SharedStorage> open = before == null ? Optional.empty() : before.disk();
-        this.inherited = open.isPresent();
+        this.rejoinMarker = new RejoinMarker(directory);
+        Optional<SharedStorage> open = before == null ? Optional.empty() : before.sharedStorage();
+        this.inheritedFromLastEra = open.isPresent();
         this.sharedStorage = open.orElseGet(() -> new SharedStorage(inbox, onFailure));
     }
 
     /** Records that the replica is a member. If it has no record of becoming ready, it may have voted before. */
     void recordMembership() {
-        if (DirectoryMarkers.isJoiningButNotReady(folder)) {
+        if (DirectoryMarkers.isJoiningButNotReady(directory)) {
             rejoinMarker.set();
         }
-        folder.setJoined();
+        directory.setJoined();
     }
 
     /** Opens the storage unless it was inherited, routes its callbacks to this era, and returns what it contains. */
     Recovered recover(Config config, Verifier verifier, Storage storage, ServerOptions options) {
-        Recovered recovered = inherited
-                ? JournalRecovery.atEraBoundary(config, sharedStorage.disk().store(), rejoinMarker.isSet())
+        Recovered recovered = inheritedFromLastEra
+                ? JournalRecovery.atEraBoundary(
+                        config, sharedStorage.openStores().store(), rejoinMarker.isSet())
                 : open(config, verifier.forLocalJournal(), storage, options);
         sharedStorage.switchCore(inbox, onFailure);
         return recovered;
     }
 
     private Recovered open(Config config, Verifier verifier, Storage storage, ServerOptions options) {
-        StartupRecovery.RecoveredStorage start = new StartupRecovery(id, folder, storage, rejoinMarker)
-                .start(config, verifier, options.rejoin(), sharedStorage, sharedStorage::reportFailure);
-        sharedStorage.setOpened(start.disk(), DiskScrubber.NONE);
+        StartupRecovery.RecoveredStorage start = new StartupRecovery(id, directory, storage, rejoinMarker)
+                .openAndRecover(config, verifier, options.rejoin(), sharedStorage, sharedStorage::reportFailure);
+        sharedStorage.setOpenStores(start.stores(), DiskScrubber.NONE);
         if (!options.scrub().isZero()) {
-            sharedStorage.setOpened(
-                    start.disk(), storage.startScrubber(start.disk(), options.scrub(), sharedStorage::reportFailure));
+            sharedStorage.setOpenStores(
+                    start.stores(),
+                    storage.startScrubber(start.stores(), options.scrub(), sharedStorage::reportFailure));
         }
         return start.recovered();
     }
 
-    Storage.OpenStores disk() {
-        return sharedStorage.disk();
+    Storage.OpenStores openStores() {
+        return sharedStorage.openStores();
     }
 
     /** Returns the last stable checkpoint whose state this replica has. */
-    CheckpointCertificate stable() {
-        return stable;
+    CheckpointCertificate stableCheckpoint() {
+        return stableCheckpoint;
     }
 
-    void setStable(CheckpointCertificate checkpoint) {
-        stable = checkpoint;
+    void setStableCheckpoint(CheckpointCertificate checkpoint) {
+        stableCheckpoint = checkpoint;
     }
 
-    DiskStatus status() {
+    DiskStatus diskStatus() {
         return sharedStorage.scrubber().status();
     }
 
@@ -107,7 +110,7 @@ final class EraStorage implements AutoCloseable {
             // Queue the removal behind the certificate of the checkpoint from which the replica votes.
             journal.append(List::of, () -> {
                 rejoinMarker.remove();
-                SegmentJournal.deleteSuperseded(folder.path());
+                SegmentJournal.deleteOldQuarantines(directory.path());
             });
         }
     }
@@ -115,7 +118,7 @@ final class EraStorage implements AutoCloseable {
     /** Records for the next start that the state is damaged. */
     void recordStateCorrupt() {
         try {
-            DirectoryMarkers.setStateCorrupt(folder, true);
+            DirectoryMarkers.setStateCorrupt(directory, true);
         } catch (StorageFailure failure) {
             LOG.warn("replica {}: cannot record for the next start that the state is damaged", id, failure);
         }
@@ -126,7 +129,7 @@ final class EraStorage implements AutoCloseable {
      * after the core has stopped.
      */
     void handOff(EraHandoff handoff, CheckpointCertificate base, long lastExecuted) {
-        if (!DirectoryMarkers.isStateCorrupt(folder) && sharedStorage.isAtCheckpoint(base, lastExecuted)) {
+        if (!DirectoryMarkers.isStateCorrupt(directory) && sharedStorage.isAtCheckpoint(base, lastExecuted)) {
             handedOff = true;
             handoff.handOverStorage(sharedStorage);
         }

@@ -15,32 +15,32 @@ import org.slf4j.event.Level;
  * Logs exceptions of the state machine with their stack traces.
  *
  * <p>Clients can provoke exceptions at will, so each origin (exception class and stack trace) is logged once per
- * {@link #INTERVAL} and repetitions go to the debug level. Failed activations are always logged. Not thread-safe.
+ * {@link #REPEAT_INTERVAL} and repetitions go to the debug level. Failed activations are always logged. Not thread-safe.
  */
 final class FailureLog {
-    static final Duration INTERVAL = Duration.ofMinutes(10);
-    static final int ORIGINS_MAX = 64;
+    static final Duration REPEAT_INTERVAL = Duration.ofMinutes(10);
+    static final int FINGERPRINTS_MAX = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger("io.pbft.replica.application");
     private static final Pattern CONTROL_CHARACTERS = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
     private static final int MESSAGE_CHARS_MAX = 1_000;
     private static final int CAUSES_MAX = 8;
-    private static final int ORIGIN_FRAMES = 8;
+    private static final int FINGERPRINT_FRAMES = 8;
 
     private final int replica;
     private final LongSupplier nanoClock;
-    private final Set<String> loggedOrigins = new HashSet<>();
-    private long intervalStart;
+    private final Set<String> loggedFingerprints = new HashSet<>();
+    private long intervalStartNanos;
 
     FailureLog(int replica, LongSupplier nanoClock) {
         this.replica = replica;
         this.nanoClock = nanoClock;
-        this.intervalStart = nanoClock.getAsLong();
+        this.intervalStartNanos = nanoClock.getAsLong();
     }
 
     void log(OperationFailure failure) {
         try {
-            Level level = level(failure);
+            Level level = chooseLevel(failure);
             if (LOG.isEnabledForLevel(level)) {
                 LOG.atLevel(level)
                         .setCause(new SanitizedException(failure.cause(), CAUSES_MAX))
@@ -57,26 +57,27 @@ final class FailureLog {
         }
     }
 
-    private Level level(OperationFailure failure) {
+    private Level chooseLevel(OperationFailure failure) {
         if (failure.kind() == OperationFailure.Kind.ACTIVATION) {
             return Level.WARN;
         }
         long now = nanoClock.getAsLong();
-        if (now - intervalStart >= INTERVAL.toNanos()) {
-            intervalStart = now;
-            loggedOrigins.clear();
+        if (now - intervalStartNanos >= REPEAT_INTERVAL.toNanos()) {
+            intervalStartNanos = now;
+            loggedFingerprints.clear();
         }
-        if (loggedOrigins.size() >= ORIGINS_MAX || !loggedOrigins.add(origin(failure.cause()))) {
+        if (loggedFingerprints.size() >= FINGERPRINTS_MAX
+                || !loggedFingerprints.add(stackFingerprint(failure.cause()))) {
             return Level.DEBUG;
         }
         // State machines reject invalid input with exactly this class, which is no reason to alert an operator.
         return failure.cause().getClass() == IllegalArgumentException.class ? Level.INFO : Level.WARN;
     }
 
-    private static String origin(Exception cause) {
+    private static String stackFingerprint(Exception cause) {
         StringBuilder origin = new StringBuilder(cause.getClass().getName());
         StackTraceElement[] frames = cause.getStackTrace();
-        for (int i = 0; i < Math.min(frames.length, ORIGIN_FRAMES); i++) {
+        for (int i = 0; i < Math.min(frames.length, FINGERPRINT_FRAMES); i++) {
             origin.append(' ').append(frames[i]);
         }
         return origin.toString();

@@ -10,7 +10,7 @@ import java.util.List;
 
 /** Halts the replica if its service jars conflict with those of its peers, given the versions that the state determines. */
 final class JarVersionCheck {
-    private final EraContext era;
+    private final EraContext context;
     private final EraStorage eraStorage;
     private final JarServices jars;
     private final PeerJars peerJars;
@@ -18,25 +18,25 @@ final class JarVersionCheck {
     /** Whether the state determines the version of every service in the jars, which then remains true. */
     private boolean versionsDetermined;
 
-    JarVersionCheck(EraContext era, EraStorage eraStorage, JarServices jars, PeerJars peerJars) {
-        this.era = era;
+    JarVersionCheck(EraContext context, EraStorage eraStorage, JarServices jars, PeerJars peerJars) {
+        this.context = context;
         this.eraStorage = eraStorage;
         this.jars = jars;
         this.peerJars = peerJars;
     }
 
     /** Reads the state, so it runs on the core's thread or before that thread starts. */
-    void checkState() {
+    void checkActiveVersions() {
         if (versionsDetermined) {
             return;
         }
-        List<ServiceBuild> undetermined =
-                jars.undeterminedBuilds(eraStorage.disk().store().state());
+        List<ServiceBuild> undetermined = jars.buildsWithUndeterminedVersion(
+                eraStorage.openStores().store().state());
         versionsDetermined = undetermined.isEmpty();
-        ReplicaReport report = era.driver().report();
+        ReplicaReport report = context.driver().report();
         // The checkpoint of a rejoining replica may precede an activation.
         boolean current = report.lastExecuted() > 0 && report.status() != ReplicaReport.Status.REJOINING;
-        peerJars.stateChanged(undetermined, current).ifPresent(this::haltOnConflict);
+        peerJars.onStateChanged(undetermined, current).ifPresent(this::haltOnConflict);
     }
 
     void checkGreeting(int replica, Bytes greeting) {
@@ -49,6 +49,6 @@ final class JarVersionCheck {
     }
 
     private void haltOnConflict(String reason) {
-        era.halt(new ConfigException("--service", "", reason));
+        context.halt(new ConfigException("--service", "", reason));
     }
 }

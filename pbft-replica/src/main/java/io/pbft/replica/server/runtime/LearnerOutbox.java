@@ -12,26 +12,26 @@ import io.pbft.replica.server.ReplicaFolder;
  * request that a learner broadcasts.
  */
 final class LearnerOutbox implements Outbox {
-    private final Outbox out;
-    private final ReplicaFolder folder;
+    private final Outbox delegate;
+    private final ReplicaFolder directory;
     private boolean readyRecorded;
 
-    LearnerOutbox(Outbox out, ReplicaFolder folder) {
-        this.out = out;
-        this.folder = folder;
+    LearnerOutbox(Outbox delegate, ReplicaFolder directory) {
+        this.delegate = delegate;
+        this.directory = directory;
     }
 
     @Override
     public void send(NodeId to, Message message) {
-        out.send(to, message);
+        delegate.send(to, message);
     }
 
     @Override
     public void broadcast(Message message) {
         if (!readyRecorded && message.type() == MessageType.REQUEST) {
-            DirectoryMarkers.setReady(folder);
+            DirectoryMarkers.markLearnerReady(directory);
             readyRecorded = true;
         }
-        out.broadcast(message);
+        delegate.broadcast(message);
     }
 }

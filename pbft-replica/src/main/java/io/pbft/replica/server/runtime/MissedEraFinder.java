@@ -36,13 +36,13 @@ import org.slf4j.LoggerFactory;
  */
 final class MissedEraFinder implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
-    private static final long CHECK_SECONDS = 3;
+    private static final long CHECK_INTERVAL_SECONDS = 3;
     private static final long PAUSE_SECONDS_MAX = 60;
 
     private final int id;
     private final ClusterConfig cluster;
-    private final ReplicaFolder folder;
-    private final Set<Integer> connected;
+    private final ReplicaFolder directory;
+    private final Set<Integer> connectedMembers;
     private final Consumer<ClusterConfig> onEraFound;
 
     /** The members that announced an era beyond the next one. */
@@ -51,19 +51,19 @@ final class MissedEraFinder implements AutoCloseable {
     private volatile Runnable stopAction = () -> {};
 
     /**
-     * @param connected the members that are connected at any time
+     * @param connectedMembers the members that are connected at any time
      * @param onEraFound receives a later configuration, once the proofs that lead to it are stored
      */
     MissedEraFinder(
             int id,
             ClusterConfig cluster,
-            ReplicaFolder folder,
-            Set<Integer> connected,
+            ReplicaFolder directory,
+            Set<Integer> connectedMembers,
             Consumer<ClusterConfig> onEraFound) {
         this.id = id;
         this.cluster = cluster;
-        this.folder = folder;
-        this.connected = connected;
+        this.directory = directory;
+        this.connectedMembers = connectedMembers;
         this.onEraFound = onEraFound;
     }
 
@@ -85,7 +85,7 @@ final class MissedEraFinder implements AutoCloseable {
     /** Unknown keys trigger a search even with a quorum, because that quorum may consist of retired keys. */
     private void runChecks(Transport transport, Bytes greeting) {
         long unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
-        long pauseSeconds = CHECK_SECONDS;
+        long pauseSeconds = CHECK_INTERVAL_SECONDS;
         try {
             while (true) {
                 TimeUnit.SECONDS.sleep(pauseSeconds);
@@ -93,11 +93,11 @@ final class MissedEraFinder implements AutoCloseable {
                 unknownKeys = transport.stats().count(Incident.REFUSED_KEY);
                 boolean mayLag = unknownKeys > before
                         || !membersFarAhead.isEmpty()
-                        || !Readiness.hasQuorum(cluster.quorum(), connected.size());
+                        || !Readiness.hasQuorum(cluster.quorum(), connectedMembers.size());
                 if (mayLag) {
-                    search(greeting);
+                    queryPeersForProofs(greeting);
                 }
-                pauseSeconds = mayLag ? Math.min(2 * pauseSeconds, PAUSE_SECONDS_MAX) : CHECK_SECONDS;
+                pauseSeconds = mayLag ? Math.min(2 * pauseSeconds, PAUSE_SECONDS_MAX) : CHECK_INTERVAL_SECONDS;
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -105,13 +105,13 @@ final class MissedEraFinder implements AutoCloseable {
     }
 
     /** Tries the next key too, because peers accept only that key if it was rotated in while the replica was offline. */
-    private void search(Bytes greeting) {
+    private void queryPeersForProofs(Bytes greeting) {
         List<ReplicaInfo> peers = cluster.replicas().stream()
-                .filter(peer ->
-                        peer.id() != id && (!connected.contains(peer.id()) || membersFarAhead.contains(peer.id())))
+                .filter(peer -> peer.id() != id
+                        && (!connectedMembers.contains(peer.id()) || membersFarAhead.contains(peer.id())))
                 .toList();
         ProofRecorder follower = new ProofRecorder();
-        for (Path key : List.of(folder.key(), folder.nextKey())) {
+        for (Path key : List.of(directory.key(), directory.nextKey())) {
             try {
                 if (!peers.isEmpty() && follower.provenConfig.equals(cluster) && Files.exists(key)) {
                     new ProofSearch(
@@ -136,25 +136,25 @@ final class MissedEraFinder implements AutoCloseable {
         private volatile ClusterConfig provenConfig = cluster;
 
         @Override
-        public boolean onProven(List<Link> links) {
+        public boolean onProven(List<Link> proofs) {
             ClusterConfig next = provenConfig;
             List<Link> followed = new ArrayList<>();
-            for (Link link : links) {
+            for (Link proof : proofs) {
                 if (next.era().members().has(id)
-                        && !link.plan().plan().members().has(id)) {
+                        && !proof.plan().plan().members().has(id)) {
                     break;
                 }
-                next = next.next(link);
-                followed.add(link);
+                next = next.next(proof);
+                followed.add(proof);
             }
             try {
-                new ProofFiles(folder.path()).add(followed);
+                new ProofFiles(directory.path()).add(followed);
             } catch (StorageFailure e) {
                 LOG.warn("replica {} cannot store the proofs of the eras that it missed: {}", id, e.getMessage());
                 return false;
             }
             provenConfig = next;
-            return followed.size() == links.size();
+            return followed.size() == proofs.size();
         }
     }
 

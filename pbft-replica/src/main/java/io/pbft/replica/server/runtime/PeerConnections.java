@@ -15,16 +15,17 @@ import org.slf4j.LoggerFactory;
 final class PeerConnections {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaServer.class);
 
-    private final EraContext era;
+    private final EraContext context;
     private final PeerConfigTracker peerConfigs;
-    private final JarVersionCheck jars;
+    private final JarVersionCheck jarCheck;
     private final MissedEraFinder missedEras;
     private final Map<NodeId, Bytes> greetings = new ConcurrentHashMap<>();
 
-    PeerConnections(EraContext era, PeerConfigTracker peerConfigs, JarVersionCheck jars, MissedEraFinder missedEras) {
-        this.era = era;
+    PeerConnections(
+            EraContext context, PeerConfigTracker peerConfigs, JarVersionCheck jarCheck, MissedEraFinder missedEras) {
+        this.context = context;
         this.peerConfigs = peerConfigs;
-        this.jars = jars;
+        this.jarCheck = jarCheck;
         this.missedEras = missedEras;
     }
 
@@ -37,24 +38,26 @@ final class PeerConnections {
         return greetings;
     }
 
-    void compareJars(NodeId peer, Bytes greeting) {
+    void storeGreetingAndCheckJars(NodeId peer, Bytes greeting) {
         if (peer.isReplica()) {
             greetings.put(peer, greeting);
         }
         if (isMember(peer)) {
-            jars.checkGreeting(peer.index(), greeting);
+            jarCheck.checkGreeting(peer.index(), greeting);
         }
     }
 
     void onGreeting(NodeId peer, Bytes greeting) {
-        compareJars(peer, greeting);
+        storeGreetingAndCheckJars(peer, greeting);
         if (isMember(peer)) {
             missedEras.onGreeting(peer.index(), greeting);
         }
         // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
-        if (!era.isLearner() && isMember(peer)) {
+        if (!context.isLearner() && isMember(peer)) {
             peerConfigs.onGreeting(peer.index(), greeting);
-            peerConfigs.conflict().ifPresent(why -> era.halt(new ConfigException("cluster configuration", "", why)));
+            peerConfigs
+                    .conflictReason()
+                    .ifPresent(reason -> context.halt(new ConfigException("cluster configuration", "", reason)));
         }
     }
 
@@ -62,16 +65,17 @@ final class PeerConnections {
         if (!isMember(peer)) {
             return;
         }
-        boolean changed = up ? era.connectedMembers.add(peer.index()) : era.connectedMembers.remove(peer.index());
+        boolean changed =
+                up ? context.connectedMembers.add(peer.index()) : context.connectedMembers.remove(peer.index());
         if (changed) {
-            era.recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
+            context.recentEvents.add(!up, (up ? "Connected to replica " : "Disconnected from replica ") + peer.index());
         }
-        LOG.debug("replica {}: the connection to {} is {}", era.id, peer, up ? "up" : "down");
-        era.submit(new Input.ConnectionChanged(peer.index(), up));
+        LOG.debug("replica {}: the connection to {} is {}", context.id, peer, up ? "up" : "down");
+        context.submit(new Input.ConnectionChanged(peer.index(), up));
     }
 
     /** A connection to a removed replica may briefly outlive its era. */
     private boolean isMember(NodeId peer) {
-        return peer.isReplica() && era.cluster.era().members().has(peer.index());
+        return peer.isReplica() && context.cluster.era().members().has(peer.index());
     }
 }

@@ -24,7 +24,7 @@ public final class ProofMerger implements AutoCloseable {
     }
 
     /** Starts a merge unless one is running. */
-    public synchronized void onEra(long era) {
+    public synchronized void startMergeIfDue(long era) {
         if (era >= ProofFiles.SEGMENT_ERAS && (thread == null || !thread.isAlive())) {
             thread = new Thread(() -> merge(era), "pbft-replica-" + id + "-proofs");
             thread.setDaemon(true);
@@ -34,7 +34,7 @@ public final class ProofMerger implements AutoCloseable {
 
     private void merge(long era) {
         try {
-            files.merge(era);
+            files.mergeIntoSegments(era);
         } catch (StorageFailure e) {
             LOG.warn("replica {}: {}", id, e.getMessage());
         }

@@ -11,13 +11,13 @@ import java.util.function.Consumer;
 
 /** Records a member's outgoing votes in {@link LostVoteDetector} and reports outgoing messages to the latency metrics. */
 final class RecordingOutbox implements Outbox {
-    private final Outbox out;
+    private final Outbox delegate;
     private final LostVoteDetector lostVoteDetector;
     private final Consumer<Message> sendListener;
 
-    /** Wraps {@code out} and calls {@code sendListener} just before each message is sent. */
-    RecordingOutbox(Outbox out, LostVoteDetector lostVoteDetector, Consumer<Message> sendListener) {
-        this.out = out;
+    /** Wraps {@code delegate} and calls {@code sendListener} just before each message is sent. */
+    RecordingOutbox(Outbox delegate, LostVoteDetector lostVoteDetector, Consumer<Message> sendListener) {
+        this.delegate = delegate;
         this.lostVoteDetector = lostVoteDetector;
         this.sendListener = sendListener;
     }
@@ -25,20 +25,20 @@ final class RecordingOutbox implements Outbox {
     @Override
     public void send(NodeId to, Message message) {
         sendListener.accept(message);
-        out.send(to, message);
+        delegate.send(to, message);
     }
 
     @Override
     public void broadcast(Message message) {
         lostVoteDetector.recordSent(message);
         sendListener.accept(message);
-        out.broadcast(message);
+        delegate.broadcast(message);
     }
 
     @Override
     public void propose(Proposal proposal, Map<Integer, Outline> outlines) {
         lostVoteDetector.recordSent(proposal);
         sendListener.accept(proposal);
-        out.propose(proposal, outlines);
+        delegate.propose(proposal, outlines);
     }
 }

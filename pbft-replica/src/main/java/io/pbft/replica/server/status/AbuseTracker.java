@@ -58,8 +58,8 @@ public final class AbuseTracker {
                 crowded ? offenders(unauthenticatedPeers, 1) : List.of());
     }
 
-    private <T> void recordIncident(Map<T, IncidentCount> all, T one) {
-        all.put(one, addIncident(all.remove(one)));
+    private <T> void recordIncident(Map<T, IncidentCount> all, T offender) {
+        all.put(offender, addIncident(all.remove(offender)));
         if (all.size() > TRACKED_MAX) {
             all.remove(all.keySet().iterator().next());
         }
@@ -78,8 +78,9 @@ public final class AbuseTracker {
         long now = nanoClock.getAsLong();
         all.values().removeIf(seen -> now - seen.lastNanos() > RETENTION_NANOS);
         return all.entrySet().stream()
-                .filter(one -> one.getValue().count() >= times)
-                .sorted(Comparator.comparingLong(one -> -one.getValue().count()))
+                .filter(offender -> offender.getValue().count() >= times)
+                .sorted(Comparator.comparingLong(
+                        offender -> -offender.getValue().count()))
                 .map(Map.Entry::getKey)
                 .toList();
     }

@@ -19,7 +19,7 @@ import io.pbft.replica.server.config.ServiceIdentity;
 import io.pbft.replica.server.disk.EvidenceStore;
 import io.pbft.replica.server.net.ReplicaIdentity;
 import io.pbft.replica.server.net.TransportOutbox;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -70,16 +70,17 @@ public final class ClusterMonitor implements AutoCloseable {
     private final TransportOutbox.Sender sender;
     private final Supplier<ReplicaStatus> localStatus;
     private final Path directory;
-    private final ScheduledExecutorService thread;
-    private final PeerProblemLog log;
+    private final ScheduledExecutorService scheduler;
+    private final PeerProblemLog problemLog;
     private final Map<Integer, PeerReport> peerReports = new ConcurrentHashMap<>();
     private final Map<Integer, Long> pendingNonces = new ConcurrentHashMap<>();
-    private final StatusRateLimiter<Long> statusRequests = new StatusRateLimiter<>(this::schedule, this::sendStatus);
-    private final StatusRateLimiter<EraProofChain.KnownEra> proofRequests =
+    private final StatusRateLimiter<Long> statusRequestLimiter =
+            new StatusRateLimiter<>(this::schedule, this::sendStatus);
+    private final StatusRateLimiter<EraProofChain.KnownEra> proofRequestLimiter =
             new StatusRateLimiter<>(this::schedule, this::sendProofs);
     private final LongSupplier nanoClock;
     private final ClusterConfig cluster;
-    private final long administratorsAfter;
+    private final long registryActivationSeq;
     private final ServiceIdentity service;
     private final ReplacedPrimaries replacedPrimaries;
     private final AbuseTracker abuseTracker;
@@ -88,7 +89,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private volatile @Nullable Long quorumSinceNanos;
 
     /** The key rotations of administrators. */
-    private volatile List<Succession> successions = List.of();
+    private volatile List<Succession> adminKeySuccessions = List.of();
 
     private volatile Supplier<SettingsStatus> settings = () -> SettingsStatus.UNSUPPORTED;
 
@@ -117,7 +118,7 @@ public final class ClusterMonitor implements AutoCloseable {
         this.nanoClock = nanoClock;
         this.cluster = cluster;
         this.service = ServiceIdentity.read(new ReplicaFolder(directory));
-        this.administratorsAfter = administratorsAfter(new ReplicaFolder(directory));
+        this.registryActivationSeq = readRegistryActivationSeq(new ReplicaFolder(directory));
         this.self = self;
         this.quorum = cluster.quorum();
         this.replacedPrimaries = new ReplacedPrimaries(cluster.era().members());
@@ -126,18 +127,18 @@ public final class ClusterMonitor implements AutoCloseable {
         this.sender = sender;
         this.localStatus = localStatus;
         this.directory = directory;
-        this.log = new PeerProblemLog(self, quorum, cluster.parameters().clockSkewMillis());
-        this.thread = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread made = new Thread(task, "pbft-replica-" + self + "-watch");
-            made.setDaemon(true);
-            return made;
+        this.problemLog = new PeerProblemLog(self, quorum, cluster.parameters().clockSkewMillis());
+        this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
+            Thread newThread = new Thread(task, "pbft-replica-" + self + "-watch");
+            newThread.setDaemon(true);
+            return newThread;
         });
     }
 
     /** Starts polling. {@code listening} is this replica's bind address. */
     public void start(InetSocketAddress listening) {
-        schedule(() -> loopbackHint(listening, List.copyOf(addresses.values())).ifPresent(log::setHint));
-        var unused = thread.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        schedule(() -> loopbackHint(listening, List.copyOf(addresses.values())).ifPresent(problemLog::setNoQuorumHint));
+        var unused = scheduler.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Returns a hint if the replica listens on loopback although a peer is on a different machine. */
@@ -183,7 +184,7 @@ public final class ClusterMonitor implements AutoCloseable {
                     sender.send(NodeId.replica(other), Lane.PRIORITY, StatusCodec.encodeRequest(nonce));
                 }
             }
-            log.check(status, probeResults(), nanoClock.getAsLong());
+            problemLog.logProblemChanges(status, probeResults(), nanoClock.getAsLong());
         } catch (RuntimeException e) {
             LOG.error("replica {}: cannot poll the status of its peers", self, e);
         }
@@ -201,24 +202,25 @@ public final class ClusterMonitor implements AutoCloseable {
 
     /** Sets the key rotations to include in responses. */
     public void setSuccessions(List<Succession> ofAdministrators) {
-        successions = ofAdministrators;
+        adminKeySuccessions = ofAdministrators;
     }
 
     /**
      * Sends the proofs that lead from the requester's configuration to the current one. It may need several requests.
      */
-    private void sendProofs(Inbound to, EraProofChain.KnownEra known) {
+    private void sendProofs(InboundConnection to, EraProofChain.KnownEra known) {
         long newest = cluster.era().number();
-        Iterable<Link> links = new EraStore(new ReplicaFolder(directory)).proofsAfter(known.era(), newest);
+        Iterable<Link> proofs = new EraStore(new ReplicaFolder(directory)).proofsAfter(known.era(), newest);
         try {
-            EraProofChain.respond(known, links, successions).ifPresent(answer -> to.respond(Lane.BULK, answer));
+            EraProofChain.encodeResponse(known, proofs, adminKeySuccessions)
+                    .ifPresent(response -> to.respond(Lane.BULK, response));
         } catch (StorageFailure e) {
             LOG.warn("replica {}: cannot send the era transition proofs to {}: {}", self, to.peer(), e.getMessage());
         }
     }
 
     /** Handles the frame and returns true if it is a status or proof chain frame. Called on the network threads. */
-    public boolean tryHandleFrame(Inbound from, Bytes frame) {
+    public boolean tryHandleFrame(InboundConnection from, Bytes frame) {
         if (StatusCodec.isResponse(frame)) {
             // One response per request is parsed, so a faulty replica cannot fill the queue with unsolicited ones.
             if (from.peer().isReplica() && pendingNonces.remove(from.peer().index(), StatusCodec.nonce(frame))) {
@@ -228,11 +230,11 @@ public final class ClusterMonitor implements AutoCloseable {
         }
         Optional<EraProofChain.KnownEra> known = EraProofChain.decodeRequest(frame);
         if (known.isPresent()) {
-            proofRequests.submit(from, known.get());
+            proofRequestLimiter.submit(from, known.get());
             return true;
         }
         Optional<Long> nonce = StatusCodec.decodeRequest(frame);
-        nonce.ifPresent(number -> statusRequests.submit(from, number));
+        nonce.ifPresent(number -> statusRequestLimiter.submit(from, number));
         return nonce.isPresent();
     }
 
@@ -242,7 +244,7 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private void schedule(long nanos, Runnable task) {
         try {
-            var unused = thread.schedule(task, nanos, TimeUnit.NANOSECONDS);
+            var unused = scheduler.schedule(task, nanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
             LOG.debug("replica {}: dropped a status task during shutdown", self);
         }
@@ -250,14 +252,14 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private void onStatusResponse(int from, Bytes frame) {
         long now = nanoClock.getAsLong();
-        StatusCodec.decodeResponse(frame).ifPresent(answer -> {
-            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - answer.nonce());
-            long ahead = answer.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
-            peerReports.put(from, new PeerReport(answer.report(), now, ahead, roundTrip));
+        StatusCodec.decodeResponse(frame).ifPresent(response -> {
+            long roundTrip = TimeUnit.NANOSECONDS.toMillis(now - response.nonce());
+            long ahead = response.report().timeMillis() - (System.currentTimeMillis() - roundTrip / 2);
+            peerReports.put(from, new PeerReport(response.report(), now, ahead, roundTrip));
         });
     }
 
-    private void sendStatus(Inbound to, long nonce) {
+    private void sendStatus(InboundConnection to, long nonce) {
         try {
             to.respond(Lane.PRIORITY, StatusCodec.encodeResponse(nonce, healthReport()));
         } catch (IOException | RuntimeException e) {
@@ -265,12 +267,12 @@ public final class ClusterMonitor implements AutoCloseable {
         }
     }
 
-    private static long administratorsAfter(ReplicaFolder folder) {
+    private static long readRegistryActivationSeq(ReplicaFolder folder) {
         if (!Files.exists(folder.terms())) {
             return 0;
         }
-        List<ExecutionParameters> terms = ExecutionParametersFile.read(folder.terms());
-        return terms.get(terms.size() - 1).afterSeq();
+        List<ExecutionParameters> parameterHistory = ExecutionParametersFile.read(folder.terms());
+        return parameterHistory.get(parameterHistory.size() - 1).afterSeq();
     }
 
     /** Includes the cluster's settings in this replica's status. */
@@ -286,11 +288,11 @@ public final class ClusterMonitor implements AutoCloseable {
                 status,
                 missing.isEmpty(),
                 missing,
-                version(),
+                buildVersion(),
                 System.currentTimeMillis(),
-                freeBytes(),
+                freeDiskBytes(),
                 EvidenceStore.accusedReplicas(new ReplicaFolder(directory).evidence()),
-                Versions.of(cluster, administratorsAfter, status, service),
+                Versions.of(cluster, registryActivationSeq, status, service),
                 replacedPrimaries.recent(nanoClock.getAsLong()),
                 abuseTracker.recentReport(),
                 ReplicaIdentity.nextPublicKey(new ReplicaFolder(directory)),
@@ -300,10 +302,10 @@ public final class ClusterMonitor implements AutoCloseable {
     private String notReadyReason(ReplicaStatus status) {
         long now = nanoClock.getAsLong();
         List<ReplicaStatus> others = new ArrayList<>();
-        peerReports.forEach((id, answer) -> {
-            if (now - answer.receivedNanos() < REPORT_AGE_NANOS_MAX
+        peerReports.forEach((id, response) -> {
+            if (now - response.receivedNanos() < REPORT_AGE_NANOS_MAX
                     && status.connectedReplicas().contains(id)) {
-                others.add(answer.report().status());
+                others.add(response.report().status());
             }
         });
         Long since = quorumSinceNanos;
@@ -313,31 +315,31 @@ public final class ClusterMonitor implements AutoCloseable {
     /** Returns the latest probe result for every replica, including this one. */
     public List<ProbeResult> probeResults() {
         long now = nanoClock.getAsLong();
-        HealthReport mine = healthReport();
-        List<ProbeResult> sightings = new ArrayList<>();
+        HealthReport localReport = healthReport();
+        List<ProbeResult> probes = new ArrayList<>();
         for (int id : addresses.keySet()) {
             String address = Objects.requireNonNull(addresses.get(id));
-            PeerReport answer = peerReports.get(id);
-            boolean connected = mine.status().connectedReplicas().contains(id);
+            PeerReport response = peerReports.get(id);
+            boolean connected = localReport.status().connectedReplicas().contains(id);
             if (id == self) {
-                sightings.add(ProbeResult.of(id, address, mine, 0, 0));
+                probes.add(ProbeResult.of(id, address, localReport, 0, 0));
             } else if (!connected) {
-                sightings.add(ProbeResult.unreachable(id, address, "there is no connection with it"));
-            } else if (answer == null || now - answer.receivedNanos() > REPORT_AGE_NANOS_MAX) {
-                sightings.add(ProbeResult.silent(id, address));
+                probes.add(ProbeResult.unreachable(id, address, "there is no connection with it"));
+            } else if (response == null || now - response.receivedNanos() > REPORT_AGE_NANOS_MAX) {
+                probes.add(ProbeResult.silent(id, address));
             } else {
-                sightings.add(ProbeResult.of(
-                        id, address, answer.report(), answer.clockOffsetMillis(), answer.roundTripMillis()));
+                probes.add(ProbeResult.of(
+                        id, address, response.report(), response.clockOffsetMillis(), response.roundTripMillis()));
             }
         }
-        return sightings;
+        return probes;
     }
 
-    public static String version() {
+    public static String buildVersion() {
         return BuildVersion.CURRENT;
     }
 
-    private long freeBytes() {
+    private long freeDiskBytes() {
         try {
             return Files.getFileStore(directory).getUsableSpace();
         } catch (IOException e) {
@@ -347,6 +349,6 @@ public final class ClusterMonitor implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        scheduler.shutdownNow();
     }
 }

@@ -44,7 +44,7 @@ public record HealthReport(
         nuisances = Objects.requireNonNullElse(nuisances, AbuseReport.NONE);
         nextKey = Objects.requireNonNullElse(nextKey, "");
         settings = Objects.requireNonNullElse(settings, SettingsStatus.UNSUPPORTED);
-        versions = Objects.requireNonNullElse(versions, Versions.FIRST);
+        versions = Objects.requireNonNullElse(versions, Versions.VERSION_1_DEFAULTS);
         replacedPrimaries = List.copyOf(Objects.requireNonNullElse(replacedPrimaries, List.of()));
     }
 
@@ -92,7 +92,7 @@ public record HealthReport(
                 timeMillis,
                 freeBytes,
                 liars,
-                Versions.FIRST,
+                Versions.VERSION_1_DEFAULTS,
                 List.of(),
                 AbuseReport.NONE,
                 "",

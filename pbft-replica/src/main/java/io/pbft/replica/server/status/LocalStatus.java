@@ -21,16 +21,16 @@ public final class LocalStatus {
     private final int id;
     private final ClusterConfig cluster;
     private final MessageCounters counters;
-    private final Set<Integer> connected;
+    private final Set<Integer> connectedPeers;
     private final long startedNanos = System.nanoTime();
     private volatile @Nullable Throwable haltCause;
 
-    /** Creates an instance that reads the connected peers from the live set {@code connected}. */
-    public LocalStatus(int id, ClusterConfig cluster, MessageCounters counters, Set<Integer> connected) {
+    /** Creates an instance that reads the connected peers from the live set {@code connectedPeers}. */
+    public LocalStatus(int id, ClusterConfig cluster, MessageCounters counters, Set<Integer> connectedPeers) {
         this.id = id;
         this.cluster = cluster;
         this.counters = counters;
-        this.connected = connected;
+        this.connectedPeers = connectedPeers;
     }
 
     /** Records that the replica has halted. */
@@ -44,7 +44,7 @@ public final class LocalStatus {
     }
 
     /** Builds the status. {@code otherConfigurations} contains the configuration differences by peer. */
-    public ReplicaStatus of(
+    public ReplicaStatus buildStatus(
             ReplicaReport report,
             Optional<TransferReport> transfer,
             DiskStatus disk,
@@ -63,7 +63,7 @@ public final class LocalStatus {
                 report.logSlots(),
                 report.queuedRequests(),
                 report.viewChanges(),
-                List.copyOf(connected),
+                List.copyOf(connectedPeers),
                 TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startedNanos),
                 report.ignoredMessages(),
                 counters.rejectionsBySender(),
@@ -89,7 +89,7 @@ public final class LocalStatus {
             return Readiness.REMOVED;
         }
         boolean alone = report.status() == ReplicaReport.Status.NORMAL
-                && !Readiness.hasQuorum(cluster.quorum(), connected.size());
+                && !Readiness.hasQuorum(cluster.quorum(), connectedPeers.size());
         return alone ? Readiness.NO_QUORUM : report.status().name();
     }
 

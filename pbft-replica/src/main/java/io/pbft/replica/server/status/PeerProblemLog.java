@@ -21,7 +21,7 @@ final class PeerProblemLog {
     /** A shorter loss of the quorum is not logged. */
     private static final long QUORUM_WARNING_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private final BiConsumer<Level, String> out;
+    private final BiConsumer<Level, String> logSink;
     private final int self;
     private final Quorum quorum;
     private final int clockSkewMillis;
@@ -30,33 +30,33 @@ final class PeerProblemLog {
     private final Map<String, Long> problemStartNanos = new TreeMap<>();
 
     private final Map<String, Boolean> loggedProblems = new TreeMap<>();
-    private String hint = "";
+    private String noQuorumHint = "";
 
     PeerProblemLog(int self, Quorum quorum, int clockSkewMillis) {
         this(self, quorum, clockSkewMillis, (level, line) -> LOG.atLevel(level).log("{}", line));
     }
 
-    PeerProblemLog(int self, Quorum quorum, int clockSkewMillis, BiConsumer<Level, String> out) {
-        this.out = out;
+    PeerProblemLog(int self, Quorum quorum, int clockSkewMillis, BiConsumer<Level, String> logSink) {
+        this.logSink = logSink;
         this.self = self;
         this.quorum = quorum;
         this.clockSkewMillis = clockSkewMillis;
     }
 
     /** Sets a possible cause to include in the warning about a missing quorum. */
-    void setHint(String reason) {
-        hint = "; " + reason;
+    void setNoQuorumHint(String reason) {
+        noQuorumHint = "; " + reason;
     }
 
-    void check(ReplicaStatus own, List<ProbeResult> others, long now) {
-        int connected = own.connectedReplicas().size();
+    void logProblemChanges(ReplicaStatus local, List<ProbeResult> others, long now) {
+        int connected = local.connectedReplicas().size();
         logTransition(
                 "quorum",
                 !Readiness.hasQuorum(quorum, connected),
                 QUORUM_WARNING_NANOS,
                 now,
                 "has no quorum: it is connected to " + connected + " of the " + (quorum.quorum() - 1)
-                        + " other replicas that it needs" + hint,
+                        + " other replicas that it needs" + noQuorumHint,
                 "has a quorum again");
         for (ProbeResult other : others) {
             if (other.id() == self) {
@@ -64,7 +64,7 @@ final class PeerProblemLog {
             }
             logTransition(
                     "away " + other.id(),
-                    !own.connectedReplicas().contains(other.id()),
+                    !local.connectedReplicas().contains(other.id()),
                     DISCONNECT_WARNING_NANOS,
                     now,
                     "has not been connected to replica " + other.id() + " at " + other.address() + " for a minute",
@@ -85,16 +85,22 @@ final class PeerProblemLog {
         }
     }
 
-    private void logTransition(String what, boolean wrong, long patience, long now, String sentence, String over) {
-        if (wrong) {
-            long begun = problemStartNanos.computeIfAbsent(what, key -> now);
-            if (now - begun >= patience && loggedProblems.put(what, true) == null) {
-                out.accept(Level.WARN, "replica " + self + " " + sentence);
+    private void logTransition(
+            String problemKey,
+            boolean hasProblem,
+            long graceNanos,
+            long now,
+            String problemMessage,
+            String resolvedMessage) {
+        if (hasProblem) {
+            long startNanos = problemStartNanos.computeIfAbsent(problemKey, key -> now);
+            if (now - startNanos >= graceNanos && loggedProblems.put(problemKey, true) == null) {
+                logSink.accept(Level.WARN, "replica " + self + " " + problemMessage);
             }
         } else {
-            problemStartNanos.remove(what);
-            if (loggedProblems.remove(what) != null) {
-                out.accept(Level.INFO, "replica " + self + " " + over);
+            problemStartNanos.remove(problemKey);
+            if (loggedProblems.remove(problemKey) != null) {
+                logSink.accept(Level.INFO, "replica " + self + " " + resolvedMessage);
             }
         }
     }

@@ -25,43 +25,43 @@ public final class Readiness {
      * Returns why the replica is not ready, or an empty string if it is.
      *
      * @param others the recent statuses of peers
-     * @param patient whether to keep waiting for peers that have sent no status, which older builds never do
+     * @param waitForPeers whether to keep waiting for peers that have sent no status, which older builds never do
      */
-    static String notReadyReason(Quorum quorum, ReplicaStatus own, List<ReplicaStatus> others, boolean patient) {
-        int connected = own.connectedReplicas().size();
-        if (own.halted() != null) {
-            return "it halted: " + own.halted();
+    static String notReadyReason(Quorum quorum, ReplicaStatus local, List<ReplicaStatus> others, boolean waitForPeers) {
+        int connected = local.connectedReplicas().size();
+        if (local.halted() != null) {
+            return "it halted: " + local.halted();
         }
-        if (own.state().equals(REMOVED)) {
+        if (local.state().equals(REMOVED)) {
             return "it was removed from the cluster";
         }
         if (!hasQuorum(quorum, connected)) {
             return "it is connected to " + connected + " of the " + (quorum.quorum() - 1)
                     + " other replicas that it needs";
         }
-        if (own.transfer() != null) {
-            return "it is fetching the state of checkpoint " + own.transfer().seq();
+        if (local.transfer() != null) {
+            return "it is fetching the state of checkpoint " + local.transfer().seq();
         }
-        if (own.state().equals("JOINING")) {
+        if (local.state().equals("JOINING")) {
             return "it is joining and cannot vote until it has fetched the state";
         }
-        if (own.state().equals("REJOINING")) {
+        if (local.state().equals("REJOINING")) {
             return "it is rejoining and does not vote yet";
         }
-        if (own.state().equals("VIEW_CHANGE")) {
-            return "it is waiting for view " + own.view() + " to start";
+        if (local.state().equals("VIEW_CHANGE")) {
+            return "it is waiting for view " + local.view() + " to start";
         }
         if (others.size() < quorum.weak()) {
-            return patient ? "it has not yet received the status of its peers" : "";
+            return waitForPeers ? "it has not yet received the status of its peers" : "";
         }
         long view = weakQuorumValue(quorum, others, ReplicaStatus::view);
-        if (own.view() < view) {
-            return "it is in view " + own.view() + ", and its peers are in view " + view;
+        if (local.view() < view) {
+            return "it is in view " + local.view() + ", and its peers are in view " + view;
         }
         long executed = weakQuorumValue(quorum, others, ReplicaStatus::lastExecuted);
-        return own.lastExecuted() >= executed
+        return local.lastExecuted() >= executed
                 ? ""
-                : "it has executed up to " + own.lastExecuted() + ", and its peers up to " + executed;
+                : "it has executed up to " + local.lastExecuted() + ", and its peers up to " + executed;
     }
 
     /** Returns the highest value that f + 1 peers have reached, because one of them is correct. */

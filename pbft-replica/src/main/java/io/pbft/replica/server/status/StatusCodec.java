@@ -31,7 +31,7 @@ public final class StatusCodec {
     private StatusCodec() {}
 
     public static Bytes encodeRequest(long nonce) {
-        return frame(REQUEST_CODE, nonce, new byte[0]);
+        return encodeFrame(REQUEST_CODE, nonce, new byte[0]);
     }
 
     /** Returns the nonce of a request, or empty if {@code frame} is not a request. */
@@ -46,12 +46,12 @@ public final class StatusCodec {
     }
 
     /** Returns the nonce of a frame for which {@link #isResponse} is true, without parsing the rest. */
-    static long nonce(Bytes answer) {
-        return answer.asReadOnlyBuffer().getLong(1);
+    static long nonce(Bytes response) {
+        return response.asReadOnlyBuffer().getLong(1);
     }
 
-    static Bytes encodeResponse(long nonce, HealthReport news) throws IOException {
-        return frame(RESPONSE_CODE, nonce, JSON.writeValueAsBytes(news));
+    static Bytes encodeResponse(long nonce, HealthReport report) throws IOException {
+        return encodeFrame(RESPONSE_CODE, nonce, JSON.writeValueAsBytes(report));
     }
 
     /** Decodes a response. Returns empty if {@code frame} is not a response that this build can read. */
@@ -61,16 +61,16 @@ public final class StatusCodec {
         }
         try {
             byte[] all = frame.toByteArray();
-            HealthReport news = JSON.readValue(all, HEADER_BYTES, all.length - HEADER_BYTES, HealthReport.class);
-            return news != null && news.isComplete()
-                    ? Optional.of(new Response(ByteBuffer.wrap(all).getLong(1), news))
+            HealthReport report = JSON.readValue(all, HEADER_BYTES, all.length - HEADER_BYTES, HealthReport.class);
+            return report != null && report.isComplete()
+                    ? Optional.of(new Response(ByteBuffer.wrap(all).getLong(1), report))
                     : Optional.empty();
         } catch (IOException e) {
             return Optional.empty();
         }
     }
 
-    private static Bytes frame(byte code, long nonce, byte[] content) {
+    private static Bytes encodeFrame(byte code, long nonce, byte[] content) {
         return Bytes.wrap(ByteBuffer.allocate(HEADER_BYTES + content.length)
                 .put(code)
                 .putLong(nonce)

@@ -2,7 +2,7 @@ package io.pbft.replica.server.status;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.pbft.protocol.NodeId;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.TransportConfig;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -30,7 +30,7 @@ final class StatusRateLimiter<Q> {
     static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
 
     /** Equals the connection limit per client. If more requests are queued, some of their connections are closed. */
-    static final int QUEUED_MAX = TransportConfig.Admission.DEFAULT.connectionsPerClientMax();
+    static final int QUEUED_MAX = TransportConfig.AdmissionLimits.DEFAULT.connectionsPerClientMax();
 
     /** Runs a task after a delay, on a thread that may block. */
     interface Scheduler {
@@ -39,53 +39,53 @@ final class StatusRateLimiter<Q> {
 
     private final Scheduler scheduler;
     private final LongSupplier nanoClock;
-    private final BiConsumer<Inbound, Q> responder;
+    private final BiConsumer<InboundConnection, Q> responder;
 
     /** The queued requests by node. A node that is still in its pause has an entry even if nothing is queued. */
     @GuardedBy("this")
-    private final Map<NodeId, Map<Inbound, Q>> queuedRequests = new HashMap<>();
+    private final Map<NodeId, Map<InboundConnection, Q>> queuedRequests = new HashMap<>();
 
-    StatusRateLimiter(Scheduler scheduler, BiConsumer<Inbound, Q> responder) {
+    StatusRateLimiter(Scheduler scheduler, BiConsumer<InboundConnection, Q> responder) {
         this(scheduler, System::nanoTime, responder);
     }
 
-    StatusRateLimiter(Scheduler scheduler, LongSupplier nanoClock, BiConsumer<Inbound, Q> responder) {
+    StatusRateLimiter(Scheduler scheduler, LongSupplier nanoClock, BiConsumer<InboundConnection, Q> responder) {
         this.nanoClock = nanoClock;
         this.scheduler = scheduler;
         this.responder = responder;
     }
 
-    synchronized void submit(Inbound from, Q question) {
-        Map<Inbound, Q> ofNode = queuedRequests.get(from.peer());
+    synchronized void submit(InboundConnection from, Q request) {
+        Map<InboundConnection, Q> ofNode = queuedRequests.get(from.peer());
         if (ofNode == null) {
             ofNode = new LinkedHashMap<>();
             queuedRequests.put(from.peer(), ofNode);
             scheduler.run(0, () -> respondToNext(from.peer()));
         }
-        ofNode.put(from, question);
+        ofNode.put(from, request);
         if (ofNode.size() > QUEUED_MAX) {
             ofNode.remove(ofNode.keySet().iterator().next());
         }
     }
 
     private void respondToNext(NodeId node) {
-        Inbound to;
-        Q question;
+        InboundConnection to;
+        Q request;
         synchronized (this) {
-            Iterator<Map.Entry<Inbound, Q>> ofNode =
+            Iterator<Map.Entry<InboundConnection, Q>> ofNode =
                     queuedRequests.getOrDefault(node, Map.of()).entrySet().iterator();
             if (!ofNode.hasNext()) {
                 queuedRequests.remove(node);
                 return;
             }
-            Map.Entry<Inbound, Q> next = ofNode.next();
+            Map.Entry<InboundConnection, Q> next = ofNode.next();
             to = next.getKey();
-            question = next.getValue();
+            request = next.getValue();
             ofNode.remove();
         }
         long started = nanoClock.getAsLong();
         try {
-            responder.accept(to, question);
+            responder.accept(to, request);
         } finally {
             long earned = Math.min(PAUSE_FACTOR * (nanoClock.getAsLong() - started), PAUSE_NANOS_MAX);
             scheduler.run(Math.max(PAUSE_NANOS, earned), () -> respondToNext(node));

@@ -2,8 +2,8 @@ package io.pbft.replica.server.status;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.pbft.protocol.ClusterConfig;
-import io.pbft.protocol.membership.RecoveryAgents;
-import io.pbft.protocol.membership.Renewal;
+import io.pbft.protocol.membership.KeyRenewal;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.ReplicaSummary;
 import io.pbft.replica.core.CoreEvent;
 import io.pbft.replica.server.ReplicaStatus;
@@ -39,10 +39,10 @@ public record Versions(
         Map<String, List<Integer>> services,
         List<String> features) {
     /** The newest protocol version of this build. */
-    public static final int PROTOCOL = 2;
+    public static final int NEWEST_PROTOCOL = 2;
 
     /** The versions assumed for a build that does not report any. */
-    public static final Versions FIRST = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
+    public static final Versions VERSION_1_DEFAULTS = new Versions(1, 1, 1, "", List.of(), Map.of(), List.of());
 
     /** Supplies defaults for the fields that older builds omit. */
     public Versions {
@@ -68,15 +68,15 @@ public record Versions(
      */
     static Versions of(ClusterConfig cluster, long after, ReplicaStatus status, ServiceIdentity service) {
         boolean prepared = cluster.administrators().exist();
-        boolean begun = status.lastExecuted() >= after
+        boolean hasStarted = status.lastExecuted() >= after
                 || status.events().getOrDefault(CoreEvent.ADMINISTRATORS_BEGAN.name(), 0L) > 0;
         return new Versions(
-                PROTOCOL,
-                prepared ? PROTOCOL : 1,
-                prepared && begun ? PROTOCOL : 1,
+                NEWEST_PROTOCOL,
+                prepared ? NEWEST_PROTOCOL : 1,
+                prepared && hasStarted ? NEWEST_PROTOCOL : 1,
                 service.name(),
                 service.versions(),
                 service.services(),
-                List.of(ReplicaSummary.TIMER_ADMINISTRATION, RecoveryAgents.FEATURE, Renewal.PRUNING_FEATURE));
+                List.of(ReplicaSummary.TIMER_ADMIN_FEATURE, RecoveryAgentIds.FEATURE, KeyRenewal.PRUNING_FEATURE));
     }
 }

@@ -99,17 +99,17 @@ class EventSubscriptionsTest {
     /** Clients that use their full limit must not lock out a new client. */
     @Test
     void clientWithMostRequestsIsEvictedFirst() {
-        int greedy = EventSubscriptions.WAITING_MAX / EventSubscriptions.PER_CLIENT_MAX;
+        int greedy = EventSubscriptions.PENDING_REQUESTS_MAX / EventSubscriptions.PENDING_PER_CLIENT_MAX;
         EventSubscriptions followers = new EventSubscriptions(new ReplicaState(world.config(0), Recovered.nothing()));
         for (int client = 0; client < greedy; client++) {
-            for (int id = 0; id < EventSubscriptions.PER_CLIENT_MAX; id++) {
+            for (int id = 0; id < EventSubscriptions.PENDING_PER_CLIENT_MAX; id++) {
                 followers.onSubscribe(NodeId.client(client), after(id, Place.START, "", Long.MAX_VALUE));
             }
         }
         assertThat(followers.pendingCount(greedy)).isZero();
         followers.onSubscribe(NodeId.client(greedy), after(1, Place.START, "", Long.MAX_VALUE));
         assertThat(followers.pendingCount(greedy)).isEqualTo(1);
-        assertThat(followers.pendingCount(0)).isEqualTo(EventSubscriptions.PER_CLIENT_MAX - 1);
+        assertThat(followers.pendingCount(0)).isEqualTo(EventSubscriptions.PENDING_PER_CLIENT_MAX - 1);
     }
 
     @Test
@@ -162,7 +162,7 @@ class EventSubscriptionsTest {
             Signed<PrePrepare> prePrepare = new Signed<>(
                     new PrePrepare(0, promised, Batch.NULL.digest(), 0),
                     Signature.copyOf(new byte[Signature.SIZE], 0, Signature.SIZE));
-            state.log.slot(promised).accept(new Proposal(prePrepare, Batch.NULL));
+            state.log.getOrCreateSlot(promised).accept(new Proposal(prePrepare, Batch.NULL));
             state.log.recordCommitSent(new PreparedCertificate(prePrepare, List.of()));
             followers.onSubscribe(
                     CLIENT, new SubscribeRequest(1, 1, Bytes.EMPTY, Bytes.EMPTY, Place.NOW, 0, true, false));
@@ -213,10 +213,10 @@ class EventSubscriptionsTest {
 
     @Test
     void waitingRequestsAreLimitedPerClient() {
-        for (int id = 0; id <= EventSubscriptions.PER_CLIENT_MAX; id++) {
+        for (int id = 0; id <= EventSubscriptions.PENDING_PER_CLIENT_MAX; id++) {
             ask(1, after(id, Place.START, "", Long.MAX_VALUE));
         }
         run("tell a");
-        assertThat(answers(1)).hasSize(EventSubscriptions.PER_CLIENT_MAX);
+        assertThat(answers(1)).hasSize(EventSubscriptions.PENDING_PER_CLIENT_MAX);
     }
 }

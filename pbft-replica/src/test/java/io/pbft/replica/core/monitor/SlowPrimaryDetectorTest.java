@@ -39,7 +39,7 @@ class SlowPrimaryDetectorTest {
 
     /** Delays each primary's proposals by the given number of ticks, and drops all complaints. */
     private void delayProposals(IntUnaryOperator ticksOfPrimary) {
-        world.link = letter -> !(letter.message() instanceof Status status && status.isComplaint());
+        world.link = letter -> !(letter.message() instanceof Status status && status.isSlowPrimaryReport());
         world.delay = letter -> letter.message() instanceof Proposal
                 ? ticksOfPrimary.applyAsInt(letter.from().index())
                 : 0;

@@ -67,7 +67,7 @@ class TurnaroundMonitorTest {
     }
 
     private static Status complaint(long view) {
-        return new Status(view, false, 0, 0, true).asComplaint();
+        return new Status(view, false, 0, 0, true).asSlowPrimaryReport();
     }
 
     @ParameterizedTest
@@ -186,7 +186,8 @@ class TurnaroundMonitorTest {
 
     @Test
     void replicaThatLeftViewCountsEvenIfItsComplaintsWereLost() {
-        world.link = letter -> !(letter.message() instanceof Status status && status.isComplaint() && letter.to() != 3);
+        world.link = letter ->
+                !(letter.message() instanceof Status status && status.isSlowPrimaryReport() && letter.to() != 3);
         delayProposals(10, primary -> primary == 0, backup -> true);
         ask(3 * PERIOD / 2, 25);
         assertThat(views()).containsOnly(1L);
@@ -194,7 +195,7 @@ class TurnaroundMonitorTest {
 
     @Test
     void viewChangesAreLimitedIfAllPrimariesAreSlow() {
-        int remembered = Complaints.RETENTION_TIMEOUTS
+        int remembered = Complaints.SLOW_VIEW_RETENTION_TIMEOUTS
                 * CoreHarness.PARAMETERS.viewChangeTimeoutMaxMillis()
                 / CoreHarness.PARAMETERS.tickMillis();
         delayProposals(10, primary -> true, backup -> true);

@@ -23,7 +23,7 @@ class ByteQueueTest {
             int more = Math.min(random.nextInt(2 * ByteQueue.CHUNK_BYTES), all.length - end);
             queue.add(ByteBuffer.wrap(all, end, more));
             end += more;
-            assertThat(queue.end()).isEqualTo(end);
+            assertThat(queue.endPosition()).isEqualTo(end);
             int from = gone + random.nextInt(end - gone + 1);
             int count = random.nextInt(end - from + 1);
             byte[] wanted = new byte[count];
@@ -41,10 +41,10 @@ class ByteQueueTest {
         byte[] more = new byte[3 * ByteQueue.CHUNK_BYTES];
         for (int i = 0; i < 100; i++) {
             queue.add(ByteBuffer.wrap(more));
-            queue.removeBefore(queue.end() - more.length);
+            queue.removeBefore(queue.endPosition() - more.length);
         }
         assertThat(queue.allocatedBytes()).isLessThanOrEqualTo(2L * more.length);
-        queue.removeBefore(queue.end());
+        queue.removeBefore(queue.endPosition());
         assertThat(queue.allocatedBytes()).isZero();
     }
 
@@ -62,11 +62,11 @@ class ByteQueueTest {
         queue.add(ByteBuffer.wrap(new byte[ByteQueue.CHUNK_BYTES]));
         for (int i = 0; i < 3; i++) {
             queue.add(ByteBuffer.wrap(much));
-            queue.removeBefore(queue.end() - ByteQueue.CHUNK_BYTES);
+            queue.removeBefore(queue.endPosition() - ByteQueue.CHUNK_BYTES);
             assertThat(queue.allocatedBytes()).isEqualTo(11L * ByteQueue.CHUNK_BYTES);
         }
         queue.add(ByteBuffer.wrap(new byte[ByteQueue.CHUNK_BYTES]));
-        queue.removeBefore(queue.end() - ByteQueue.CHUNK_BYTES);
+        queue.removeBefore(queue.endPosition() - ByteQueue.CHUNK_BYTES);
         assertThat(queue.allocatedBytes()).isEqualTo(2L * ByteQueue.CHUNK_BYTES);
     }
 }

@@ -43,7 +43,7 @@ class ClientTableTest {
     /** Executes a request as its own batch, and returns each executed number or the reason for its rejection. */
     private static List<String> run(ClientTable table, long seq, Request request) {
         List<String> ran = new ArrayList<>();
-        for (ClientTable.PlannedOperation planned : table.admit(seq, NOW, request)) {
+        for (ClientTable.PlannedOperation planned : table.planOperations(seq, NOW, request)) {
             if (planned.rejection() == null) {
                 ran.add(Long.toString(planned.number()));
                 table.cacheReply(
@@ -105,7 +105,7 @@ class ClientTableTest {
         assertThat(run(request(1, epoch(0), 1, 1, 1))).containsExactly("1");
         assertThat(table.sessionCount()).isEqualTo(sessions);
         assertThat(run(request(1, epoch(99), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
-        assertThat(table.isExpired(request(1, epoch(99), 1, 7, 1))).isTrue();
+        assertThat(table.isSessionExpired(request(1, epoch(99), 1, 7, 1))).isTrue();
         assertThat(table.isSettled(request(1, epoch(99), 1, 7, 1))).isTrue();
         assertThat(run(request(1, epoch(100), 1, 1, 3))).containsExactly("3");
         // Sessions of different clients are independent.
@@ -139,7 +139,7 @@ class ClientTableTest {
         run(request(1, epoch(1_000), 1, 2, 1));
         Request between = request(1, epoch(500), 1, 1, 1);
         assertThat(run(between)).containsExactly("1 SESSION_EXPIRED");
-        assertThat(table.isExpired(between)).isTrue();
+        assertThat(table.isSessionExpired(between)).isTrue();
         for (int i = 1; i < most; i++) {
             run(request(1, epoch(i), 1, 2, 1));
         }
@@ -148,8 +148,8 @@ class ClientTableTest {
 
     /** Executes a request whose results have {@code bytes} bytes if they fit the budget, and returns the outcomes. */
     private List<Outcome> keep(long seq, long millis, Request request, int bytes) {
-        List<ClientTable.PlannedOperation> planned = table.admit(seq, millis, request);
-        ResultBudget.Meter room = table.resultBudget(Set.of(request.client())).meter();
+        List<ClientTable.PlannedOperation> planned = table.planOperations(seq, millis, request);
+        ResultBudget.Meter room = table.resultBudget(Set.of(request.client())).newMeter();
         List<Outcome> outcomes = new ArrayList<>();
         for (ClientTable.PlannedOperation operation : planned) {
             boolean fits = room.tryCharge(request.client(), bytes);
@@ -207,9 +207,9 @@ class ClientTableTest {
     void onlyIdleSessionIsEvictedToFreeResultBudget() {
         int bytes = ALLOWANCE / 4;
         keep(1, NOW, request(1, epoch(9), 1, 1, 4), bytes);
-        assertThat(keep(2, NOW + ClientTable.IDLE_MILLIS - 1, request(1, epoch(8), 1, 1, 1), bytes))
+        assertThat(keep(2, NOW + ClientTable.SESSION_IDLE_MILLIS - 1, request(1, epoch(8), 1, 1, 1), bytes))
                 .containsExactly(Outcome.RESULTS_FULL);
-        assertThat(keep(3, NOW + ClientTable.IDLE_MILLIS, request(1, epoch(8), 1, 2, 4), bytes))
+        assertThat(keep(3, NOW + ClientTable.SESSION_IDLE_MILLIS, request(1, epoch(8), 1, 2, 4), bytes))
                 .containsOnly(Outcome.EXECUTED);
         assertThat(table.cachedReply(1, epoch(9), 1)).isNull();
         assertThat(run(request(1, epoch(9), 1, 1, 1))).containsExactly("1 SESSION_EXPIRED");
@@ -223,7 +223,7 @@ class ClientTableTest {
             keep(client, NOW, request(client, epoch(0), 1, 1, 64), MAX / 64);
         }
         assertThat(keep(4, NOW, request(0, epoch(9), 1, 1, 4), share / 4)).containsOnly(Outcome.EXECUTED);
-        long later = NOW + ClientTable.IDLE_MILLIS;
+        long later = NOW + ClientTable.SESSION_IDLE_MILLIS;
         assertThat(keep(5, later - 1, request(0, epoch(8), 1, 1, 1), share / 4)).containsExactly(Outcome.RESULTS_FULL);
         assertThat(keep(6, later, request(0, epoch(8), 2, 2, 4), share / 4)).containsOnly(Outcome.EXECUTED);
         assertThat(table.cachedReply(0, epoch(9), 1)).isNull();
@@ -247,7 +247,7 @@ class ClientTableTest {
             keep(client, NOW, request(client, epoch(0), 1, 1, 1), ALLOWANCE);
         }
         TreeMap<Bytes, Bytes> stored = new TreeMap<>();
-        apply(stored, table.checkpoint(NOW));
+        apply(stored, table.evictIdleAndDrainChanges(NOW));
         int lowered = 64 << 10;
         table = new ClientTable(CoreHarness.withResultBytesMax(lowered), CLIENTS);
         table.load(entries(stored));
@@ -260,7 +260,7 @@ class ClientTableTest {
 
     @Test
     void resultBeyondBudgetViolatesInvariant() {
-        List<ClientTable.PlannedOperation> planned = table.admit(1, NOW, request(1, epoch(0), 1, 1, 1));
+        List<ClientTable.PlannedOperation> planned = table.planOperations(1, NOW, request(1, epoch(0), 1, 1, 1));
         Bytes result = Bytes.wrap(new byte[ALLOWANCE + 1]);
         assertThatThrownBy(() -> table.cacheReply(
                         planned.get(0), new ClientTable.CachedReply(1, NOW, Digest.ZERO, Outcome.EXECUTED, result)))
@@ -274,9 +274,9 @@ class ClientTableTest {
             keep(client, NOW, request(client, epoch(0), 1, 1, 64), MAX / 256);
         }
         long before = table.resultBytes();
-        table.checkpoint(NOW + ClientTable.LONG_IDLE_MILLIS - 1);
+        table.evictIdleAndDrainChanges(NOW + ClientTable.SESSION_LONG_IDLE_MILLIS - 1);
         assertThat(table.resultBytes()).isEqualTo(before);
-        table.checkpoint(NOW + ClientTable.LONG_IDLE_MILLIS);
+        table.evictIdleAndDrainChanges(NOW + ClientTable.SESSION_LONG_IDLE_MILLIS);
         assertThat(table.resultBytes()).isZero();
         assertThat(table.replyCount()).isZero();
     }
@@ -336,16 +336,16 @@ class ClientTableTest {
                             .isEqualTo(ran);
                 }
                 if (random.nextInt(20) == 0) {
-                    apply(stored, lived.checkpoint(NOW));
+                    apply(stored, lived.evictIdleAndDrainChanges(NOW));
                     if (other != lived) {
-                        apply(othersStore, other.checkpoint(NOW));
+                        apply(othersStore, other.evictIdleAndDrainChanges(NOW));
                         assertThat(othersStore)
                                 .as("seed %d, step %d", round, step)
                                 .isEqualTo(stored);
                     }
                     othersStore = new TreeMap<>(stored);
                     other = loaded(othersStore);
-                    assertThat(other.checkpoint(NOW)).isEmpty();
+                    assertThat(other.evictIdleAndDrainChanges(NOW)).isEmpty();
                 }
             }
         }

@@ -19,11 +19,11 @@ import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.replica.core.Config;
@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the limits of a recovery key that the simulator's thief does not probe. */
 class RecoveryKeyTest {
     private static final long NOW = 1_000_000;
-    private static final int AGENT = RecoveryAgents.clientId(3);
+    private static final int AGENT = RecoveryAgentIds.clientId(3);
 
     private final Signer administrator = signer("administrator");
     private final Signer agent = signer("agent");
@@ -103,12 +103,13 @@ class RecoveryKeyTest {
     }
 
     private AdminOperation renewal(String key, int leader, long timeMillis) {
-        return adopt(Renewal.plan(enabling, 3, signer(key).publicKey(), leader, timeMillis), agent);
+        return adopt(KeyRenewal.buildPlan(enabling, 3, signer(key).publicKey(), leader, timeMillis), agent);
     }
 
     private static Verdict execute(Registry registry, int client, AdminOperation operation) {
-        return ((AdminResult.ChangeResult) AdminResult.decode(registry.execute(330, client, operation.encode(), NOW, 0)
-                        .result()))
+        return ((AdminResult.ChangeResult)
+                        AdminResult.decode(registry.executeAdminOperation(330, client, operation.encode(), NOW, 0)
+                                .result()))
                 .verdict();
     }
 
@@ -125,11 +126,11 @@ class RecoveryKeyTest {
         assertThat(execute(
                         registry,
                         Administrators.FIRST_ID,
-                        new AdminOperation.AwaitLearners(
-                                adding.approveWaiting(first.clusterId(), List.of(administrator)))))
+                        new AdminOperation.StagePlanForLearners(
+                                adding.approveAsPending(first.clusterId(), List.of(administrator)))))
                 .isEqualTo(Verdict.DONE);
 
-        assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.BORDER_AHEAD);
+        assertThat(execute(registry, AGENT, renewal("next", 0, NOW))).isEqualTo(Verdict.BOUNDARY_PENDING);
         assertThat(registry.learnerKeys()).hasSize(1);
     }
 
@@ -150,8 +151,8 @@ class RecoveryKeyTest {
     @ValueSource(booleans = {false, true})
     void renewalCannotTakeAFormerKeyOfAClient(boolean loadedFromCheckpoint) {
         Registry registry = loadedFromCheckpoint
-                ? enabled(rotateClientTwice(registry(first.era()), GenesisRegistry.FIRST_CONFIGURATION + 1))
-                : rotateClientTwice(enabled(), GenesisRegistry.FIRST_CONFIGURATION + 2);
+                ? enabled(rotateClientTwice(registry(first.era()), GenesisRegistry.FIRST_CONFIGURATION_NUMBER + 1))
+                : rotateClientTwice(enabled(), GenesisRegistry.FIRST_CONFIGURATION_NUMBER + 2);
 
         assertThat(execute(registry, AGENT, renewal("client", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
         assertThat(execute(registry, AGENT, renewal("second", 0, NOW))).isEqualTo(Verdict.KEY_IN_USE);
@@ -159,7 +160,7 @@ class RecoveryKeyTest {
     }
 
     private Registry rotateClientTwice(Registry registry, long nextNumber) {
-        rotateClient(registry, "second", GenesisRegistry.FIRST_CONFIGURATION);
+        rotateClient(registry, "second", GenesisRegistry.FIRST_CONFIGURATION_NUMBER);
         rotateClient(registry, "third", nextNumber);
         return registry;
     }
@@ -189,6 +190,6 @@ class RecoveryKeyTest {
                                 new Sealer(first.clusterId(), sender, agent)
                                         .seal(request)
                                         .message())
-                instanceof io.pbft.protocol.Verdict.Accepted;
+                instanceof io.pbft.protocol.VerifierResult.Accepted;
     }
 }

@@ -16,7 +16,7 @@ import io.pbft.protocol.ProtocolParameters;
 import io.pbft.protocol.Quorum;
 import io.pbft.protocol.Rights;
 import io.pbft.protocol.Sealer;
-import io.pbft.protocol.Verdict.Accepted;
+import io.pbft.protocol.VerifierResult.Accepted;
 import io.pbft.protocol.membership.AdminOperation;
 import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
@@ -62,7 +62,7 @@ class RegistryTest {
     private static GenesisRegistry founders() {
         CoreHarness keys = new CoreHarness(4);
         List<Registration> registered = IntStream.of(0, 1, ADMIN, ADMIN + 1)
-                .mapToObj(id -> registration(id, key(keys, "key " + id), GenesisRegistry.FIRST_CONFIGURATION))
+                .mapToObj(id -> registration(id, key(keys, "key " + id), GenesisRegistry.FIRST_CONFIGURATION_NUMBER))
                 .toList();
         return new GenesisRegistry(1, registered, List.of(key(keys, "replica 0")));
     }
@@ -151,7 +151,7 @@ class RegistryTest {
     @Test
     void replacedKeyIsRejected() {
         ask(0, "key 0", 1);
-        assertThat(make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION)))
+        assertThat(make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         ask(0, "key 0", 2);
         // An operation that was executed under the old key is not executed again.
@@ -168,7 +168,7 @@ class RegistryTest {
         world.link = letter -> letter.to() != 3
                 || !(letter.message() instanceof Signed<?> signed && signed.statement() instanceof Commit);
         assertThat(make(new Registration(
-                        1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_CONFIGURATION)))
+                        1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_CONFIGURATION_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         read(3, 1);
         read(3, 0);
@@ -195,7 +195,8 @@ class RegistryTest {
         for (int client = 0; client < 2; client++) {
             world.step(0, new Input.Received(world.verified(NodeId.client(client), question)));
         }
-        make(new Registration(1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_CONFIGURATION));
+        make(new Registration(
+                1, key(world, "key 1"), "", Rights.ALL, false, GenesisRegistry.FIRST_CONFIGURATION_NUMBER));
         ask(0, "key 0", 1);
         assertThat(world.node(0).effects(Effect.Send.class).stream()
                         .filter(send -> send.message() instanceof Events)
@@ -242,7 +243,7 @@ class RegistryTest {
         Signed<Request> request = request(0, "key 0", 1, Bytes.utf8("early"));
         CoreHarness.Envelope letter = new CoreHarness.Envelope(NodeId.client(0), 0, request);
         Accepted early = (Accepted) world.verdict(letter, world.node(0).publishedKeys);
-        make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION));
+        make(registration(0, key(world, "next"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER));
         // The request was delayed between the verifier and the core. If the primary proposed it under the new key, the
         // backups would reject the proposal and suspect the primary.
         world.step(0, new Input.Received(early.message()));
@@ -301,7 +302,7 @@ class RegistryTest {
             assertThat(node.publishedKeys).containsKey(2);
             assertThat(node.notes(CoreEvent.CHECKPOINT_DIVERGED)).isEmpty();
         });
-        AdminOperation.ReadProof question = new AdminOperation.ReadProof(2);
+        AdminOperation.ReadChangeProof question = new AdminOperation.ReadChangeProof(2);
         send(request(ADMIN, "key " + ADMIN, ++asked, question.encode()), world.all());
         AdminResult.ChangeProof proof = (AdminResult.ChangeProof) AdminResult.decode(answer(ADMIN, asked));
         assertThat(proof.change().orElseThrow().change().registration().id()).isEqualTo(2);
@@ -309,7 +310,7 @@ class RegistryTest {
 
     @Test
     void storedInitialRegistrationDoesNotCollideWithSessionEntries() {
-        assertThat(make(registration(1, key(world, "other"), GenesisRegistry.FIRST_CONFIGURATION)))
+        assertThat(make(registration(1, key(world, "other"), GenesisRegistry.FIRST_CONFIGURATION_NUMBER)))
                 .isEqualTo(Verdict.DONE);
         for (long session = 0; session <= 2L * world.parameters.sessionsPerClient(); session++) {
             long epoch = CoreHarness.EPOCH + (session << ClientTable.EPOCH_RANDOM_BITS);
@@ -376,14 +377,20 @@ class RegistryTest {
     @Test
     void listingRespectsPageSizeAndReturnsAtLeastOneEntry() {
         Registry registry = registry(founders());
-        AdminResult.RegistrationPage page = (AdminResult.RegistrationPage) AdminResult.decode(
-                registry.execute(1, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(0).encode(), 1, 100)
+        AdminResult.RegistrationPage page =
+                (AdminResult.RegistrationPage) AdminResult.decode(registry.executeAdminOperation(
+                                1, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(0).encode(), 1, 100)
                         .result());
         assertThat(page.registrations()).extracting(Registration::id).containsExactly(0);
         assertThat(page.hasMore()).isTrue();
-        AdminResult.RegistrationPage next = (AdminResult.RegistrationPage) AdminResult.decode(registry.execute(
-                        2, Administrators.FIRST_ID, new AdminOperation.ListRegistrations(1).encode(), 1, 1 << 10)
-                .result());
+        AdminResult.RegistrationPage next =
+                (AdminResult.RegistrationPage) AdminResult.decode(registry.executeAdminOperation(
+                                2,
+                                Administrators.FIRST_ID,
+                                new AdminOperation.ListRegistrations(1).encode(),
+                                1,
+                                1 << 10)
+                        .result());
         assertThat(next.registrations()).hasSize(3);
         assertThat(next.hasMore()).isFalse();
     }
@@ -391,9 +398,9 @@ class RegistryTest {
     @Test
     void batchesCarryKeysOnlyAfterActivation() {
         GenesisRegistry later = founders().activatedAfter(10);
-        assertThat(later.keys().of(1)).containsExactly(key(world, "key 1"));
-        assertThat(later.keys().of(2)).isEmpty();
-        assertThat(later.keys().of(ADMIN))
+        assertThat(later.preActivationKeys().of(1)).containsExactly(key(world, "key 1"));
+        assertThat(later.preActivationKeys().of(2)).isEmpty();
+        assertThat(later.preActivationKeys().of(ADMIN))
                 .as("an administrator must be able to request activation")
                 .containsExactly(key(world, "key " + ADMIN));
         Registry registry = registry(later);
@@ -428,8 +435,8 @@ class RegistryTest {
                 .as("a replica that is not prepared has the same state")
                 .isEmpty();
         Bytes begin = new AdminOperation.ActivateRegistry().encode();
-        registry.execute(41, Administrators.FIRST_ID, begin, 1, 1 << 10);
-        registry.execute(42, Administrators.FIRST_ID, begin, 1, 1 << 10);
+        registry.executeAdminOperation(41, Administrators.FIRST_ID, begin, 1, 1 << 10);
+        registry.executeAdminOperation(42, Administrators.FIRST_ID, begin, 1, 1 << 10);
         assertThat(registry.pendingActivationSeq(42)).isEqualTo(41 + window);
         assertThat(registry.isActiveAt(41 + window)).isFalse();
         assertThat(registry.isActiveAt(42 + window)).isTrue();
@@ -461,14 +468,14 @@ class RegistryTest {
         Registry registry = registry(founders());
         Bytes approved = cancellation(10, signer(world, "key " + ADMIN));
         Bytes byClient = cancellation(10, signer(world, "key 0"));
-        assertThat(registry.isForService(1, approved, 10)).isTrue();
-        assertThat(registry.isForService(1, approved, 11)).isFalse();
-        assertThat(registry.isForService(1, byClient, 10)).isFalse();
-        assertThat(AdminResult.decode(
-                        registry.execute(1, ADMIN, approved, 11, 1 << 10).result()))
+        assertThat(registry.isRunByStateMachine(1, approved, 10)).isTrue();
+        assertThat(registry.isRunByStateMachine(1, approved, 11)).isFalse();
+        assertThat(registry.isRunByStateMachine(1, byClient, 10)).isFalse();
+        assertThat(AdminResult.decode(registry.executeAdminOperation(1, ADMIN, approved, 11, 1 << 10)
+                        .result()))
                 .isEqualTo(new AdminResult.ChangeResult(Verdict.TOO_LATE, 1));
-        assertThat(AdminResult.decode(
-                        registry.execute(1, ADMIN, byClient, 10, 1 << 10).result()))
+        assertThat(AdminResult.decode(registry.executeAdminOperation(1, ADMIN, byClient, 10, 1 << 10)
+                        .result()))
                 .isEqualTo(new AdminResult.ChangeResult(Verdict.NOT_APPROVED, 1));
     }
 
@@ -490,11 +497,11 @@ class RegistryTest {
         SettingsChange.Approved signed = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key " + ADMIN)));
         SettingsChange.Approved byClient = change.approve(CoreHarness.CLUSTER, List.of(signer(world, "key 0")));
         Registry registry = registry(founders());
-        assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(signed).encode(), 10))
+        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(signed).encode(), 10))
                 .isTrue();
-        assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(signed).encode(), 11))
+        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(signed).encode(), 11))
                 .isFalse();
-        assertThat(registry.isForService(1, new AdminOperation.ChangeSettings(byClient).encode(), 10))
+        assertThat(registry.isRunByStateMachine(1, new AdminOperation.ChangeSettings(byClient).encode(), 10))
                 .isFalse();
 
         Bytes altered = new AdminOperation.ChangeSettings(

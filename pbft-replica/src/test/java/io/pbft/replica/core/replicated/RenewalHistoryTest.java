@@ -18,11 +18,11 @@ import io.pbft.protocol.membership.AdminResult;
 import io.pbft.protocol.membership.AdminResult.Verdict;
 import io.pbft.protocol.membership.Change;
 import io.pbft.protocol.membership.ClusterIds;
+import io.pbft.protocol.membership.KeyRenewal;
 import io.pbft.protocol.membership.Plan;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.membership.RecoveryPolicy;
 import io.pbft.protocol.membership.Registration;
-import io.pbft.protocol.membership.Renewal;
 import io.pbft.protocol.membership.ServiceChange;
 import io.pbft.protocol.message.CheckpointCertificate;
 import io.pbft.replica.core.Config;
@@ -88,9 +88,10 @@ class RenewalHistoryTest {
     }
 
     private AdminResult execute(int client, AdminOperation operation) {
-        assertThat(registry.isForService(1, operation.encode(), now)).isFalse();
-        return AdminResult.decode(registry.execute(era.base().seq() + 1, client, operation.encode(), now, 0)
-                .result());
+        assertThat(registry.isRunByStateMachine(1, operation.encode(), now)).isFalse();
+        return AdminResult.decode(
+                registry.executeAdminOperation(era.base().seq() + 1, client, operation.encode(), now, 0)
+                        .result());
     }
 
     private Verdict verdict(int client, AdminOperation operation) {
@@ -100,7 +101,7 @@ class RenewalHistoryTest {
     private void adopt(int client, Plan next, Signer signer) {
         assertThat(verdict(client, new AdminOperation.AdoptPlan(next.approve(first.clusterId(), List.of(signer)))))
                 .isEqualTo(Verdict.DONE);
-        long boundary = registry.plans().boundary();
+        long boundary = registry.reconfiguration().boundarySeq();
         Map<Bytes, Optional<Bytes>> changes = new TreeMap<>();
         registry.drainChanges(boundary, changes);
         changes.forEach((key, value) -> state.compute(key, (same, before) -> value.orElse(null)));
@@ -112,7 +113,7 @@ class RenewalHistoryTest {
     private void renew(int times) {
         for (int i = 0; i < times; i++) {
             now += 60_000;
-            adopt(RecoveryAgents.clientId(3), Renewal.plan(plan, 3, key("key " + now), 0, now), agent);
+            adopt(RecoveryAgentIds.clientId(3), KeyRenewal.buildPlan(plan, 3, key("key " + now), 0, now), agent);
         }
     }
 
@@ -130,7 +131,7 @@ class RenewalHistoryTest {
     }
 
     private Verdict activate(Signer signer) {
-        ServiceChange change = new ServiceChange(Renewal.PRUNING_SERVICE, 1, 2, now);
+        ServiceChange change = new ServiceChange(KeyRenewal.PRUNING_SERVICE, 1, 2, now);
         return verdict(ADMIN, new AdminOperation.ActivateService(change.approve(first.clusterId(), List.of(signer))));
     }
 
@@ -146,12 +147,12 @@ class RenewalHistoryTest {
         renew(20);
 
         assertThat(state).hasSize(entries);
-        assertThat(execute(ADMIN, new AdminOperation.ReadProof(2))).isInstanceOf(AdminResult.PlanProof.class);
+        assertThat(execute(ADMIN, new AdminOperation.ReadChangeProof(2))).isInstanceOf(AdminResult.PlanProof.class);
         assertThat(StoredSuccessions.read(key -> Optional.ofNullable(state.get(key))))
                 .hasSize(2)
-                .isEqualTo(registry.successions());
-        assertThat(registry.plans().mayRead(era.number())).isTrue();
-        assertThat(registry.plans().mayRead(era.number() - 1)).isFalse();
+                .isEqualTo(registry.adminKeySuccessions());
+        assertThat(registry.reconfiguration().mayReadFromEra(era.number())).isTrue();
+        assertThat(registry.reconfiguration().mayReadFromEra(era.number() - 1)).isFalse();
     }
 
     @Test

@@ -125,7 +125,7 @@ class ClockEstimatorTest {
         CoreHarness world = new CoreHarness(4);
         ClockEstimator clocks = clocks(world, 0, 0, HOUR);
         long skew = world.parameters.clockSkewMillis();
-        assertThat(clocks.proposalMillis()).isEqualTo(CoreHarness.START_MILLIS);
+        assertThat(clocks.proposalTimeMillis()).isEqualTo(CoreHarness.START_MILLIS);
         assertThat(clocks.isAcceptableTime(CoreHarness.START_MILLIS + skew)).isTrue();
         assertThat(clocks.isAcceptableTime(CoreHarness.START_MILLIS + skew + 1)).isFalse();
         assertThat(clocks.isAcceptableTime(CoreHarness.START_MILLIS - skew)).isTrue();
@@ -191,7 +191,7 @@ class ClockEstimatorTest {
             state.setWallClock(CoreHarness.START_MILLIS);
             awaited.add(heard.decodeAwaitedField(0, said.encodeAwaitedField(i < 6 ? 8 : 0), new Effects()));
             if (i == 5) {
-                assertThat(heard.concerns())
+                assertThat(heard.clockSkewConcerns())
                         .as("its clock is known")
                         .extracting(Concern::replica)
                         .containsExactly(0);

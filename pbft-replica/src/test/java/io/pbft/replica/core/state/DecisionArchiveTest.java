@@ -72,7 +72,7 @@ class DecisionArchiveTest {
         archive.dropUpTo(1, 1);
         Digest gone = decision(1, 1).batch().digest();
         Set<Digest> wanted = new HashSet<>(Set.of(gone, decision(2, 1).batch().digest()));
-        archive.removeAvailableFrom(wanted);
+        archive.removeHeldDigestsFrom(wanted);
         assertThat(wanted).containsExactly(gone);
     }
 

@@ -25,7 +25,7 @@ class InvariantsTest {
     private final CoreHarness world = new CoreHarness(4);
     private final ReplicaState state = new ReplicaState(world.config(1), Recovered.nothing());
     private final Invariants invariants = new Invariants(state);
-    private final Slot slot = state.log.slot(1);
+    private final Slot slot = state.log.getOrCreateSlot(1);
     private final PreparedCertificate prepared = world.preparedCertificate(0, 1, Batch.NULL);
     private final CheckpointCertificate checkpoint =
             world.checkpointCertificate(world.parameters.checkpointInterval(), Digest.ZERO);
@@ -99,7 +99,7 @@ class InvariantsTest {
 
     @Test
     void rejectsIncorrectLogSizeAtTheNextFullCheck() {
-        state.log.size().remove(1);
+        state.log.logSize().remove(1);
         for (int step = 1; step < Invariants.FULL_CHECK_STEPS; step++) {
             invariants.check(false);
         }

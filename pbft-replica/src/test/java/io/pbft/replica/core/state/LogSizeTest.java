@@ -91,7 +91,7 @@ class LogSizeTest {
         world.nodes.forEach(node -> node.store = false);
         submit(1, FILL_THE_LOG);
         world.submit(1, 1, "waits", world.all());
-        world.tick(PrimaryMonitor.LAGGING_TIMEOUTS * timeout);
+        world.tick(PrimaryMonitor.LAGGING_TIMEOUT_FACTOR * timeout);
         assertThat(world.node(2).report().view()).isZero();
         world.tick(timeout + 1);
         assertThat(world.node(2).report().view()).isOne();
@@ -128,8 +128,8 @@ class LogSizeTest {
     @Test
     void emptyOperationsFillTheLogToo() {
         Batch empty = world.batch("", "", "");
-        assertThat(LogSize.bytes(empty)).isEqualTo(3L * LogSize.REQUEST_OVERHEAD_BYTES);
-        assertThat(LogSize.bytes(Batch.NULL)).isZero();
+        assertThat(LogSize.batchBytes(empty)).isEqualTo(3L * LogSize.REQUEST_OVERHEAD_BYTES);
+        assertThat(LogSize.batchBytes(Batch.NULL)).isZero();
     }
 
     /** On a slow network, the null requests take longer than a request timeout even with a correct primary. */
@@ -251,7 +251,7 @@ class LogSizeTest {
         }
         primary.disk = false;
         int clients = 6;
-        int each = 4 * RequestQueue.IN_FLIGHT_MAX;
+        int each = 4 * RequestQueue.CLIENT_IN_FLIGHT_MAX;
         for (int number = 1; number <= each; number += 4) {
             for (int client = 0; client < clients; client++) {
                 deep.inFlight.add(new CoreHarness.Envelope(
@@ -261,7 +261,7 @@ class LogSizeTest {
         }
         deep.tick(1);
         long bytes = primary.promises(Promise.SendPrePrepare.class).stream()
-                .mapToLong(propose -> LogSize.bytes(propose.batch()))
+                .mapToLong(propose -> LogSize.batchBytes(propose.batch()))
                 .sum();
         assertThat(bytes).isBetween(Limits.LOG_BYTES_MAX, Limits.LOG_BYTES_MAX + PARAMETERS.batchBytesMax());
         primary.disk = true;

@@ -84,12 +84,12 @@ class ReplicaStateTest {
 
     @Test
     void lowWaterMarkOnlyRisesAndDiscardsTheLog() {
-        state.log.slot(1);
+        state.log.getOrCreateSlot(1);
         state.advanceLowWaterMark(checkpoint);
         assertThat(state.log.slots()).isEmpty();
         assertHalts(
                 "a new stable checkpoint is not above the low water mark", () -> state.advanceLowWaterMark(checkpoint));
-        assertHalts("a slot outside the log window was requested", () -> state.log.slot(1));
+        assertHalts("a slot outside the log window was requested", () -> state.log.getOrCreateSlot(1));
     }
 
     @Test
@@ -108,7 +108,7 @@ class ReplicaStateTest {
 
     @Test
     void slotAllowsOnePrepareAfterThePrePrepare() {
-        Slot slot = state.log.slot(1);
+        Slot slot = state.log.getOrCreateSlot(1);
         assertHalts("the replica tried to send a PREPARE without a PRE-PREPARE", () -> slot.recordPrepareSent(0));
         assertHalts(
                 "a slot received a message for a different sequence number",
@@ -124,7 +124,7 @@ class ReplicaStateTest {
     void logAllowsOneCommitForTheAcceptedBatchInTheCurrentView() {
         PreparedCertificate prepared = world.preparedCertificate(0, 1, Batch.NULL);
         assertHalts("that it did not accept", () -> state.log.recordCommitSent(prepared));
-        state.log.slot(1).accept(world.proposal(0, 1, Batch.NULL));
+        state.log.getOrCreateSlot(1).accept(world.proposal(0, 1, Batch.NULL));
         state.log.recordCommitSent(prepared);
         assertHalts("the replica tried to send a second COMMIT for a slot", () -> state.log.recordCommitSent(prepared));
         state.startViewChange(1, "test", out);
@@ -133,8 +133,9 @@ class ReplicaStateTest {
                 () -> state.log.recordCommitSent(prepared));
 
         CommitCertificate committed = world.decision(0, 1, Batch.NULL).certificate();
-        state.log.slot(1).markCommitted(committed);
+        state.log.getOrCreateSlot(1).markCommitted(committed);
         assertHalts(
-                "a sequence number was committed twice", () -> state.log.slot(1).markCommitted(committed));
+                "a sequence number was committed twice",
+                () -> state.log.getOrCreateSlot(1).markCommitted(committed));
     }
 }

@@ -32,7 +32,7 @@ class RequestQueueTest {
     }
 
     private void execute(Request request) {
-        for (ClientTable.PlannedOperation planned : table.admit(1, CoreHarness.START_MILLIS, request)) {
+        for (ClientTable.PlannedOperation planned : table.planOperations(1, CoreHarness.START_MILLIS, request)) {
             table.cacheReply(
                     planned, new ClientTable.CachedReply(1, 1, request.digest(), Outcome.EXECUTED, Bytes.EMPTY));
         }
@@ -78,7 +78,7 @@ class RequestQueueTest {
 
     @Test
     void requestsInFlightAreLimitedWhileOtherClientsAreActive() {
-        int most = RequestQueue.IN_FLIGHT_MAX;
+        int most = RequestQueue.CLIENT_IN_FLIGHT_MAX;
         for (int i = 1; i <= 3 * most; i++) {
             queue.offer(request(1, i), 0);
         }
@@ -94,9 +94,9 @@ class RequestQueueTest {
         queue.onViewStarted(2);
         assertThat(queue.eligibleWork().operations()).isEqualTo(most);
         // A client that recently sent a request still counts as active.
-        queue.offer(request(1, MANY), RequestQueue.ACTIVE_TICKS - 1);
+        queue.offer(request(1, MANY), RequestQueue.CLIENT_ACTIVE_TICKS - 1);
         assertThat(take(MANY)).hasSize(most);
-        queue.offer(request(1, MANY + 1), RequestQueue.ACTIVE_TICKS);
+        queue.offer(request(1, MANY + 1), RequestQueue.CLIENT_ACTIVE_TICKS);
         assertThat(take(MANY)).as("alone").hasSize(3 * most - 1 + 2 - most);
     }
 

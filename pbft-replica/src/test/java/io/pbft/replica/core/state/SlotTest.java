@@ -26,13 +26,13 @@ class SlotTest {
         Request request = new Request(1, 1, 1, 1, 0, List.of(Bytes.utf8("operation")));
         Batch batch = new Batch(1, List.of(new Signed<>(request, NONE)));
         Signed<PrePrepare> prePrepare = new Signed<>(new PrePrepare(0, 1, batch.digest(), 0), NONE);
-        long room = Limits.LOG_BYTES_MAX - LogSize.bytes(batch);
+        long room = Limits.LOG_BYTES_MAX - LogSize.batchBytes(batch);
         slot.accept(new Proposal(prePrepare, batch));
         slot.markCommitted(new CommitCertificate(0, 1, batch.digest(), List.of()));
         assertThat(slot.batch(batch.digest())).isSameAs(batch);
 
-        slot.archive();
-        slot.archive();
+        slot.archiveCommittedBatch();
+        slot.archiveCommittedBatch();
 
         assertThat(slot.batch(batch.digest())).isEqualTo(batch).isNotSameAs(batch);
         assertThat(slot.proposal(prePrepare)).isEqualTo(new Proposal(prePrepare, batch));
@@ -42,7 +42,7 @@ class SlotTest {
         // The batch counts once toward the log size until the window moves past it.
         assertThat(logSize.isFull(room)).isTrue();
         assertThat(logSize.isFull(room - 1)).isFalse();
-        slot.discard();
+        slot.releaseLogBytes();
         assertThat(logSize.isFull(Limits.LOG_BYTES_MAX - 1)).isFalse();
         assertThat(logSize.isFull(Limits.LOG_BYTES_MAX)).isTrue();
     }

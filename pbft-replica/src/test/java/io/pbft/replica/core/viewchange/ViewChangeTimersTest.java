@@ -323,7 +323,7 @@ class ViewChangeTimersTest {
     @Test
     void absentOrSilentPrimaryIsReplaced() {
         CoreHarness never = withoutItsPrimary();
-        never.tick(PrimaryMonitor.UNCONNECTED_TIMEOUTS * request(never) + 2);
+        never.tick(PrimaryMonitor.UNCONNECTED_TIMEOUT_FACTOR * request(never) + 2);
         assertThat(never.node(1).report().view()).isEqualTo(1);
         assertThat(never.node(1).executed).containsExactly("a");
 

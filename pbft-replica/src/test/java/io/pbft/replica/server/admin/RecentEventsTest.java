@@ -13,7 +13,7 @@ class RecentEventsTest {
         }
         RecentEvents current = new RecentEvents();
         current.add(true, "newest");
-        current.inherit(earlier);
+        current.addEarlierEvents(earlier);
         assertThat(current.toJson().findValuesAsText("text"))
                 .hasSize(RecentEvents.EVENTS_MAX)
                 .startsWith("newest", "event 99", "event 98");

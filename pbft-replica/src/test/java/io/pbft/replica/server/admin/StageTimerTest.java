@@ -37,8 +37,8 @@ class StageTimerTest {
     private Map<Stage, Double> spent() {
         Map<Stage, Double> spent = new EnumMap<>(Stage.class);
         for (Stage stage : Stage.values()) {
-            if (timer.operations(stage) > 0) {
-                spent.put(stage, timer.nanos(stage));
+            if (timer.operationCount(stage) > 0) {
+                spent.put(stage, timer.totalNanos(stage));
             }
         }
         return spent;
@@ -82,7 +82,7 @@ class StageTimerTest {
         answered(48, 2, 100);
         assertThat(spent()).isEqualTo(spent(1_011, 1_220, 805, 601, 204));
         for (Stage stage : Stage.values()) {
-            assertThat(timer.operations(stage)).isEqualTo(stage == Stage.QUEUE ? 0 : 101);
+            assertThat(timer.operationCount(stage)).isEqualTo(stage == Stage.QUEUE ? 0 : 101);
         }
     }
 
@@ -161,11 +161,11 @@ class StageTimerTest {
         timer.onReceived(second);
         now = 10;
         timer.onSent(proposal(List.of(first, second, unseen)));
-        assertThat(timer.operations(Stage.QUEUE)).isEqualTo(4);
-        assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(32);
+        assertThat(timer.operationCount(Stage.QUEUE)).isEqualTo(4);
+        assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(32);
         now = 100;
         timer.onSent(proposal(List.of(first, second, unseen)));
-        assertThat(timer.operations(Stage.QUEUE)).isEqualTo(4);
+        assertThat(timer.operationCount(Stage.QUEUE)).isEqualTo(4);
     }
 
     /** During a stall, clients retransmit their requests and the primary repeats its proposals. */
@@ -180,13 +180,13 @@ class StageTimerTest {
         timer.onReceived(request);
         now = 1_001;
         timer.onSent(proposal(List.of(request)));
-        assertThat(timer.operations(Stage.QUEUE)).isEqualTo(3);
-        assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(30);
+        assertThat(timer.operationCount(Stage.QUEUE)).isEqualTo(3);
+        assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(30);
         Signed<Request> next = request(0, 1 + 4_096, 1);
         timer.onReceived(next);
         now = 1_006;
         timer.onSent(proposal(List.of(next)));
-        assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(35);
+        assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(35);
     }
 
     /** Both requests map to the same slot, which the first keeps until it is proposed or expires. */
@@ -200,16 +200,16 @@ class StageTimerTest {
         timer.onReceived(other);
         now = 7;
         timer.onSent(proposal(List.of(other)));
-        assertThat(timer.operations(Stage.QUEUE)).isZero();
+        assertThat(timer.operationCount(Stage.QUEUE)).isZero();
         timer.onSent(proposal(List.of(one)));
-        assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(7);
+        assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(7);
 
         timer.onReceived(one);
         now = TimeUnit.SECONDS.toNanos(11);
         timer.onReceived(other);
         now += 2;
         timer.onSent(proposal(List.of(other)));
-        assertThat(timer.nanos(Stage.QUEUE)).isEqualTo(9);
+        assertThat(timer.totalNanos(Stage.QUEUE)).isEqualTo(9);
     }
 
     @Test

@@ -50,7 +50,7 @@ class PeerJarsTest {
     @Test
     void replicaWithACheckpointExecutesOnlyAfterMoreThanFPeersStartAnEmptyServiceAtItsVersion() {
         PeerJars peers = new PeerJars(0, 1, 1, WITHOUT_FIRST, () -> false, false);
-        assertThat(peers.stateChanged(WITHOUT_FIRST, true)).isEmpty();
+        assertThat(peers.onStateChanged(WITHOUT_FIRST, true)).isEmpty();
         assertThat(peers.onGreeting(1, greeting("jars=bank SAME 2"))).isEmpty();
         assertThat(peers.onGreeting(2, greeting("jars=bank OTHER 1 2"))).isEmpty();
         assertThat(peers.shouldDrop(1, frame(MessageType.DECISION))).isTrue();
@@ -63,12 +63,12 @@ class PeerJarsTest {
     @Test
     void laggingReplicaWaitsForTheActivationIfItsPeersHaveDroppedItsVersion() {
         PeerJars peers = new PeerJars(0, 1, 0, OWN, () -> false, false);
-        assertThat(peers.stateChanged(OWN, true)).isEmpty();
+        assertThat(peers.onStateChanged(OWN, true)).isEmpty();
         for (int peer = 1; peer <= 3; peer++) {
             assertThat(peers.onGreeting(peer, greeting("jars=bank OTHER 2"))).isEmpty();
         }
         assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isTrue();
-        assertThat(peers.stateChanged(List.of(), true)).isEmpty();
+        assertThat(peers.onStateChanged(List.of(), true)).isEmpty();
         assertThat(peers.shouldDrop(1, frame(MessageType.COMMIT))).isFalse();
     }
 

@@ -84,7 +84,7 @@ class StoredConfigurationTest {
         // Clients and timeouts may change, but the result cache is still shared by the old client count.
         StoredConfiguration next = new StoredConfiguration(folder, config(4, 5, 0, parameters(64, 512, 2_000, 4_096)));
         assertThat(next.parameterHistory()).containsExactly(ExecutionParameters.of(0, 2, ProtocolParameters.DEFAULT));
-        assertThat(next.previousClients()).isEqualTo(CONFIG.clients());
+        assertThat(next.confirmedClients()).isEqualTo(CONFIG.clients());
     }
 
     @Test
@@ -185,9 +185,9 @@ class StoredConfigurationTest {
                 "pbft client",
                 folder.firstCluster().toString(),
                 "delete that file");
-        assertThat(new StoredConfiguration(folder, made).ignoredEdit()).isEmpty();
+        assertThat(new StoredConfiguration(folder, made).ignoredEditWarning()).isEmpty();
         DirectoryMarkers.setStarted(folder);
-        assertThat(new StoredConfiguration(folder, edited).ignoredEdit())
+        assertThat(new StoredConfiguration(folder, edited).ignoredEditWarning())
                 .hasValueSatisfying(what -> assertThat(what).contains("clients", "by hand", "pbft client"));
 
         ClusterConfig other = new ClusterConfig(
@@ -294,14 +294,16 @@ class StoredConfigurationTest {
         PeerConfigTracker neighbours = neighbours(CONFIG);
         ExecutionParameters changed = ExecutionParameters.of(640, 2, parameters(64, 256, 1_000, 8_192));
         neighbours.onGreeting(1, Greeting.of(CONFIG, changed).encode());
-        assertThat(neighbours.conflict()).as("a single peer may be faulty").isEmpty();
+        assertThat(neighbours.conflictReason())
+                .as("a single peer may be faulty")
+                .isEmpty();
         assertThat(neighbours.differences().get(1))
                 .singleElement(InstanceOfAssertFactories.STRING)
                 .contains("sessionWindow=8192", "pbft params set was not run on all machines", "the files terms");
         neighbours.onGreeting(2, greetingOf(CONFIG));
-        assertThat(neighbours.conflict()).isEmpty();
+        assertThat(neighbours.conflictReason()).isEmpty();
         neighbours.onGreeting(3, Greeting.of(CONFIG, changed).encode());
-        assertThat(neighbours.conflict())
+        assertThat(neighbours.conflictReason())
                 .hasValueSatisfying(why -> assertThat(why).contains("replicas [1, 3]", "sessionWindow=8192"));
         // A replica that lost its disk reports the same values as applying from 0.
         ExecutionParameters lost = ExecutionParameters.of(0, 2, parameters(64, 256, 1_000, 8_192));
@@ -323,14 +325,14 @@ class StoredConfigurationTest {
                     Greeting.of(CONFIG, ExecutionParameters.of(0, 3, ProtocolParameters.DEFAULT))
                             .encode());
         }
-        assertThat(neighbours.conflict()).isEmpty();
+        assertThat(neighbours.conflictReason()).isEmpty();
         assertThat(neighbours.differences().get(1))
                 .singleElement(InstanceOfAssertFactories.STRING)
                 .contains("clients=3", "the files terms");
     }
 
     private static Optional<String> conflict(Greeting there, Greeting here) {
-        return Greeting.decode(there.encode()).conflict(here);
+        return Greeting.decode(there.encode()).conflictReason(here);
     }
 
     @Test

@@ -81,7 +81,7 @@ public final class MemoryStorage implements Storage {
         }
 
         @Override
-        public void appendReserved(List<JournalEntry> entries) {
+        public void appendWithoutSync(List<JournalEntry> entries) {
             append(() -> entries, () -> {});
         }
 

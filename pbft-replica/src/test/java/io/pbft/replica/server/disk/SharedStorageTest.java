@@ -15,7 +15,7 @@ class SharedStorageTest {
 
     private void run(Inbox core) {
         List<Runnable> completions = new ArrayList<>();
-        core.drain(completions, 0);
+        core.drainCompletions(completions, 0);
         completions.forEach(Runnable::run);
     }
 

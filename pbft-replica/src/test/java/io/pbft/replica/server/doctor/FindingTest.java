@@ -92,7 +92,7 @@ class FindingTest {
                 0,
                 1L << 40,
                 List.of(),
-                Versions.FIRST,
+                Versions.VERSION_1_DEFAULTS,
                 List.of(),
                 AbuseReport.NONE,
                 "",
@@ -136,8 +136,8 @@ class FindingTest {
     private void bears(int id, List<Integer> greedy, List<Integer> deaf, List<String> strangers) {
         ReplicaStatus status = Diagnosis.status(seen.get(id));
         AbuseReport nuisances = new AbuseReport(greedy, deaf, strangers);
-        HealthReport news =
-                new HealthReport(status, true, "", "1", 0, 1L << 40, List.of(), Versions.FIRST, List.of(), nuisances);
+        HealthReport news = new HealthReport(
+                status, true, "", "1", 0, 1L << 40, List.of(), Versions.VERSION_1_DEFAULTS, List.of(), nuisances);
         seen.set(id, ProbeResult.of(id, "host" + id, news, 0, 2));
     }
 

@@ -50,12 +50,12 @@ class VerifierPoolTest {
     private List<Verified<?>> take(int messages) {
         List<Verified<?>> taken = new ArrayList<>();
         while (taken.size() < messages) {
-            inbox.drain(new ArrayList<>(), TimeUnit.SECONDS.toNanos(1));
-            Inbox.ReceivedFrame arrival = inbox.next();
+            inbox.drainCompletions(new ArrayList<>(), TimeUnit.SECONDS.toNanos(1));
+            Inbox.ReceivedFrame arrival = inbox.pollMessage();
             if (arrival != null) {
                 Verified<?> message = arrival.message();
                 if (message == null) {
-                    admission.release(arrival.from(), arrival.bytes());
+                    admission.release(arrival.from(), arrival.sizeBytes());
                 } else {
                     taken.add(message);
                 }
@@ -107,7 +107,7 @@ class VerifierPoolTest {
             }
             assertThat(counters.rejectionsBySender())
                     .isEqualTo(Map.of("replica-1", Map.of(MessageCounters.MALFORMED, 1L, "BAD_SIGNATURE", 1L)));
-            assertThat(counters.acceptedMessages()).isEqualTo(100);
+            assertThat(counters.acceptedCount()).isEqualTo(100);
             // Rejected frames were released. Accepted ones stay admitted until the core has processed them.
             assertThat(admission.pendingMessageCount()).isEqualTo(100);
         }
@@ -124,7 +124,7 @@ class VerifierPoolTest {
             pool.submit(NodeId.replica(2), frame(commit(2, 1)), new CountingFlow());
             take(Admission.REPLICA_MESSAGES_MAX + 1);
             assertThat(counters.rejectionsBySender())
-                    .isEqualTo(Map.of("replica-1", Map.of(MessageCounters.NO_ROOM, 7L)));
+                    .isEqualTo(Map.of("replica-1", Map.of(MessageCounters.SENDER_QUEUE_FULL, 7L)));
         }
     }
 
@@ -145,15 +145,15 @@ class VerifierPoolTest {
                             .mapToLong(Long::longValue)
                             .sum()
                     < 21) {
-                inbox.drain(new ArrayList<>(), TimeUnit.MILLISECONDS.toNanos(1));
-                Inbox.ReceivedFrame left = inbox.next();
+                inbox.drainCompletions(new ArrayList<>(), TimeUnit.MILLISECONDS.toNanos(1));
+                Inbox.ReceivedFrame left = inbox.pollMessage();
                 if (left != null) {
                     assertThat(left.message()).isNull();
-                    admission.release(left.from(), left.bytes());
+                    admission.release(left.from(), left.sizeBytes());
                 }
             }
             assertThat(counters.rejectionsBySender())
-                    .isEqualTo(Map.of("replica-1", Map.of("BAD_SIGNATURE", 1L, MessageCounters.SHUT_OUT, 20L)));
+                    .isEqualTo(Map.of("replica-1", Map.of("BAD_SIGNATURE", 1L, MessageCounters.SENDER_BLOCKED, 20L)));
             pool.submit(forger, frame(commit(1, 22)), flow);
             assertThat(flow.paused).isEqualTo(1);
             admission.expirePenalties(0);
@@ -173,7 +173,8 @@ class VerifierPoolTest {
             pool.submit(liar, frame(commit(1, 1)), new CountingFlow());
             assertThat(counters.rejectionsBySender())
                     .isEqualTo(Map.of(
-                            "client-0", Map.of(MessageCounters.CONTRADICTION, 1L, MessageCounters.SHUT_OUT, 1L)));
+                            "client-0",
+                            Map.of(MessageCounters.CLIENT_EQUIVOCATION, 1L, MessageCounters.SENDER_BLOCKED, 1L)));
             assertThat(admission.pendingMessageCount()).isZero();
         }
     }
@@ -186,7 +187,7 @@ class VerifierPoolTest {
         try (VerifierPool pool = pool(threads, DriverFixture.verifier(broken))) {
             pool.submit(NodeId.replica(1), frame(commit(1, 1)), new CountingFlow());
             if (threads == 0) {
-                Inbox.ReceivedFrame arrival = inbox.next();
+                Inbox.ReceivedFrame arrival = inbox.pollMessage();
                 assertThatThrownBy(() -> arrival.message()).isSameAs(noMemory);
             } else {
                 assertThat(failures.poll(10, TimeUnit.SECONDS)).isSameAs(noMemory);
@@ -207,7 +208,7 @@ class VerifierPoolTest {
             pool.submit(NodeId.replica(1), frame(commit(1, 2)), new CountingFlow());
             assertThat(take(1).get(0).signed(Commit.class).statement().seq()).isEqualTo(2);
             assertThat(verifier.cacheMisses()).isEqualTo(1);
-            assertThat(counters.obsoleteVotes()).isEqualTo(1);
+            assertThat(counters.obsoleteVoteCount()).isEqualTo(1);
             assertThat(counters.rejectionsBySender()).isEmpty();
             assertThat(admission.pendingMessageCount()).isEqualTo(1);
         }

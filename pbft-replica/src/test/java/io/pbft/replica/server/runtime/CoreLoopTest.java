@@ -155,7 +155,7 @@ class CoreLoopTest {
     /** A message that is slow to verify. */
     private record SlowFrame(NodeId from, Runnable work) implements Inbox.ReceivedFrame {
         @Override
-        public int bytes() {
+        public int sizeBytes() {
             return 100;
         }
 
@@ -207,7 +207,7 @@ class CoreLoopTest {
         long before = loop.report().executedOperations();
         pass(TICK_MILLIS);
         assertThat(loop.report().executedOperations()).isEqualTo(before);
-        pass(TimeUnit.NANOSECONDS.toMillis(CoreLoop.REPORT_NANOS));
+        pass(TimeUnit.NANOSECONDS.toMillis(CoreLoop.REPORT_INTERVAL_NANOS));
         assertThat(loop.report().executedOperations()).isEqualTo(2);
     }
 }

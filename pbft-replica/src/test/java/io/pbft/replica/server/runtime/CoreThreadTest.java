@@ -32,14 +32,14 @@ class CoreThreadTest {
         @Override
         public boolean runPass(boolean mayWait) {
             List<Runnable> own = new ArrayList<>();
-            inbox.drain(own, mayWait ? TimeUnit.MILLISECONDS.toNanos(10) : 0);
+            inbox.drainCompletions(own, mayWait ? TimeUnit.MILLISECONDS.toNanos(10) : 0);
             own.forEach(Runnable::run);
             taken.release();
             return goesOn;
         }
 
         @Override
-        public long untilNextNanos() {
+        public long nanosUntilNextPass() {
             return untilNextNanos;
         }
     }
@@ -51,7 +51,7 @@ class CoreThreadTest {
 
     @Test
     void sharedThreadRunsAPassWhenWorkArrives() throws InterruptedException {
-        CoreThread thread = CoreThread.shared(eventLoop, inbox, turns);
+        CoreThread thread = CoreThread.onEventLoop(eventLoop, inbox, turns);
         thread.start();
         turns.taken.acquire();
         for (int i = 1; i <= 100; i++) {
@@ -69,7 +69,7 @@ class CoreThreadTest {
     @Test
     void sharedThreadRunsPeriodicPasses() throws InterruptedException {
         turns.untilNextNanos = 1_000;
-        CoreThread thread = CoreThread.shared(eventLoop, inbox, turns);
+        CoreThread thread = CoreThread.onEventLoop(eventLoop, inbox, turns);
         thread.start();
         turns.taken.acquire(50);
         turns.goesOn = false;

@@ -21,7 +21,7 @@ class CpuTransferThrottleTest {
     private final CpuTransferThrottle turns = new CpuTransferThrottle(
             new CpuTransferThrottle.CpuStats() {
                 @Override
-                public int count() {
+                public int cpuCount() {
                     return PROCESSORS;
                 }
 
@@ -45,8 +45,8 @@ class CpuTransferThrottleTest {
 
     /** Advances one interval in which the process used {@code processors} CPUs, and returns the allowed requests. */
     private int after(double processors) {
-        now += CpuTransferThrottle.INTERVAL_NANOS;
-        used += (long) (processors * CpuTransferThrottle.INTERVAL_NANOS);
+        now += CpuTransferThrottle.DECISION_INTERVAL_NANOS;
+        used += (long) (processors * CpuTransferThrottle.DECISION_INTERVAL_NANOS);
         return turns.requestsPerSource(false);
     }
 
@@ -120,8 +120,8 @@ class CpuTransferThrottleTest {
         boolean works = false;
         for (int i = 0; i < rounds; i++) {
             busy = OTHERS + (works ? 1.0 / PROCESSORS : 0);
-            now += CpuTransferThrottle.INTERVAL_NANOS;
-            used += works ? CpuTransferThrottle.INTERVAL_NANOS : 0;
+            now += CpuTransferThrottle.DECISION_INTERVAL_NANOS;
+            used += works ? CpuTransferThrottle.DECISION_INTERVAL_NANOS : 0;
             if (ofTheRest > 0) {
                 // The driver's thread calls first.
                 turns.onInstallTick(false);
@@ -137,10 +137,10 @@ class CpuTransferThrottleTest {
         long waited = 0;
         long longest = 0;
         for (int i = 0; i < 1_000; i++) {
-            waited = after(1.5) > 0 ? 0 : waited + CpuTransferThrottle.INTERVAL_NANOS;
+            waited = after(1.5) > 0 ? 0 : waited + CpuTransferThrottle.DECISION_INTERVAL_NANOS;
             longest = Math.max(longest, waited);
         }
-        assertThat(longest).isPositive().isLessThan(CpuTransferThrottle.WAIT_NANOS_MAX);
+        assertThat(longest).isPositive().isLessThan(CpuTransferThrottle.PAUSE_NANOS_MAX);
     }
 
     @Test

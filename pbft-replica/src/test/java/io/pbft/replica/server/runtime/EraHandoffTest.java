@@ -6,7 +6,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.protocol.NodeId;
 import io.pbft.replica.DriverFixture;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
 import java.net.InetAddress;
@@ -23,7 +23,7 @@ class EraHandoffTest {
     private final List<String> seen = new ArrayList<>();
 
     /** Records when it is paused and resumed. */
-    private final Inbound connection = new Inbound() {
+    private final InboundConnection connection = new InboundConnection() {
         @Override
         public NodeId peer() {
             return PEER;
@@ -43,13 +43,13 @@ class EraHandoffTest {
     /** A next era that pauses the sender immediately. */
     private final FrameHandler busy = new FrameHandler() {
         @Override
-        public void onFrame(Inbound from, Bytes frame) {
+        public void onFrame(InboundConnection from, Bytes frame) {
             seen.add(frame.toUtf8());
             from.pauseReading();
         }
 
         @Override
-        public void onPeer(NodeId peer, boolean up) {}
+        public void onPeerConnection(NodeId peer, boolean up) {}
     };
 
     @Test
@@ -61,8 +61,8 @@ class EraHandoffTest {
                 Map.of(),
                 Map.of(SELF, DriverFixture.key(SELF)));
         try (Transport transport = new Transport(config, busy)) {
-            EraHandoff crossing = new EraHandoff(transport, Map.of(), Map.of()).begin();
-            crossing.add(PEER, Bytes.utf8("waited"));
+            EraHandoff crossing = new EraHandoff(transport, Map.of(), Map.of()).startBuffering();
+            crossing.addUnprocessedFrame(PEER, Bytes.utf8("waited"));
             crossing.onFrame(connection, Bytes.utf8("held"));
             crossing.complete(busy, (from, frame) -> seen.add(frame.toUtf8()));
             assertThat(seen).containsExactly("paused", "waited", "resumed", "held", "paused");

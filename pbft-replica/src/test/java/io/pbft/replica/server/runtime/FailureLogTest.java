@@ -53,7 +53,7 @@ class FailureLogTest {
     @Test
     void logsEachOriginOncePerIntervalAndEveryFailedActivation() {
         for (int i = 0; i < 20; i++) {
-            nanos = i * FailureLog.INTERVAL.toNanos() / 10;
+            nanos = i * FailureLog.REPEAT_INTERVAL.toNanos() / 10;
             fail(Kind.QUERY, new IllegalArgumentException("input " + i));
         }
         assertThat(lines.list).extracting(ILoggingEvent::getLevel).containsExactly(Level.INFO, Level.INFO);
@@ -65,11 +65,11 @@ class FailureLogTest {
 
     @Test
     void limitsTheNumberOfOrigins() {
-        for (int i = 0; i < 2 * FailureLog.ORIGINS_MAX; i++) {
+        for (int i = 0; i < 2 * FailureLog.FINGERPRINTS_MAX; i++) {
             Exception cause = new IllegalStateException();
             cause.setStackTrace(new StackTraceElement[] {new StackTraceElement("Bank", "apply", "Bank.java", i)});
             fail(Kind.OPERATION, cause);
         }
-        assertThat(lines.list).hasSize(FailureLog.ORIGINS_MAX);
+        assertThat(lines.list).hasSize(FailureLog.FINGERPRINTS_MAX);
     }
 }

@@ -17,7 +17,7 @@ class PeerProblemLogTest {
             new PeerProblemLog(0, new Quorum(4), 10_000, (level, line) -> lines.add(level + " " + line));
 
     private void look(ProbeResult other) {
-        log.check(OWN, List.of(other), 0);
+        log.logProblemChanges(OWN, List.of(other), 0);
     }
 
     private static ProbeResult clock(long aheadMillis, long roundTripMillis) {

@@ -49,8 +49,8 @@ public record Events(
     }
 
     /** Creates a response without events. */
-    public Events(SubscribeRequest question, Availability availability, Place upTo) {
-        this(question.id(), question.nonce(), availability, upTo, List.of(), Optional.empty());
+    public Events(SubscribeRequest request, Availability availability, Place upTo) {
+        this(request.id(), request.nonce(), availability, upTo, List.of(), Optional.empty());
     }
 
     @Override

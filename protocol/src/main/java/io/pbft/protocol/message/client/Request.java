@@ -6,7 +6,7 @@ import io.pbft.protocol.Limits;
 import io.pbft.protocol.MessageType;
 import io.pbft.protocol.NodeId;
 import io.pbft.protocol.Statement;
-import io.pbft.protocol.membership.RecoveryAgents;
+import io.pbft.protocol.membership.RecoveryAgentIds;
 import io.pbft.protocol.wire.WireReader;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
@@ -24,7 +24,7 @@ public final class Request implements Statement {
     private final long lowestUnacked;
     private final long firstNumber;
     private final int replier;
-    private final Operations operations;
+    private final PackedOperations operations;
 
     /** Computed lazily. The race is benign, because all threads compute the same immutable value. */
     private @Nullable Digest digest;
@@ -49,7 +49,7 @@ public final class Request implements Statement {
         this.lowestUnacked = lowestUnacked;
         this.firstNumber = firstNumber;
         this.replier = replier;
-        this.operations = Operations.copyOf(operations);
+        this.operations = PackedOperations.copyOf(operations);
     }
 
     /** Returns an equal request that does not keep the rest of its frame in memory. */
@@ -89,11 +89,11 @@ public final class Request implements Statement {
 
     /** Returns the total size of the operations. */
     public int operationBytes() {
-        return operations.bytes();
+        return operations.payloadBytes();
     }
 
     /** Returns the packed operations, for protocol code that avoids copying them. */
-    public Operations packedOperations() {
+    public PackedOperations packedOperations() {
         return operations;
     }
 
@@ -107,7 +107,7 @@ public final class Request implements Statement {
         Digest known = digest;
         if (known == null) {
             WireWriter head = WireWriter.scratch();
-            putHead(head);
+            putHeader(head);
             known = Digest.ofBoth(head.toBytes(), operations.encoding());
             digest = known;
         }
@@ -116,12 +116,12 @@ public final class Request implements Statement {
 
     /** Writes the encoding without type and signature. */
     public void put(WireWriter out) {
-        putHead(out);
+        putHeader(out);
         out.raw(operations.encoding());
     }
 
     /** Writes the fields that precede the operations. */
-    private void putHead(WireWriter out) {
+    private void putHeader(WireWriter out) {
         out.u32(client);
         out.i64(epoch);
         out.i64(lowestUnacked);
@@ -131,12 +131,12 @@ public final class Request implements Statement {
     }
 
     public static Request read(WireReader in) {
-        int client = in.u32("client", RecoveryAgents.LAST_ID);
+        int client = in.u32("client", RecoveryAgentIds.LAST_ID);
         long epoch = in.i64("epoch");
         long lowest = in.i64("lowest");
         long first = in.i64("first");
         int replier = in.u8("replier", Limits.REPLICAS_MAX) - 1;
-        int count = in.count("operations", Limits.REQUEST_OPERATIONS_MAX, Integer.BYTES);
+        int count = in.elementCount("operations", Limits.REQUEST_OPERATIONS_MAX, Integer.BYTES);
         int start = in.position();
         int[] ends = new int[count];
         int left = Limits.REQUEST_BYTES_MAX;
@@ -144,7 +144,7 @@ public final class Request implements Statement {
             left -= in.skipBytes("operation", Math.min(left, Limits.OPERATION_BYTES_MAX));
             ends[i] = in.position() - start;
         }
-        Operations operations = new Operations(in.bytesSince(start), ends);
+        PackedOperations operations = new PackedOperations(in.bytesSince(start), ends);
         return new Request(client, epoch, lowest, first, replier, operations);
     }
 

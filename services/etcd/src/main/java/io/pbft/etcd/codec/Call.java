@@ -50,10 +50,10 @@ public sealed interface Call {
     record Status() implements Call {}
 
     /** Reads a {@link Result.LeaseState}, optionally with a page of the keys that start at {@code from}. */
-    record TimeToLive(long id, boolean keys, Bytes from) implements Call {}
+    record TimeToLive(long id, boolean withKeys, Bytes fromKey) implements Call {}
 
     /** Reads a {@link Result.LeaseList}. Its IDs start at {@code from} and are in unsigned order. */
-    record ListLeases(long from) implements Call {}
+    record ListLeases(long fromLeaseId) implements Call {}
 
     /**
      * Reads a {@link Result.Page} of a range in a past view.
@@ -62,16 +62,16 @@ public sealed interface Call {
      * @param limit the number of keys to return; further keys are only counted
      * @param skipCount the number of keys to only count before the returned ones. Version 2 of the service ignores it
      */
-    record Scan(KeyRange range, long revision, long resumePosition, int limit, boolean withValues, int skipCount)
+    record Scan(KeyRange range, long viewPosition, long resumePosition, int limit, boolean withValues, int skipCount)
             implements Call {
-        public Scan(KeyRange range, long revision, long resumePosition, int limit, boolean withValues) {
-            this(range, revision, resumePosition, limit, withValues, 0);
+        public Scan(KeyRange range, long viewPosition, long resumePosition, int limit, boolean withValues) {
+            this(range, viewPosition, resumePosition, limit, withValues, 0);
         }
     }
 
     /** Reads one {@link Result.ValuePart} of the large value at {@code position}, which is visible in {@code revision}. */
-    record ReadValue(long revision, long position, int part) implements Call {}
+    record ReadValue(long viewPosition, long position, int partIndex) implements Call {}
 
     /** Reads the {@link Result.Changes} in a range, from a position up to and including a revision. */
-    record ReadChanges(KeyRange range, long from, long lastRevision, boolean withPrevious) implements Call {}
+    record ReadChanges(KeyRange range, long fromPosition, long lastRevision, boolean withPrevious) implements Call {}
 }

@@ -9,7 +9,7 @@ import io.pbft.protocol.wire.WireWriter;
  * as four bytes of padding, which release 0.3.0 ignores, so a front end need not know the version of the service.
  */
 public final class CallCodec {
-    private static final int PADDING = 12;
+    private static final int PADDING_TAG = 12;
     private static final int PADDING_HEADER_BYTES = 1 + Integer.BYTES;
 
     private CallCodec() {}
@@ -24,7 +24,7 @@ public final class CallCodec {
             return call;
         }
         WireWriter out = new WireWriter();
-        out.u8(PADDING);
+        out.u8(PADDING_TAG);
         out.bytes(Bytes.wrap(new byte[zeros]));
         out.raw(call);
         return out.toBytes();
@@ -50,28 +50,28 @@ public final class CallCodec {
             out.u8(6);
         } else if (call instanceof Call.TimeToLive timeToLive) {
             writeNumbers(out, 7, timeToLive.id());
-            out.bool(timeToLive.keys());
-            out.bytes(timeToLive.from());
+            out.bool(timeToLive.withKeys());
+            out.bytes(timeToLive.fromKey());
         } else if (call instanceof Call.ListLeases list) {
-            writeNumbers(out, 8, list.from());
+            writeNumbers(out, 8, list.fromLeaseId());
         } else if (call instanceof Call.Scan scan) {
             if (scan.skipCount() > 0) {
-                out.u8(PADDING);
+                out.u8(PADDING_TAG);
                 out.u32(Integer.BYTES);
                 out.u32(scan.skipCount());
             }
-            range(out, 9, scan.range());
-            out.i64(scan.revision());
+            writeRange(out, 9, scan.range());
+            out.i64(scan.viewPosition());
             out.i64(scan.resumePosition());
             out.u32(scan.limit());
             out.bool(scan.withValues());
         } else if (call instanceof Call.ReadValue value) {
-            writeNumbers(out, 10, value.revision(), value.position());
-            out.u8(value.part());
+            writeNumbers(out, 10, value.viewPosition(), value.position());
+            out.u8(value.partIndex());
         } else {
             Call.ReadChanges log = (Call.ReadChanges) call;
-            range(out, 11, log.range());
-            out.i64(log.from());
+            writeRange(out, 11, log.range());
+            out.i64(log.fromPosition());
             out.i64(log.lastRevision());
             out.bool(log.withPrevious());
         }
@@ -85,7 +85,7 @@ public final class CallCodec {
         }
     }
 
-    private static void range(WireWriter out, int kind, KeyRange range) {
+    private static void writeRange(WireWriter out, int kind, KeyRange range) {
         out.u8(kind);
         out.bytes(range.from());
         out.bytes(range.to());
@@ -104,28 +104,28 @@ public final class CallCodec {
     }
 
     static Call read(WireReader in) {
-        int kind = in.u8("call", PADDING);
+        int kind = in.u8("call", PADDING_TAG);
         int skip = 0;
-        while (kind == PADDING) {
+        while (kind == PADDING_TAG) {
             Bytes padding = in.bytes("padding", EtcdLimits.COMMAND_BYTES_MAX);
             skip = padding.size() == Integer.BYTES
                     ? Math.max(0, padding.asReadOnlyBuffer().getInt())
                     : 0;
-            kind = in.u8("call", PADDING);
+            kind = in.u8("call", PADDING_TAG);
         }
         return switch (kind) {
             case 0 -> new Call.Txn(TxnCodec.read(in), in.bool("plain"));
-            case 1 -> new Call.Compact(in.anyI64("revision"));
-            case 2 -> new Call.GrantLease(in.anyI64("id"), in.anyI64("ttl"));
-            case 3 -> new Call.RevokeLease(in.anyI64("id"));
-            case 4 -> new Call.KeepAlive(in.anyI64("id"));
-            case 5 -> new Call.Heartbeat(in.i64("speaker"), in.anyI64("clock"));
+            case 1 -> new Call.Compact(in.signedI64("revision"));
+            case 2 -> new Call.GrantLease(in.signedI64("id"), in.signedI64("ttl"));
+            case 3 -> new Call.RevokeLease(in.signedI64("id"));
+            case 4 -> new Call.KeepAlive(in.signedI64("id"));
+            case 5 -> new Call.Heartbeat(in.i64("speaker"), in.signedI64("clock"));
             case 6 -> new Call.Status();
-            case 7 -> new Call.TimeToLive(in.anyI64("id"), in.bool("keys"), bound(in));
-            case 8 -> new Call.ListLeases(in.anyI64("from"));
+            case 7 -> new Call.TimeToLive(in.signedI64("id"), in.bool("keys"), readKeyBound(in));
+            case 8 -> new Call.ListLeases(in.signedI64("from"));
             case 9 ->
                 new Call.Scan(
-                        new KeyRange(bound(in), bound(in)),
+                        new KeyRange(readKeyBound(in), readKeyBound(in)),
                         in.i64("view"),
                         in.i64("resume"),
                         in.u32("take", Integer.MAX_VALUE),
@@ -134,11 +134,14 @@ public final class CallCodec {
             case 10 -> new Call.ReadValue(in.i64("view"), in.i64("position"), in.u8("part", 0xFF));
             default ->
                 new Call.ReadChanges(
-                        new KeyRange(bound(in), bound(in)), in.i64("from"), in.i64("last"), in.bool("previous"));
+                        new KeyRange(readKeyBound(in), readKeyBound(in)),
+                        in.i64("from"),
+                        in.i64("last"),
+                        in.bool("previous"));
         };
     }
 
-    static Bytes bound(WireReader in) {
+    static Bytes readKeyBound(WireReader in) {
         return in.bytes("bound", KeyRange.BOUND_BYTES_MAX);
     }
 }

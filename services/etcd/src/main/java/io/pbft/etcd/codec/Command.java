@@ -29,7 +29,7 @@ public sealed interface Command {
     record FinishUpload(long frontEndId, Bytes prefix, int partCount, Digest digest) implements Command {}
 
     /** Encodes a {@link Batch} of calls that {@link CallCodec} has already encoded. */
-    static Bytes batch(List<Bytes> calls) {
+    static Bytes encodeBatch(List<Bytes> calls) {
         WireWriter out = WireWriter.scratch();
         out.u8(0);
         out.u32(calls.size());
@@ -38,20 +38,20 @@ public sealed interface Command {
     }
 
     /** Encodes a {@link UploadPart}. */
-    static Bytes uploadPart(long speaker, int index, Bytes content) {
+    static Bytes encodeUploadPart(long frontEnd, int index, Bytes content) {
         WireWriter out = WireWriter.scratch();
         out.u8(1);
-        out.i64(speaker);
+        out.i64(frontEnd);
         out.u32(index);
         out.bytes(content);
         return out.toBytes();
     }
 
     /** Encodes a {@link FinishUpload}. */
-    static Bytes finishUpload(long speaker, Bytes start, int parts, Digest digest) {
+    static Bytes encodeFinishUpload(long frontEnd, Bytes start, int parts, Digest digest) {
         WireWriter out = WireWriter.scratch();
         out.u8(2);
-        out.i64(speaker);
+        out.i64(frontEnd);
         out.bytes(start);
         out.u32(parts);
         out.digest(digest);
@@ -67,7 +67,7 @@ public sealed interface Command {
         WireReader in = WireReader.ofViews(encoded);
         Command command = switch (in.u8("command", 2)) {
             case 0 -> {
-                int count = in.count("calls", EtcdLimits.CALLS_MAX, 1);
+                int count = in.elementCount("calls", EtcdLimits.CALLS_MAX, 1);
                 List<Call> calls = new ArrayList<>(count);
                 for (int i = 0; i < count; i++) {
                     calls.add(CallCodec.read(in));

@@ -13,23 +13,23 @@ public record KeyRange(Bytes from, Bytes to) {
     /** A bound of this length compares with every valid key in the same way as any longer bound that it starts. */
     public static final int BOUND_BYTES_MAX = EtcdLimits.KEY_BYTES_MAX + 1;
 
-    private static final Bytes ZERO = Bytes.wrap(new byte[1]);
+    private static final Bytes ZERO_BYTE = Bytes.wrap(new byte[1]);
 
     /** Converts a range from etcd's notation. */
     public static KeyRange of(Bytes key, Bytes rangeEnd) {
         if (rangeEnd.isEmpty()) {
-            return new KeyRange(bound(key), bound(successor(key)));
+            return new KeyRange(truncateBound(key), truncateBound(keyPlusZeroByte(key)));
         }
-        return new KeyRange(bound(key), rangeEnd.equals(ZERO) ? Bytes.EMPTY : bound(rangeEnd));
+        return new KeyRange(truncateBound(key), rangeEnd.equals(ZERO_BYTE) ? Bytes.EMPTY : truncateBound(rangeEnd));
     }
 
     /** Returns the smallest key that is greater than {@code key}. */
-    public static Bytes successor(Bytes key) {
-        return key.concat(ZERO);
+    public static Bytes keyPlusZeroByte(Bytes key) {
+        return key.concat(ZERO_BYTE);
     }
 
     /** Shortens a bound without changing the valid keys that it selects. */
-    static Bytes bound(Bytes key) {
+    static Bytes truncateBound(Bytes key) {
         return key.size() <= BOUND_BYTES_MAX ? key : key.slice(0, BOUND_BYTES_MAX);
     }
 

@@ -24,50 +24,50 @@ public sealed interface Result {
      *
      * @param hasBacklog whether expired leases or compacted history are waiting for the next heartbeat
      */
-    record StoreStatus(long revision, long compactRevision, long bytes, boolean hasBacklog) implements Result {}
+    record StoreStatus(long revision, long compactRevision, long usedBytes, boolean hasBacklog) implements Result {}
 
     /**
      * The result of a transaction.
      *
-     * @param revision the revision before the transaction
+     * @param baseRevision the revision before the transaction
      * @param opResults one step for the transaction and one for each executed operation, in execution order
      */
-    record TxnResult(long revision, List<OpResult> opResults) implements Result {}
+    record TxnResult(long baseRevision, List<OpResult> opResults) implements Result {}
 
     /**
      * The result of one operation in a transaction.
      *
-     * @param number 1 if the comparisons of a transaction succeeded; for a write, the number of changed keys
+     * @param changeCountOrSuccess 1 if the comparisons of a transaction succeeded; for a write, the number of changed keys
      * @param page the first page of a range or of the requested previous values; null if it did not fit
      */
-    record OpResult(int number, @Nullable Page page) {}
+    record OpResult(int changeCountOrSuccess, @Nullable Page page) {}
 
     /**
      * A part of a range.
      *
      * @param count the number of keys in this part, including those that were only counted
      * @param nextKey the key at which the next page starts, or empty at the end of the range
-     * @param resumePosition the position at which the search through the versions of {@code next} continues, or 0
+     * @param resumePosition the position at which the search through the versions of {@code nextPosition} continues, or 0
      */
-    record Page(List<Item> items, int count, Bytes nextKey, long resumePosition) implements Result {}
+    record Page(List<KeyChange> items, int count, Bytes nextKey, long resumePosition) implements Result {}
 
     record ValuePart(Bytes content) implements Result {}
 
     /** A change, and the key's value in the preceding revision if it was requested and is still available. */
-    record Change(Item item, @Nullable Item previous) {}
+    record Change(KeyChange item, @Nullable KeyChange previous) {}
 
-    /** A part of the history. It contains all requested changes before the position {@code next}. */
-    record Changes(List<Change> changes, long next) implements Result {}
+    /** A part of the history. It contains all requested changes before the position {@code nextPosition}. */
+    record Changes(List<Change> changes, long nextPosition) implements Result {}
 
     /**
      * The state of a lease. If it does not exist, {@code ttl} is -1 and {@code grantedTtl} is 0.
      *
-     * @param more whether more keys follow
+     * @param hasMoreKeys whether more keys follow
      */
-    record LeaseState(long revision, long id, long ttl, long grantedTtl, List<Bytes> keys, boolean more)
+    record LeaseState(long revision, long id, long ttl, long grantedTtl, List<Bytes> keys, boolean hasMoreKeys)
             implements Result {}
 
     record LeaseDeadline(long id, long deadlineMillis) {}
 
-    record LeaseList(long revision, List<LeaseDeadline> leases, boolean more) implements Result {}
+    record LeaseList(long revision, List<LeaseDeadline> leases, boolean hasMoreLeases) implements Result {}
 }

@@ -37,21 +37,21 @@ public final class ResultCodec {
     public static void write(WireWriter out, Result result) {
         if (result instanceof Result.TxnResult executed) {
             out.u8(0);
-            out.i64(executed.revision());
+            out.i64(executed.baseRevision());
             writeList(out, executed.opResults(), step -> writeOpResult(out, step));
         } else if (result instanceof Result.Failed failed) {
             out.u8(1);
             out.u8(ERRORS.indexOf(failed.error()));
         } else if (result instanceof Result.RevisionNotReached) {
             out.u8(2);
-        } else if (result instanceof Result.Compacted gone) {
+        } else if (result instanceof Result.Compacted compacted) {
             out.u8(3);
-            out.i64(gone.compactRevision());
+            out.i64(compacted.compactRevision());
         } else if (result instanceof Result.StoreStatus store) {
             out.u8(4);
             out.i64(store.revision());
             out.i64(store.compactRevision());
-            out.i64(store.bytes());
+            out.i64(store.usedBytes());
             out.bool(store.hasBacklog());
         } else if (result instanceof Result.Page page) {
             out.u8(5);
@@ -62,7 +62,7 @@ public final class ResultCodec {
         } else if (result instanceof Result.Changes changes) {
             out.u8(7);
             writeList(out, changes.changes(), change -> writeChange(out, change));
-            out.i64(changes.next());
+            out.i64(changes.nextPosition());
         } else if (result instanceof Result.LeaseState lease) {
             out.u8(8);
             out.i64(lease.revision());
@@ -70,7 +70,7 @@ public final class ResultCodec {
             out.i64(lease.ttl());
             out.i64(lease.grantedTtl());
             writeList(out, lease.keys(), out::bytes);
-            out.bool(lease.more());
+            out.bool(lease.hasMoreKeys());
         } else {
             Result.LeaseList list = (Result.LeaseList) result;
             out.u8(9);
@@ -79,7 +79,7 @@ public final class ResultCodec {
                 out.i64(lease.id());
                 out.i64(lease.deadlineMillis());
             });
-            out.bool(list.more());
+            out.bool(list.hasMoreLeases());
         }
     }
 
@@ -89,7 +89,7 @@ public final class ResultCodec {
     }
 
     private static void writeOpResult(WireWriter out, Result.OpResult step) {
-        out.u32(step.number());
+        out.u32(step.changeCountOrSuccess());
         out.bool(step.page() != null);
         if (step.page() != null) {
             writePage(out, step.page());
@@ -111,13 +111,13 @@ public final class ResultCodec {
         }
     }
 
-    private static void writeItem(WireWriter out, Item item) {
+    private static void writeItem(WireWriter out, KeyChange item) {
         out.bytes(item.key());
         out.i64(item.position());
         out.i64(item.createRevision());
         out.i64(item.version());
         out.i64(item.lease());
-        out.u32(item.size());
+        out.u32(item.valueSize());
         out.bytes(item.value());
     }
 
@@ -140,9 +140,10 @@ public final class ResultCodec {
             case 0 -> new Result.TxnResult(in.i64("revision"), readList(in, () -> readOpResult(in)));
             case 1 -> new Result.Failed(ERRORS.get(in.u8("error", ERRORS.size() - 1)));
             case 2 -> new Result.RevisionNotReached();
-            case 3 -> new Result.Compacted(in.anyI64("compacted"));
+            case 3 -> new Result.Compacted(in.signedI64("compacted"));
             case 4 ->
-                new Result.StoreStatus(in.i64("revision"), in.anyI64("compacted"), in.i64("bytes"), in.bool("backlog"));
+                new Result.StoreStatus(
+                        in.i64("revision"), in.signedI64("compacted"), in.i64("bytes"), in.bool("backlog"));
             case 5 -> readPage(in);
             case 6 -> new Result.ValuePart(in.bytes("content", EtcdLimits.VALUE_PART_BYTES));
             case 7 ->
@@ -152,21 +153,21 @@ public final class ResultCodec {
             case 8 ->
                 new Result.LeaseState(
                         in.i64("revision"),
-                        in.anyI64("id"),
-                        in.anyI64("ttl"),
+                        in.signedI64("id"),
+                        in.signedI64("ttl"),
                         in.i64("granted"),
-                        readList(in, () -> CallCodec.bound(in)),
+                        readList(in, () -> CallCodec.readKeyBound(in)),
                         in.bool("more"));
             default ->
                 new Result.LeaseList(
                         in.i64("revision"),
-                        readList(in, () -> new Result.LeaseDeadline(in.anyI64("id"), in.i64("deadline"))),
+                        readList(in, () -> new Result.LeaseDeadline(in.signedI64("id"), in.i64("deadline"))),
                         in.bool("more"));
         };
     }
 
     private static <T> List<T> readList(WireReader in, Supplier<T> element) {
-        int count = in.count("elements", Limits.RESULT_BYTES_MAX, 1);
+        int count = in.elementCount("elements", Limits.RESULT_BYTES_MAX, 1);
         List<T> list = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             list.add(element.get());
@@ -182,17 +183,17 @@ public final class ResultCodec {
         return new Result.Page(
                 readList(in, () -> readItem(in)),
                 in.u32("count", Integer.MAX_VALUE),
-                CallCodec.bound(in),
+                CallCodec.readKeyBound(in),
                 in.i64("resume"));
     }
 
-    private static Item readItem(WireReader in) {
-        return new Item(
-                CallCodec.bound(in),
+    private static KeyChange readItem(WireReader in) {
+        return new KeyChange(
+                CallCodec.readKeyBound(in),
                 in.i64("position"),
                 in.i64("created"),
                 in.i64("version"),
-                in.anyI64("lease"),
+                in.signedI64("lease"),
                 in.u32("size", EtcdLimits.REQUEST_BYTES_MAX),
                 in.bytes("value", EtcdLimits.INLINE_BYTES_MAX));
     }

@@ -1,6 +1,6 @@
 package io.pbft.etcd.codec;
 
-import static io.pbft.etcd.codec.CallCodec.bound;
+import static io.pbft.etcd.codec.CallCodec.readKeyBound;
 
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.Kv.Compare;
@@ -24,8 +24,8 @@ import java.util.List;
  * Requests#keysToRead} and {@link Requests#needsValues}.
  */
 final class TxnCodec {
-    private static final List<CompareResult> RESULTS = List.of(CompareResult.values());
-    private static final List<CompareTarget> TARGETS = List.of(CompareTarget.values());
+    private static final List<CompareResult> COMPARE_RESULTS = List.of(CompareResult.values());
+    private static final List<CompareTarget> COMPARE_TARGETS = List.of(CompareTarget.values());
 
     private final WireReader in;
     private int opsLeft = EtcdLimits.TXN_OPS_MAX;
@@ -37,12 +37,12 @@ final class TxnCodec {
     static void write(WireWriter out, TxnRequest txn) {
         out.u8(txn.compare().size());
         for (Compare compare : txn.compare()) {
-            out.u8(RESULTS.indexOf(compare.result()));
-            out.u8(TARGETS.indexOf(compare.target()));
-            out.bytes(KeyRange.bound(compare.key()));
+            out.u8(COMPARE_RESULTS.indexOf(compare.result()));
+            out.u8(COMPARE_TARGETS.indexOf(compare.target()));
+            out.bytes(KeyRange.truncateBound(compare.key()));
             out.i64(compare.number());
             out.bytes(compare.value());
-            out.bytes(KeyRange.bound(compare.rangeEnd()));
+            out.bytes(KeyRange.truncateBound(compare.rangeEnd()));
         }
         out.u8(txn.success().size());
         txn.success().forEach(op -> writeOp(out, op));
@@ -53,8 +53,8 @@ final class TxnCodec {
     private static void writeOp(WireWriter out, RequestOp op) {
         if (op instanceof RangeRequest range) {
             out.u8(0);
-            out.bytes(KeyRange.bound(range.key()));
-            out.bytes(KeyRange.bound(range.rangeEnd()));
+            out.bytes(KeyRange.truncateBound(range.key()));
+            out.bytes(KeyRange.truncateBound(range.rangeEnd()));
             out.i64(range.revision());
             out.u32(Requests.keysToRead(range));
             out.bool(Requests.needsValues(range));
@@ -68,8 +68,8 @@ final class TxnCodec {
             out.bool(put.ignoreLease());
         } else if (op instanceof DeleteRangeRequest delete) {
             out.u8(2);
-            out.bytes(KeyRange.bound(delete.key()));
-            out.bytes(KeyRange.bound(delete.rangeEnd()));
+            out.bytes(KeyRange.truncateBound(delete.key()));
+            out.bytes(KeyRange.truncateBound(delete.rangeEnd()));
             out.bool(delete.prevKv());
         } else {
             out.u8(3);
@@ -78,57 +78,57 @@ final class TxnCodec {
     }
 
     static TxnRequest read(WireReader in) {
-        return new TxnCodec(in).txn(EtcdLimits.BRANCH_OPS_MAX);
+        return new TxnCodec(in).readTxn(EtcdLimits.BRANCH_OPS_MAX);
     }
 
     /** Each level of nesting lowers {@code opsMax}, which bounds the depth of the recursion. */
-    private TxnRequest txn(int opsMax) {
-        int count = count(opsMax);
+    private TxnRequest readTxn(int opsMax) {
+        int count = readOpCount(opsMax);
         List<Compare> compares = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             compares.add(new Compare(
-                    RESULTS.get(in.u8("result", RESULTS.size() - 1)),
-                    TARGETS.get(in.u8("target", TARGETS.size() - 1)),
-                    bound(in),
-                    in.anyI64("number"),
+                    COMPARE_RESULTS.get(in.u8("result", COMPARE_RESULTS.size() - 1)),
+                    COMPARE_TARGETS.get(in.u8("target", COMPARE_TARGETS.size() - 1)),
+                    readKeyBound(in),
+                    in.signedI64("number"),
                     in.bytes("value", Integer.MAX_VALUE),
-                    bound(in)));
+                    readKeyBound(in)));
         }
-        return new TxnRequest(compares, ops(opsMax), ops(opsMax));
+        return new TxnRequest(compares, readOps(opsMax), readOps(opsMax));
     }
 
-    private int count(int max) {
+    private int readOpCount(int max) {
         int count = in.u8("ops", Math.min(max, opsLeft));
         opsLeft -= count;
         return count;
     }
 
-    private List<RequestOp> ops(int opsMax) {
-        int count = count(opsMax);
+    private List<RequestOp> readOps(int opsMax) {
+        int count = readOpCount(opsMax);
         List<RequestOp> ops = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             ops.add(
                     switch (in.u8("op", 3)) {
-                        case 0 -> range();
-                        case 1 -> put();
-                        case 2 -> new DeleteRangeRequest(bound(in), bound(in), in.bool("prevKv"));
-                        default -> txn(opsMax - count);
+                        case 0 -> readRange();
+                        case 1 -> readPut();
+                        case 2 -> new DeleteRangeRequest(readKeyBound(in), readKeyBound(in), in.bool("prevKv"));
+                        default -> readTxn(opsMax - count);
                     });
         }
         return ops;
     }
 
-    private RangeRequest range() {
-        Bytes key = bound(in);
-        Bytes end = bound(in);
-        long revision = in.anyI64("revision");
+    private RangeRequest readRange() {
+        Bytes key = readKeyBound(in);
+        Bytes end = readKeyBound(in);
+        long revision = in.signedI64("revision");
         int keys = in.u32("keys", Integer.MAX_VALUE);
         boolean keysOnly = !in.bool("values");
         return new RangeRequest(
                 key, end, keys - 1L, revision, SortOrder.NONE, SortTarget.KEY, false, keysOnly, keys == 0, 0, 0, 0, 0);
     }
 
-    private PutRequest put() {
+    private PutRequest readPut() {
         Bytes key = in.bytes("key", EtcdLimits.KEY_BYTES_MAX);
         if (key.isEmpty()) {
             throw in.malformed(MalformedMessage.Reason.OUT_OF_RANGE, "key", "at least 1 byte", 0);
@@ -136,7 +136,7 @@ final class TxnCodec {
         return new PutRequest(
                 key,
                 in.bytes("value", EtcdLimits.REQUEST_BYTES_MAX),
-                in.anyI64("lease"),
+                in.signedI64("lease"),
                 in.bool("prevKv"),
                 in.bool("ignoreValue"),
                 in.bool("ignoreLease"));

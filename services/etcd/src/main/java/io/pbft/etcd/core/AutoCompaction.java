@@ -7,32 +7,33 @@ import java.util.ArrayDeque;
 final class AutoCompaction {
     private static final long INTERVAL_MILLIS_MAX = 60_000;
 
-    private record Sample(long millis, long revision) {}
+    private record RevisionSample(long millis, long revision) {}
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final long retainedRevisions;
-    private final long ageMillis;
-    private final ArrayDeque<Sample> samples = new ArrayDeque<>();
+    private final long retainedMillis;
+    private final ArrayDeque<RevisionSample> samples = new ArrayDeque<>();
     private long dueMillis = Long.MIN_VALUE;
 
     /** The newest revision that has been current for the whole retention time. */
     private long retentionRevision;
 
     /** A limit of 0 is ignored. With both limits, history is retained as long as either one requires it. */
-    AutoCompaction(Dispatcher dispatcher, long retainedRevisions, long ageMillis) {
+    AutoCompaction(CallDispatcher dispatcher, long retainedRevisions, long retainedMillis) {
         this.dispatcher = dispatcher;
         this.retainedRevisions = retainedRevisions;
-        this.ageMillis = ageMillis;
+        this.retainedMillis = retainedMillis;
     }
 
     void tick(long latest, long compacted) {
         long now = dispatcher.nowMillis();
-        if ((retainedRevisions == 0 && ageMillis == 0) || now < dueMillis) {
+        if ((retainedRevisions == 0 && retainedMillis == 0) || now < dueMillis) {
             return;
         }
-        dueMillis = now + (ageMillis == 0 ? INTERVAL_MILLIS_MAX : Math.min(INTERVAL_MILLIS_MAX, ageMillis / 10));
-        samples.add(new Sample(now, latest));
-        while (!samples.isEmpty() && now - samples.element().millis() >= ageMillis) {
+        dueMillis =
+                now + (retainedMillis == 0 ? INTERVAL_MILLIS_MAX : Math.min(INTERVAL_MILLIS_MAX, retainedMillis / 10));
+        samples.add(new RevisionSample(now, latest));
+        while (!samples.isEmpty() && now - samples.element().millis() >= retainedMillis) {
             retentionRevision = samples.remove().revision();
         }
         long target = Math.min(retentionRevision, latest - retainedRevisions);

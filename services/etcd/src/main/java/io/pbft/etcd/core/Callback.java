@@ -28,7 +28,7 @@ public interface Callback<T> {
     }
 
     /** Returns a callback for an intermediate step, which forwards a failure to this callback. */
-    default <S> Callback<S> after(Consumer<S> step) {
+    default <S> Callback<S> forStep(Consumer<S> step) {
         return of(step, this::fail);
     }
 }

@@ -5,8 +5,8 @@ import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Watch.Event;
 import io.pbft.etcd.api.Watch.EventType;
 import io.pbft.etcd.codec.Call;
-import io.pbft.etcd.codec.Item;
-import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.HistoryPosition;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.Result;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,30 +15,30 @@ import java.util.function.Predicate;
 /** Reads the events of at least one complete revision from the cluster's history. Not thread-safe. */
 final class ChangeReader {
     /** The events of one revision, in order. */
-    record Events(long revision, List<Event> events) {}
+    record RevisionEvents(long revision, List<Event> events) {}
 
     /** Receives the outcome of a read. */
     interface Listener {
         /** Receives all events from the first requested revision up to and including {@code lastRevision}. */
-        void read(List<Events> revisions, long lastRevision);
+        void onEvents(List<RevisionEvents> revisions, long lastRevision);
 
         /** Reports that a compaction has removed the first requested revision. */
-        void compacted(long compactRevision);
+        void onCompacted(long compactRevision);
 
-        void failed(EtcdException error);
+        void onFailure(EtcdException error);
     }
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final Call.ReadChanges firstCall;
     private final Predicate<Bytes> keyFilter;
     private final ResponseMemory.Reservation reservation;
     private final Listener listener;
-    private final LargeValues values = new LargeValues();
+    private final LargeValues largeValues = new LargeValues();
     private final List<Result.Change> changes = new ArrayList<>();
-    private long next;
+    private long nextPosition;
 
     private ChangeReader(
-            Dispatcher dispatcher,
+            CallDispatcher dispatcher,
             Call.ReadChanges firstCall,
             Predicate<Bytes> keyFilter,
             ResponseMemory.Reservation reservation,
@@ -48,7 +48,7 @@ final class ChangeReader {
         this.keyFilter = keyFilter;
         this.reservation = reservation;
         this.listener = listener;
-        this.next = firstCall.from();
+        this.nextPosition = firstCall.fromPosition();
     }
 
     /**
@@ -57,7 +57,7 @@ final class ChangeReader {
      * @param wanted selects keys within the range of {@code log}. Changes of other keys are discarded on arrival
      */
     static void read(
-            Dispatcher dispatcher,
+            CallDispatcher dispatcher,
             Call.ReadChanges log,
             Predicate<Bytes> wanted,
             ResponseMemory.Reservation claim,
@@ -66,27 +66,29 @@ final class ChangeReader {
     }
 
     private void readNext() {
-        Call call = values.next();
-        if (call == null && Position.revision(next) == Position.revision(firstCall.from())) {
-            call = new Call.ReadChanges(firstCall.range(), next, firstCall.lastRevision(), firstCall.withPrevious());
+        Call call = largeValues.nextReadCall();
+        if (call == null
+                && HistoryPosition.revision(nextPosition) == HistoryPosition.revision(firstCall.fromPosition())) {
+            call = new Call.ReadChanges(
+                    firstCall.range(), nextPosition, firstCall.lastRevision(), firstCall.withPrevious());
         }
         if (call == null) {
             reservation.release();
-            listener.read(group(), Position.revision(next) - 1);
+            listener.onEvents(groupByRevision(), HistoryPosition.revision(nextPosition) - 1);
         } else {
             dispatcher.readHistory(call, Callback.of(this::onResult, this::fail));
         }
     }
 
     private void onResult(Result result) {
-        if (result instanceof Result.Compacted gone) {
+        if (result instanceof Result.Compacted compacted) {
             reservation.release();
-            listener.compacted(gone.compactRevision());
+            listener.onCompacted(compacted.compactRevision());
             return;
         }
         try {
             if (result instanceof Result.ValuePart part) {
-                values.accept(part);
+                largeValues.accept(part);
             } else {
                 accept((Result.Changes) result);
             }
@@ -99,44 +101,45 @@ final class ChangeReader {
 
     /** Keeps a page, except for an incomplete revision after the first. The next read starts at that revision. */
     private void accept(Result.Changes page) {
-        next = page.next();
-        long lastRevision = Math.max(Position.revision(firstCall.from()), Position.revision(next) - 1);
+        nextPosition = page.nextPosition();
+        long lastRevision = Math.max(
+                HistoryPosition.revision(firstCall.fromPosition()), HistoryPosition.revision(nextPosition) - 1);
         for (Result.Change change : page.changes()) {
             long revision = change.item().revision();
             if (revision <= lastRevision && keyFilter.test(change.item().key())) {
-                require(change.item(), revision);
+                reserveAndFetchValue(change.item(), revision);
                 if (change.previous() != null) {
-                    require(change.previous(), revision - 1);
+                    reserveAndFetchValue(change.previous(), revision - 1);
                 }
                 changes.add(change);
             }
         }
     }
 
-    private void require(Item item, long revision) {
+    private void reserveAndFetchValue(KeyChange item, long revision) {
         reservation.add(item);
-        values.require(item, Position.after(revision));
+        largeValues.scheduleRead(item, HistoryPosition.afterRevision(revision));
     }
 
     private void fail(EtcdException error) {
         reservation.release();
-        listener.failed(error);
+        listener.onFailure(error);
     }
 
-    private List<Events> group() {
-        List<Events> revisions = new ArrayList<>();
-        Events current = null;
+    private List<RevisionEvents> groupByRevision() {
+        List<RevisionEvents> revisions = new ArrayList<>();
+        RevisionEvents current = null;
         for (Result.Change change : changes) {
-            Item item = change.item();
+            KeyChange item = change.item();
             if (current == null || current.revision() != item.revision()) {
-                current = new Events(item.revision(), new ArrayList<>(1));
+                current = new RevisionEvents(item.revision(), new ArrayList<>(1));
                 revisions.add(current);
             }
             current.events()
                     .add(new Event(
                             item.isDelete() ? EventType.DELETE : EventType.PUT,
-                            values.complete(item),
-                            change.previous() == null ? null : values.complete(change.previous())));
+                            largeValues.toKeyValue(item),
+                            change.previous() == null ? null : largeValues.toKeyValue(change.previous())));
         }
         return revisions;
     }

@@ -33,41 +33,41 @@ public final class FrontEnd {
      * The configuration of a front end.
      *
      * @param frontEndId a random non-negative number that identifies this run of the front end
-     * @param progressMillis the interval of periodic progress notifications
+     * @param progressIntervalMillis the interval of periodic progress notifications
      * @param retainedRevisions the revisions that automatic compaction retains, or 0
      * @param retainedMillis the time span that automatic compaction retains, or 0
-     * @param responseBytes the memory for all responses that are being assembled
-     * @param bufferBytes the memory for recent events
-     * @param windowBytes the unacknowledged responses of one watch stream
+     * @param responseMemoryBytes the memory for all responses that are being assembled
+     * @param eventBufferBytes the memory for recent events
+     * @param watchWindowBytes the unacknowledged responses of one watch stream
      */
     public record Settings(
             long clusterId,
             long memberId,
             long frontEndId,
-            long progressMillis,
+            long progressIntervalMillis,
             long retainedRevisions,
             long retainedMillis,
-            long responseBytes,
-            long bufferBytes,
-            long windowBytes) {}
+            long responseMemoryBytes,
+            long eventBufferBytes,
+            long watchWindowBytes) {}
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
     private final Transaction.Context context;
     private final Heartbeats heartbeats;
     private final AutoCompaction autoCompaction;
-    private final StatusCalls statuses;
+    private final StatusCalls statusCalls;
     private final LeaseCalls leases;
     private final Watches watches;
 
     public FrontEnd(Settings settings, Effects effects) {
-        ResponseMemory memory = new ResponseMemory(settings.responseBytes());
-        dispatcher = new Dispatcher(effects, settings.frontEndId());
+        ResponseMemory memory = new ResponseMemory(settings.responseMemoryBytes());
+        dispatcher = new CallDispatcher(effects, settings.frontEndId());
         headers = new ResponseHeaders(settings.clusterId(), settings.memberId());
         context = new Transaction.Context(dispatcher, headers, new RangeCountCache(), memory);
         heartbeats = new Heartbeats(dispatcher, headers);
         autoCompaction = new AutoCompaction(dispatcher, settings.retainedRevisions(), settings.retainedMillis());
-        statuses = new StatusCalls(dispatcher, headers, heartbeats);
+        statusCalls = new StatusCalls(dispatcher, headers, heartbeats);
         leases = new LeaseCalls(dispatcher, headers);
         watches = new Watches(dispatcher, headers, memory, settings);
     }
@@ -76,7 +76,7 @@ public final class FrontEnd {
     public void tick(long nowMillis) {
         dispatcher.setTime(nowMillis);
         heartbeats.tick();
-        statuses.tick();
+        statusCalls.tick();
         watches.tick();
         if (heartbeats.isRegistered()) {
             autoCompaction.tick(
@@ -102,7 +102,7 @@ public final class FrontEnd {
 
     /** Receives a notification that the cluster has committed a revision. Notifications may be lost. */
     public void onCommitted(long revision) {
-        headers.observe(revision);
+        headers.observeRevision(revision);
     }
 
     /** Sets whether the driver receives notifications. Without them, the front end polls while it has watchers. */
@@ -136,7 +136,8 @@ public final class FrontEnd {
         Transaction.run(
                 context,
                 new Call.Txn(new TxnRequest(List.of(), List.of(op), List.of()), true),
-                callback.after(txn -> callback.succeed(type.cast(txn.responses().get(0)))));
+                callback.forStep(
+                        txn -> callback.succeed(type.cast(txn.responses().get(0)))));
     }
 
     public void txn(TxnRequest request, Callback<TxnResponse> callback) {
@@ -145,14 +146,14 @@ public final class FrontEnd {
 
     /** Compacts the history. The space becomes available a few seconds later, even for a physical compaction. */
     public void compact(CompactionRequest request, Callback<CompactionResponse> callback) {
-        dispatcher.call(new Call.Compact(request.revision()), callback.after(result -> {
+        dispatcher.call(new Call.Compact(request.revision()), callback.forStep(result -> {
             Result.StoreStatus store = (Result.StoreStatus) result;
             callback.succeed(new CompactionResponse(headers.forRevision(store.revision())));
         }));
     }
 
     public void status(Callback<Status> callback) {
-        statuses.read(callback);
+        statusCalls.read(callback);
     }
 
     public LeaseCalls leases() {
@@ -161,7 +162,7 @@ public final class FrontEnd {
 
     /** Opens a watch stream. Like the front end itself, the returned stream may only be used within a round. */
     public Watch.Stream watch(Watch.Listener listener) {
-        return watches.open(listener);
+        return watches.openStream(listener);
     }
 
     /** Returns a header with the highest revision that is known to be committed. */
@@ -181,6 +182,6 @@ public final class FrontEnd {
 
     /** Returns why the last heartbeat failed, or null if it succeeded. */
     public @Nullable EtcdException heartbeatFailure() {
-        return heartbeats.failure();
+        return heartbeats.lastFailure();
     }
 }

@@ -18,37 +18,37 @@ final class Heartbeats {
     private static final int LEADER_TIMEOUT_MILLIS = 2_000;
 
     /** A longer gap between two ticks is a pause of the front end, which reveals nothing about the cluster. */
-    private static final int TICK_MILLIS_MAX = 500;
+    private static final int TICK_GAP_MILLIS_MAX = 500;
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
     private boolean inFlight;
     private boolean registered;
     private long dueMillis = Long.MIN_VALUE;
-    private long tickMillis = Long.MIN_VALUE;
+    private long lastTickMillis = Long.MIN_VALUE;
 
     /** The time for which the front end has run since the last heartbeat was executed, or since its start. */
     private long millisSinceSuccess;
 
     private Result.StoreStatus lastStatus = new Result.StoreStatus(1, -1, 0, false);
-    private @Nullable EtcdException failure;
+    private @Nullable EtcdException lastFailure;
 
-    Heartbeats(Dispatcher dispatcher, ResponseHeaders headers) {
+    Heartbeats(CallDispatcher dispatcher, ResponseHeaders headers) {
         this.dispatcher = dispatcher;
         this.headers = headers;
     }
 
     void tick() {
-        if (tickMillis != Long.MIN_VALUE) {
-            millisSinceSuccess += Math.min(TICK_MILLIS_MAX, dispatcher.nowMillis() - tickMillis);
+        if (lastTickMillis != Long.MIN_VALUE) {
+            millisSinceSuccess += Math.min(TICK_GAP_MILLIS_MAX, dispatcher.nowMillis() - lastTickMillis);
         }
-        tickMillis = dispatcher.nowMillis();
+        lastTickMillis = dispatcher.nowMillis();
         if (!inFlight && dispatcher.nowMillis() >= dueMillis) {
             inFlight = true;
             dueMillis = dispatcher.nowMillis() + INTERVAL_MILLIS;
             dispatcher.heartbeat(Callback.of(result -> onResponse((Result.StoreStatus) result), error -> {
                 inFlight = false;
-                failure = error;
+                lastFailure = error;
             }));
         }
     }
@@ -56,10 +56,10 @@ final class Heartbeats {
     private void onResponse(Result.StoreStatus store) {
         inFlight = false;
         registered = true;
-        failure = null;
+        lastFailure = null;
         millisSinceSuccess = 0;
         lastStatus = store;
-        headers.observe(store.revision());
+        headers.observeRevision(store.revision());
         if (store.hasBacklog()) {
             dueMillis = dispatcher.nowMillis() + BACKLOG_INTERVAL_MILLIS;
         }
@@ -90,7 +90,7 @@ final class Heartbeats {
             limit += viewChange;
             viewChange = Math.min(2 * viewChange, parameters.viewChangeTimeoutMaxMillis());
         }
-        return (registered || failure != null) && millisSinceSuccess >= Math.max(LEADER_TIMEOUT_MILLIS, limit);
+        return (registered || lastFailure != null) && millisSinceSuccess >= Math.max(LEADER_TIMEOUT_MILLIS, limit);
     }
 
     /** Returns the state of the store at the last heartbeat. */
@@ -100,7 +100,7 @@ final class Heartbeats {
 
     /** Returns why the last heartbeat failed, or null if it succeeded. */
     @Nullable
-    EtcdException failure() {
-        return failure;
+    EtcdException lastFailure() {
+        return lastFailure;
     }
 }

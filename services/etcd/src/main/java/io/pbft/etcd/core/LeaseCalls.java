@@ -24,16 +24,16 @@ import java.util.List;
  * the call. Not thread-safe.
  */
 public final class LeaseCalls {
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
 
-    LeaseCalls(Dispatcher dispatcher, ResponseHeaders headers) {
+    LeaseCalls(CallDispatcher dispatcher, ResponseHeaders headers) {
         this.dispatcher = dispatcher;
         this.headers = headers;
     }
 
     public void grant(LeaseGrantRequest request, Callback<LeaseGrantResponse> callback) {
-        dispatcher.call(new Call.GrantLease(request.id(), request.ttl()), callback.after(result -> {
+        dispatcher.call(new Call.GrantLease(request.id(), request.ttl()), callback.forStep(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
             callback.succeed(
                     new LeaseGrantResponse(headers.forRevision(lease.revision()), lease.id(), lease.grantedTtl()));
@@ -41,7 +41,7 @@ public final class LeaseCalls {
     }
 
     public void revoke(LeaseRevokeRequest request, Callback<LeaseRevokeResponse> callback) {
-        dispatcher.call(new Call.RevokeLease(request.id()), callback.after(result -> {
+        dispatcher.call(new Call.RevokeLease(request.id()), callback.forStep(result -> {
             Result.StoreStatus store = (Result.StoreStatus) result;
             callback.succeed(new LeaseRevokeResponse(headers.forRevision(store.revision())));
         }));
@@ -49,7 +49,7 @@ public final class LeaseCalls {
 
     /** Renews a lease. The response is sent only after the cluster has executed the renewal. */
     public void keepAlive(LeaseKeepAliveRequest request, Callback<LeaseKeepAliveResponse> callback) {
-        dispatcher.renew(request.id(), callback.after(result -> {
+        dispatcher.renewLease(request.id(), callback.forStep(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
             callback.succeed(
                     new LeaseKeepAliveResponse(headers.forRevision(lease.revision()), lease.id(), lease.grantedTtl()));
@@ -62,11 +62,11 @@ public final class LeaseCalls {
 
     private void readKeys(
             LeaseTimeToLiveRequest request, List<Bytes> keys, Callback<LeaseTimeToLiveResponse> callback) {
-        Bytes from = keys.isEmpty() ? Bytes.EMPTY : KeyRange.successor(keys.get(keys.size() - 1));
-        dispatcher.call(new Call.TimeToLive(request.id(), request.keys(), from), callback.after(result -> {
+        Bytes from = keys.isEmpty() ? Bytes.EMPTY : KeyRange.keyPlusZeroByte(keys.get(keys.size() - 1));
+        dispatcher.call(new Call.TimeToLive(request.id(), request.keys(), from), callback.forStep(result -> {
             Result.LeaseState lease = (Result.LeaseState) result;
             keys.addAll(lease.keys());
-            if (lease.more()) {
+            if (lease.hasMoreKeys()) {
                 readKeys(request, keys, callback);
             } else {
                 callback.succeed(new LeaseTimeToLiveResponse(
@@ -86,10 +86,10 @@ public final class LeaseCalls {
 
     private void readLeases(List<Result.LeaseDeadline> leases, Callback<LeaseLeasesResponse> callback) {
         long from = leases.isEmpty() ? 0 : leases.get(leases.size() - 1).id() + 1;
-        dispatcher.call(new Call.ListLeases(from), callback.after(result -> {
+        dispatcher.call(new Call.ListLeases(from), callback.forStep(result -> {
             Result.LeaseList page = (Result.LeaseList) result;
             leases.addAll(page.leases());
-            if (page.more()) {
+            if (page.hasMoreLeases()) {
                 readLeases(leases, callback);
             } else {
                 List<LeaseStatus> ids = leases.stream()

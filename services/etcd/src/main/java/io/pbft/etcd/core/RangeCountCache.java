@@ -19,7 +19,7 @@ final class RangeCountCache {
     private final Map<Key, Long> counts = new TreeMap<>(Comparator.comparingLong(Key::view)
             .thenComparing(key -> key.range().from())
             .thenComparing(key -> key.range().to()));
-    private final ArrayDeque<Key> order = new ArrayDeque<>();
+    private final ArrayDeque<Key> insertionOrder = new ArrayDeque<>();
 
     @Nullable
     Long get(KeyRange range, long view) {
@@ -29,10 +29,10 @@ final class RangeCountCache {
     void put(KeyRange range, long view, long count) {
         Key key = new Key(view, range);
         if (counts.put(key, count) == null) {
-            order.add(key);
+            insertionOrder.add(key);
         }
-        if (order.size() > ENTRIES_MAX) {
-            counts.remove(order.remove());
+        if (insertionOrder.size() > ENTRIES_MAX) {
+            counts.remove(insertionOrder.remove());
         }
     }
 }

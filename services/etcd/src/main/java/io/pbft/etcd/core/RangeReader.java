@@ -8,7 +8,7 @@ import io.pbft.etcd.api.Kv.SortOrder;
 import io.pbft.etcd.api.Kv.SortTarget;
 import io.pbft.etcd.api.ResponseHeader;
 import io.pbft.etcd.codec.Call;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.etcd.codec.Requests;
 import io.pbft.etcd.codec.Result;
@@ -25,18 +25,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class RangeReader {
     private final RangeRequest request;
-    private final long view;
+    private final long viewPosition;
     private final KeyRange range;
     private final int keysToRead;
-    private final RangeCountCache counts;
+    private final RangeCountCache countCache;
     private final ResponseMemory.Reservation reservation;
-    private final LargeValues values;
+    private final LargeValues largeValues;
 
     /** The keys that passed the filters, in the order of the response. */
-    private final TreeSet<Item> items;
+    private final TreeSet<KeyChange> items;
 
     /** The keys whose place is unknown, because they are sorted by a large value that has yet to be read. */
-    private final List<Item> unsorted = new ArrayList<>(0);
+    private final List<KeyChange> itemsAwaitingValue = new ArrayList<>(0);
 
     /** The part of the range that has not been visited, or null if there is none. */
     private @Nullable KeyRange remainingRange;
@@ -44,37 +44,37 @@ final class RangeReader {
     private long resumePosition;
     private int keysRead;
     private long count;
-    private boolean paged;
+    private boolean neededMorePages;
 
     /** Whether more keys than the limit have passed the filters. */
-    private boolean more;
+    private boolean exceedsLimit;
 
     /** The number of keys that a descending request skips, or -1 until the range has been counted. */
     private long skipCount = -1;
 
     RangeReader(
             RangeRequest request,
-            long view,
-            RangeCountCache counts,
+            long viewPosition,
+            RangeCountCache countCache,
             ResponseMemory.Reservation reservation,
-            LargeValues values) {
+            LargeValues largeValues) {
         this.request = request;
-        this.view = view;
+        this.viewPosition = viewPosition;
         this.range = KeyRange.of(request.key(), request.rangeEnd());
         this.keysToRead = Requests.keysToRead(request);
-        this.counts = counts;
+        this.countCache = countCache;
         this.reservation = reservation;
-        this.values = values;
+        this.largeValues = largeValues;
         this.remainingRange = range;
-        this.items = new TreeSet<>(order(request));
+        this.items = new TreeSet<>(responseOrder(request));
     }
 
     /** Returns the call for the next page, or null if the range is complete and its large values are scheduled. */
     @Nullable
-    Call next() {
+    Call nextPageCall() {
         if (remainingRange != null) {
-            paged = true;
-            Long known = skipCount < 0 && keysRead == keysToRead ? counts.get(range, view) : null;
+            neededMorePages = true;
+            Long known = skipCount < 0 && keysRead == keysToRead ? countCache.get(range, viewPosition) : null;
             if (known != null) {
                 count = known;
                 remainingRange = null;
@@ -82,22 +82,22 @@ final class RangeReader {
         }
         if (remainingRange == null && skipCount < 0 && count > 0 && Requests.readsLastKeys(request)) {
             skipCount = Math.max(0, count - request.limit());
-            more = skipCount > 0;
+            exceedsLimit = skipCount > 0;
             remainingRange = range;
             resumePosition = 0;
             count = 0;
         }
         if (remainingRange == null) {
-            items.forEach(item -> values.require(item, view));
+            items.forEach(item -> largeValues.scheduleRead(item, viewPosition));
             return null;
         }
         int take = skipCount < 0 ? keysToRead - keysRead : Integer.MAX_VALUE;
-        return new Call.Scan(remainingRange, view, resumePosition, take, Requests.needsValues(request), (int)
+        return new Call.Scan(remainingRange, viewPosition, resumePosition, take, Requests.needsValues(request), (int)
                 Math.max(0, skipCount - count));
     }
 
     void accept(Result.Page page) {
-        for (Item item : page.items()) {
+        for (KeyChange item : page.items()) {
             if (isWithin(item.revision(), request.minModRevision(), request.maxModRevision())
                     && isWithin(item.createRevision(), request.minCreateRevision(), request.maxCreateRevision())) {
                 retain(item);
@@ -109,17 +109,17 @@ final class RangeReader {
         resumePosition = page.resumePosition();
     }
 
-    private void retain(Item item) {
+    private void retain(KeyChange item) {
         if (request.sortTarget() == SortTarget.VALUE && item.isValueOmitted()) {
             reservation.add(item);
-            values.require(item, view);
-            unsorted.add(item);
+            largeValues.scheduleRead(item, viewPosition);
+            itemsAwaitingValue.add(item);
             return;
         }
         items.add(item);
         if (Requests.isLimited(request) && items.size() > request.limit()) {
-            more = true;
-            Item dropped = Objects.requireNonNull(items.pollLast());
+            exceedsLimit = true;
+            KeyChange dropped = Objects.requireNonNull(items.pollLast());
             if (dropped.key().equals(item.key())) {
                 return;
             }
@@ -134,41 +134,43 @@ final class RangeReader {
 
     /** Returns the response. All pages and large values must have been read. */
     RangeResponse response(ResponseHeader header) {
-        List<Item> sorted = new ArrayList<>(items);
-        unsorted.forEach(item -> sorted.add(item.withValue(values.complete(item).value())));
-        sorted.sort(order(request));
+        List<KeyChange> sorted = new ArrayList<>(items);
+        itemsAwaitingValue.forEach(
+                item -> sorted.add(item.withValue(largeValues.toKeyValue(item).value())));
+        sorted.sort(responseOrder(request));
         if (Requests.isLimited(request) && sorted.size() > request.limit()) {
             sorted.subList((int) request.limit(), sorted.size()).clear();
-            more = true;
+            exceedsLimit = true;
         }
         List<KeyValue> kvs = new ArrayList<>(sorted.size());
-        for (Item item : sorted) {
-            kvs.add(request.keysOnly() ? item.withValue(Bytes.EMPTY).toKeyValue() : values.complete(item));
+        for (KeyChange item : sorted) {
+            kvs.add(request.keysOnly() ? item.withValue(Bytes.EMPTY).toKeyValue() : largeValues.toKeyValue(item));
         }
-        if (paged) {
+        if (neededMorePages) {
             cacheCounts(kvs);
         }
-        return new RangeResponse(header, kvs, more, count);
+        return new RangeResponse(header, kvs, exceedsLimit, count);
     }
 
     /** Caches the count of this range, and of the range with which a client would request the next page. */
     private void cacheCounts(List<KeyValue> kvs) {
-        counts.put(range, view, count);
-        if (more && keysToRead == request.limit() + 1 && request.sortTarget() == SortTarget.KEY) {
+        countCache.put(range, viewPosition, count);
+        if (exceedsLimit && keysToRead == request.limit() + 1 && request.sortTarget() == SortTarget.KEY) {
             Bytes last = kvs.get(kvs.size() - 1).key();
-            counts.put(range.startingAt(KeyRange.successor(last)), view, count - request.limit());
+            countCache.put(range.startingAt(KeyRange.keyPlusZeroByte(last)), viewPosition, count - request.limit());
         }
     }
 
     /** Returns the order of the response. Keys that are equal in the sort target stay in ascending key order. */
-    private static Comparator<Item> order(RangeRequest request) {
-        Comparator<Item> ascending = switch (request.sortTarget()) {
-            case KEY -> Comparator.comparing(Item::key);
-            case VERSION -> Comparator.comparingLong(Item::version);
-            case CREATE -> Comparator.comparingLong(Item::createRevision);
-            case MOD -> Comparator.comparingLong(Item::revision);
-            case VALUE -> Comparator.comparing(Item::value);
+    private static Comparator<KeyChange> responseOrder(RangeRequest request) {
+        Comparator<KeyChange> ascending = switch (request.sortTarget()) {
+            case KEY -> Comparator.comparing(KeyChange::key);
+            case VERSION -> Comparator.comparingLong(KeyChange::version);
+            case CREATE -> Comparator.comparingLong(KeyChange::createRevision);
+            case MOD -> Comparator.comparingLong(KeyChange::revision);
+            case VALUE -> Comparator.comparing(KeyChange::value);
         };
-        return (request.sortOrder() == SortOrder.DESCEND ? ascending.reversed() : ascending).thenComparing(Item::key);
+        return (request.sortOrder() == SortOrder.DESCEND ? ascending.reversed() : ascending)
+                .thenComparing(KeyChange::key);
     }
 }

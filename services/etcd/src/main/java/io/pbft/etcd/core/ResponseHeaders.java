@@ -18,11 +18,11 @@ final class ResponseHeaders {
 
     /** Returns the header for a committed revision, and records that revision. */
     ResponseHeader forRevision(long revision) {
-        observe(revision);
+        observeRevision(revision);
         return new ResponseHeader(clusterId, memberId, revision, TERM);
     }
 
-    void observe(long revision) {
+    void observeRevision(long revision) {
         latestRevision = Math.max(latestRevision, revision);
     }
 

@@ -2,7 +2,7 @@ package io.pbft.etcd.core;
 
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyChange;
 
 /** Bounds the memory of all responses that are being assembled from pages. Not thread-safe. */
 final class ResponseMemory {
@@ -10,7 +10,7 @@ final class ResponseMemory {
      * One response may use this fraction of the memory. Its JSON is up to a third larger, and must still fit into the
      * server's limit for unsent responses, which is at least as large as this memory.
      */
-    private static final int RESPONSE_DIVISOR = 2;
+    private static final int PER_RESPONSE_DIVISOR = 2;
 
     /** An estimate of the objects that represent one key. */
     static final int ITEM_BYTES = 160;
@@ -28,7 +28,7 @@ final class ResponseMemory {
         private long bytes;
 
         private Reservation(long reservationMax) {
-            this.reservationMax = Math.min(reservationMax, bytesMax / RESPONSE_DIVISOR);
+            this.reservationMax = Math.min(reservationMax, bytesMax / PER_RESPONSE_DIVISOR);
         }
 
         /**
@@ -36,7 +36,7 @@ final class ResponseMemory {
          *
          * @throws EtcdException if this response, or all responses together, are too large
          */
-        void add(Item item) {
+        void add(KeyChange item) {
             long size = size(item);
             bytes += size;
             usedBytes += size;
@@ -49,7 +49,7 @@ final class ResponseMemory {
         }
 
         /** Releases the memory of an item that the response no longer needs. */
-        void remove(Item item) {
+        void remove(KeyChange item) {
             bytes -= size(item);
             usedBytes -= size(item);
         }
@@ -60,8 +60,8 @@ final class ResponseMemory {
         }
     }
 
-    private static long size(Item item) {
-        return ITEM_BYTES + item.key().size() + (long) item.size();
+    private static long size(KeyChange item) {
+        return ITEM_BYTES + item.key().size() + (long) item.valueSize();
     }
 
     Reservation newReservation() {

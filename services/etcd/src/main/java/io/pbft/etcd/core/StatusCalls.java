@@ -11,13 +11,13 @@ import java.util.function.Consumer;
  * until a heartbeat is overdue, and then receives the last known state. Not thread-safe.
  */
 final class StatusCalls {
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
     private final Heartbeats heartbeats;
-    private final TreeMap<Long, Callback<Status>> waiting = new TreeMap<>();
+    private final TreeMap<Long, Callback<Status>> pendingCallbacks = new TreeMap<>();
     private long lastId;
 
-    StatusCalls(Dispatcher dispatcher, ResponseHeaders headers, Heartbeats heartbeats) {
+    StatusCalls(CallDispatcher dispatcher, ResponseHeaders headers, Heartbeats heartbeats) {
         this.dispatcher = dispatcher;
         this.headers = headers;
         this.heartbeats = heartbeats;
@@ -25,37 +25,38 @@ final class StatusCalls {
 
     void read(Callback<Status> callback) {
         if (heartbeats.isOverdue()) {
-            callback.succeed(lastKnown());
+            callback.succeed(lastKnownStatus());
             return;
         }
         long id = ++lastId;
-        waiting.put(id, callback);
+        pendingCallbacks.put(id, callback);
         dispatcher.call(
                 new Call.Status(),
                 Callback.of(
-                        result -> end(id, open -> open.succeed(current((Result.StoreStatus) result))),
-                        error -> end(id, open -> open.fail(error))));
+                        result -> completeIfPending(id, open -> open.succeed(toStatus((Result.StoreStatus) result))),
+                        error -> completeIfPending(id, open -> open.fail(error))));
     }
 
-    private void end(long id, Consumer<Callback<Status>> outcome) {
-        Callback<Status> callback = waiting.remove(id);
+    private void completeIfPending(long id, Consumer<Callback<Status>> outcome) {
+        Callback<Status> callback = pendingCallbacks.remove(id);
         if (callback != null) {
             outcome.accept(callback);
         }
     }
 
     void tick() {
-        while (heartbeats.isOverdue() && !waiting.isEmpty()) {
-            waiting.pollFirstEntry().getValue().succeed(lastKnown());
+        while (heartbeats.isOverdue() && !pendingCallbacks.isEmpty()) {
+            pendingCallbacks.pollFirstEntry().getValue().succeed(lastKnownStatus());
         }
     }
 
-    private Status current(Result.StoreStatus store) {
-        return new Status(headers.forRevision(store.revision()), store.compactRevision(), store.bytes(), true);
+    private Status toStatus(Result.StoreStatus store) {
+        return new Status(headers.forRevision(store.revision()), store.compactRevision(), store.usedBytes(), true);
     }
 
-    private Status lastKnown() {
+    private Status lastKnownStatus() {
         Result.StoreStatus store = heartbeats.lastStatus();
-        return new Status(headers.forRevision(headers.latestRevision()), store.compactRevision(), store.bytes(), false);
+        return new Status(
+                headers.forRevision(headers.latestRevision()), store.compactRevision(), store.usedBytes(), false);
     }
 }

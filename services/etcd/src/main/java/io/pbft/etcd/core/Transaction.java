@@ -15,7 +15,7 @@ import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.api.Kv.TxnResponse;
 import io.pbft.etcd.api.ResponseHeader;
 import io.pbft.etcd.codec.Call;
-import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.etcd.codec.Result;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -32,17 +32,17 @@ final class Transaction {
     private static final int READ_ATTEMPTS = 3;
 
     /** The parts of the front end that all transactions share. */
-    record Context(Dispatcher dispatcher, ResponseHeaders headers, RangeCountCache counts, ResponseMemory memory) {}
+    record Context(CallDispatcher dispatcher, ResponseHeaders headers, RangeCountCache counts, ResponseMemory memory) {}
 
     private final Context context;
     private final Call.Txn call;
     private final Callback<TxnResponse> callback;
     private final int attempt;
     private final ResponseMemory.Reservation reservation;
-    private final LargeValues values = new LargeValues();
+    private final LargeValues largeValues = new LargeValues();
     private final ArrayDeque<RangeReader> pendingReaders = new ArrayDeque<>(1);
     private long baseRevision;
-    private int changes;
+    private int changeCount;
 
     private Transaction(Context context, Call.Txn call, Callback<TxnResponse> callback, int attempt) {
         this.context = context;
@@ -67,33 +67,36 @@ final class Transaction {
     }
 
     private void submit() {
-        context.dispatcher().call(call, callback.after(result -> onExecuted((Result.TxnResult) result)));
+        context.dispatcher().call(call, callback.forStep(result -> onExecuted((Result.TxnResult) result)));
     }
 
     private void onExecuted(Result.TxnResult result) {
-        baseRevision = result.revision();
+        baseRevision = result.baseRevision();
         Supplier<TxnResponse> response;
         try {
-            response = txn(call.request(), result.opResults().iterator(), true);
+            response = planTxnResponse(call.request(), result.opResults().iterator(), true);
         } catch (EtcdException e) {
             fail(e);
             return;
         }
-        context.headers().observe(revision());
+        context.headers().observeRevision(revision());
         readPages(response);
     }
 
     /** Returns the store's revision after the operations that have been visited so far. */
     private long revision() {
-        return changes > 0 ? baseRevision + 1 : baseRevision;
+        return changeCount > 0 ? baseRevision + 1 : baseRevision;
     }
 
     /** Consumes the steps of a transaction. The returned supplier may be called once all pages have been read. */
-    private Supplier<TxnResponse> txn(TxnRequest txn, Iterator<Result.OpResult> steps, boolean outermost) {
-        boolean succeeded = steps.next().number() == 1;
+    private Supplier<TxnResponse> planTxnResponse(TxnRequest txn, Iterator<Result.OpResult> steps, boolean outermost) {
+        boolean succeeded = steps.next().changeCountOrSuccess() == 1;
         List<Supplier<? extends ResponseOp>> ops = new ArrayList<>();
         for (RequestOp op : succeeded ? txn.success() : txn.failure()) {
-            ops.add(op instanceof TxnRequest nested ? txn(nested, steps, false) : op(op, steps.next()));
+            ops.add(
+                    op instanceof TxnRequest nested
+                            ? planTxnResponse(nested, steps, false)
+                            : planOpResponse(op, steps.next()));
         }
         return () -> {
             List<ResponseOp> responses = new ArrayList<>(ops.size());
@@ -104,37 +107,40 @@ final class Transaction {
         };
     }
 
-    private Supplier<? extends ResponseOp> op(RequestOp op, Result.OpResult step) {
-        long view = Position.of(baseRevision + 1, changes);
-        changes += step.number();
+    private Supplier<? extends ResponseOp> planOpResponse(RequestOp op, Result.OpResult step) {
+        long view = HistoryPosition.of(baseRevision + 1, changeCount);
+        changeCount += step.changeCountOrSuccess();
         ResponseHeader header =
                 call.implicit() ? context.headers().forRevision(revision()) : ResponseHeader.of(revision());
         if (op instanceof RangeRequest range) {
-            RangeReader reader = reader(range, range.revision() > 0 ? Position.after(range.revision()) : view, step);
+            RangeReader reader = addRangeReader(
+                    range, range.revision() > 0 ? HistoryPosition.afterRevision(range.revision()) : view, step);
             return () -> reader.response(header);
         }
         if (op instanceof PutRequest put) {
-            Supplier<List<KeyValue>> previous = previous(put.prevKv(), put.key(), Bytes.EMPTY, view, step);
+            Supplier<List<KeyValue>> previous = planPreviousValues(put.prevKv(), put.key(), Bytes.EMPTY, view, step);
             return () -> {
                 List<KeyValue> kvs = previous.get();
                 return new PutResponse(header, kvs.isEmpty() ? null : kvs.get(0));
             };
         }
         DeleteRangeRequest delete = (DeleteRangeRequest) op;
-        Supplier<List<KeyValue>> previous = previous(delete.prevKv(), delete.key(), delete.rangeEnd(), view, step);
-        return () -> new DeleteRangeResponse(header, step.number(), previous.get());
+        Supplier<List<KeyValue>> previous =
+                planPreviousValues(delete.prevKv(), delete.key(), delete.rangeEnd(), view, step);
+        return () -> new DeleteRangeResponse(header, step.changeCountOrSuccess(), previous.get());
     }
 
-    private Supplier<List<KeyValue>> previous(boolean wanted, Bytes key, Bytes end, long view, Result.OpResult step) {
+    private Supplier<List<KeyValue>> planPreviousValues(
+            boolean wanted, Bytes key, Bytes end, long view, Result.OpResult step) {
         if (!wanted) {
             return List::of;
         }
-        RangeReader reader = reader(RangeRequest.of(key, end, 0, 0), view, step);
+        RangeReader reader = addRangeReader(RangeRequest.of(key, end, 0, 0), view, step);
         return () -> reader.response(ResponseHeader.of(0)).kvs();
     }
 
-    private RangeReader reader(RangeRequest range, long view, Result.OpResult step) {
-        RangeReader reader = new RangeReader(range, view, context.counts(), reservation, values);
+    private RangeReader addRangeReader(RangeRequest range, long view, Result.OpResult step) {
+        RangeReader reader = new RangeReader(range, view, context.counts(), reservation, largeValues);
         if (step.page() != null) {
             reader.accept(step.page());
         }
@@ -144,12 +150,12 @@ final class Transaction {
 
     /** Requests the next missing page or value, or responds if there is none. */
     private void readPages(Supplier<TxnResponse> response) {
-        Call next = values.next();
+        Call next = largeValues.nextReadCall();
         while (next == null && !pendingReaders.isEmpty()) {
-            next = pendingReaders.element().next();
+            next = pendingReaders.element().nextPageCall();
             if (next == null) {
                 pendingReaders.remove();
-                next = values.next();
+                next = largeValues.nextReadCall();
             }
         }
         if (next == null) {
@@ -170,7 +176,7 @@ final class Transaction {
             if (result instanceof Result.Page page) {
                 pendingReaders.element().accept(page);
             } else if (result instanceof Result.ValuePart part) {
-                values.accept(part);
+                largeValues.accept(part);
             } else {
                 throw new EtcdException(call.isReadOnly() ? EtcdError.COMPACTED : EtcdError.RESPONSE_COMPACTED);
             }

@@ -25,8 +25,8 @@ final class Validation {
 
     private static final int OP_OVERHEAD_BYTES = 6;
 
-    private long bytes = REQUEST_OVERHEAD_BYTES;
-    private boolean longKey;
+    private long requestBytes = REQUEST_OVERHEAD_BYTES;
+    private boolean hasOversizedKey;
 
     private Validation() {}
 
@@ -37,13 +37,13 @@ final class Validation {
         int ops = Requests.countOps(txn);
         require(ops <= EtcdLimits.TXN_OPS_MAX, EtcdError.TOO_MANY_OPS);
         if (ops > 1) {
-            Writes.of(txn.success());
-            Writes.of(txn.failure());
+            BranchWriteSet.of(txn.success());
+            BranchWriteSet.of(txn.failure());
         }
         require(
-                validation.bytes <= EtcdLimits.REQUEST_BYTES_MAX || Requests.isReadOnly(txn),
+                validation.requestBytes <= EtcdLimits.REQUEST_BYTES_MAX || Requests.isReadOnly(txn),
                 EtcdError.REQUEST_TOO_LARGE);
-        require(!validation.longKey, EtcdError.KEY_TOO_LONG);
+        require(!validation.hasOversizedKey, EtcdError.KEY_TOO_LONG);
     }
 
     private void checkTxn(TxnRequest txn, int opsMax) {
@@ -65,7 +65,7 @@ final class Validation {
             checkKey(put.key(), put.value().size());
             require(!put.ignoreValue() || put.value().isEmpty(), EtcdError.VALUE_PROVIDED);
             require(!put.ignoreLease() || put.lease() == 0, EtcdError.LEASE_PROVIDED);
-            longKey |= put.key().size() > EtcdLimits.KEY_BYTES_MAX;
+            hasOversizedKey |= put.key().size() > EtcdLimits.KEY_BYTES_MAX;
         } else if (op instanceof DeleteRangeRequest delete) {
             checkKey(delete.key(), delete.rangeEnd().size());
         } else {
@@ -75,7 +75,7 @@ final class Validation {
 
     private void checkKey(Bytes key, int otherBytes) {
         require(!key.isEmpty(), EtcdError.EMPTY_KEY);
-        bytes += (long) OP_OVERHEAD_BYTES + key.size() + otherBytes;
+        requestBytes += (long) OP_OVERHEAD_BYTES + key.size() + otherBytes;
     }
 
     private static void require(boolean condition, EtcdError error) {
@@ -89,18 +89,18 @@ final class Validation {
      * deletes. Like etcd, this check overlooks two conflicts: with a delete that has no upper bound, and with a delete
      * in a later nested transaction. The state machine executes such operations in order.
      */
-    private static final class Writes {
+    private static final class BranchWriteSet {
         private final Set<Bytes> puts = new TreeSet<>();
 
         /** The deleted intervals, by their start. They do not overlap. */
         private final TreeMap<Bytes, Bytes> deletes = new TreeMap<>();
 
-        static Writes of(List<RequestOp> ops) {
-            Writes writes = new Writes();
+        static BranchWriteSet of(List<RequestOp> ops) {
+            BranchWriteSet writes = new BranchWriteSet();
             for (RequestOp op : ops) {
                 if (op instanceof DeleteRangeRequest delete) {
                     Bytes end = delete.rangeEnd();
-                    writes.delete(delete.key(), end.isEmpty() ? KeyRange.successor(delete.key()) : end);
+                    writes.delete(delete.key(), end.isEmpty() ? KeyRange.keyPlusZeroByte(delete.key()) : end);
                 }
             }
             for (RequestOp op : ops) {
@@ -117,7 +117,7 @@ final class Validation {
         }
 
         /** Adds two branches. Only one of them runs, so they may write the same keys. */
-        private void addAlternatives(Writes success, Writes failure) {
+        private void addAlternatives(BranchWriteSet success, BranchWriteSet failure) {
             success.puts.addAll(failure.puts);
             success.puts.forEach(this::put);
             success.deletes.forEach(this::delete);

@@ -5,9 +5,9 @@ import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Watch.Event;
 import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
-import io.pbft.etcd.core.ChangeReader.Events;
+import io.pbft.etcd.core.ChangeReader.RevisionEvents;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -27,7 +27,7 @@ final class WatchFeed {
 
     private static final Comparator<Watcher> BY_NUMBER = Comparator.comparingLong(watcher -> watcher.number);
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final ResponseHeaders headers;
     private final ResponseMemory memory;
     private final long bufferBytesMax;
@@ -35,14 +35,14 @@ final class WatchFeed {
     private final Set<Watcher> rangeWatchers = new TreeSet<>(BY_NUMBER);
 
     /** The events of consecutive revisions up to {@link #headRevision}. */
-    private final TreeMap<Long, List<Event>> buffer = new TreeMap<>();
+    private final TreeMap<Long, List<Event>> recentEvents = new TreeMap<>();
 
     private long bufferBytes;
     private long headRevision;
     private boolean readInFlight;
-    private long retryMillis = Long.MIN_VALUE;
+    private long retryAtMillis = Long.MIN_VALUE;
 
-    WatchFeed(Dispatcher dispatcher, ResponseHeaders headers, ResponseMemory memory, long bufferBytesMax) {
+    WatchFeed(CallDispatcher dispatcher, ResponseHeaders headers, ResponseMemory memory, long bufferBytesMax) {
         this.dispatcher = dispatcher;
         this.headers = headers;
         this.memory = memory;
@@ -55,16 +55,16 @@ final class WatchFeed {
     }
 
     boolean isBuffered(long revision) {
-        return buffer.containsKey(revision);
+        return recentEvents.containsKey(revision);
     }
 
     /** Returns the revisions from a {@linkplain #isBuffered buffered} revision to the head. */
     Collection<Map.Entry<Long, List<Event>>> eventsSince(long revision) {
-        return buffer.tailMap(revision).entrySet();
+        return recentEvents.tailMap(revision).entrySet();
     }
 
     /** Starts delivering to a watcher that needs no event up to the head. */
-    void add(Watcher watcher) {
+    void addSyncedWatcher(Watcher watcher) {
         watcher.state = Watcher.State.SYNCED;
         if (watcher.range.isSingleKey()) {
             keyWatchers
@@ -84,17 +84,17 @@ final class WatchFeed {
     }
 
     /** Reads the revisions after the head. Without watchers, it skips them instead. */
-    void advance(boolean watched) {
+    void readNewRevisions(boolean watched) {
         if (headRevision == headers.latestRevision() || readInFlight) {
             return;
         }
         if (!watched) {
             skipTo(headers.latestRevision());
-        } else if (dispatcher.nowMillis() >= retryMillis) {
+        } else if (dispatcher.nowMillis() >= retryAtMillis) {
             readInFlight = true;
-            Call.ReadChanges log =
-                    new Call.ReadChanges(KeyRange.ALL, Position.after(headRevision), headers.latestRevision(), true);
-            ChangeReader.read(dispatcher, log, key -> true, memory.newReservation(bufferBytesMax), new Read());
+            Call.ReadChanges log = new Call.ReadChanges(
+                    KeyRange.ALL, HistoryPosition.afterRevision(headRevision), headers.latestRevision(), true);
+            ChangeReader.read(dispatcher, log, key -> true, memory.newReservation(bufferBytesMax), new ReadListener());
         }
     }
 
@@ -103,59 +103,59 @@ final class WatchFeed {
         List<Watcher> synced = new ArrayList<>(rangeWatchers);
         keyWatchers.values().forEach(synced::addAll);
         synced.forEach(watcher -> watcher.stream.markUnsynced(watcher, headRevision + 1));
-        buffer.clear();
+        recentEvents.clear();
         bufferBytes = 0;
         headRevision = revision;
     }
 
-    private void deliver(Events revision) {
+    private void deliver(RevisionEvents revision) {
         Map<Watcher, List<Event>> matches = new TreeMap<>(BY_NUMBER);
         for (Event event : revision.events()) {
             Bytes key = event.kv().key();
             Set<Watcher> ofKey = keyWatchers.get(key);
             if (ofKey != null) {
-                ofKey.forEach(watcher -> match(matches, watcher, event));
+                ofKey.forEach(watcher -> addMatch(matches, watcher, event));
             }
             for (Watcher watcher : rangeWatchers) {
                 if (watcher.range.contains(key)) {
-                    match(matches, watcher, event);
+                    addMatch(matches, watcher, event);
                 }
             }
         }
         headRevision = revision.revision();
         matches.forEach((watcher, events) -> watcher.stream.deliver(watcher, revision.revision(), events));
-        buffer.put(headRevision, revision.events());
-        bufferBytes += Watcher.size(revision.events());
+        recentEvents.put(headRevision, revision.events());
+        bufferBytes += Watcher.estimateBytes(revision.events());
         while (bufferBytes > bufferBytesMax) {
-            bufferBytes -= Watcher.size(buffer.pollFirstEntry().getValue());
+            bufferBytes -= Watcher.estimateBytes(recentEvents.pollFirstEntry().getValue());
         }
     }
 
-    private static void match(Map<Watcher, List<Event>> matches, Watcher watcher, Event event) {
+    private static void addMatch(Map<Watcher, List<Event>> matches, Watcher watcher, Event event) {
         matches.computeIfAbsent(watcher, key -> new ArrayList<>(1)).add(event);
     }
 
-    private final class Read implements ChangeReader.Listener {
+    private final class ReadListener implements ChangeReader.Listener {
         @Override
-        public void read(List<Events> revisions, long lastRevision) {
+        public void onEvents(List<RevisionEvents> revisions, long lastRevision) {
             readInFlight = false;
             revisions.forEach(WatchFeed.this::deliver);
             headRevision = lastRevision;
         }
 
         @Override
-        public void compacted(long compactRevision) {
+        public void onCompacted(long compactRevision) {
             readInFlight = false;
             skipTo(headers.latestRevision());
         }
 
         @Override
-        public void failed(EtcdException error) {
+        public void onFailure(EtcdException error) {
             readInFlight = false;
             if (error.error() == EtcdError.RESPONSE_TOO_LARGE) {
                 skipTo(headers.latestRevision());
             } else {
-                retryMillis = dispatcher.nowMillis() + RETRY_MILLIS;
+                retryAtMillis = dispatcher.nowMillis() + RETRY_MILLIS;
             }
         }
     }

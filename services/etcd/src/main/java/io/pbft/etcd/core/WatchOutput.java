@@ -13,12 +13,12 @@ final class WatchOutput {
     /** The ID in a response that concerns no particular watcher. */
     static final long NO_WATCHER = -1;
 
-    private static final int RESPONSE_BYTES = 128;
+    private static final int RESPONSE_OVERHEAD_BYTES = 128;
 
     private final Watch.Listener listener;
     private final ResponseHeaders headers;
     private final long windowBytes;
-    private final ArrayDeque<Long> sizes = new ArrayDeque<>();
+    private final ArrayDeque<Long> unacknowledgedSizes = new ArrayDeque<>();
     private long unacknowledgedBytes;
 
     WatchOutput(Watch.Listener listener, ResponseHeaders headers, long windowBytes) {
@@ -37,8 +37,8 @@ final class WatchOutput {
     }
 
     void acknowledge() {
-        if (!sizes.isEmpty()) {
-            unacknowledgedBytes -= sizes.remove();
+        if (!unacknowledgedSizes.isEmpty()) {
+            unacknowledgedBytes -= unacknowledgedSizes.remove();
         }
     }
 
@@ -69,8 +69,8 @@ final class WatchOutput {
         ResponseHeader header = headers.forRevision(revision);
         int start = 0;
         long bytes = 0;
-        for (int i = 0; watcher.fragment && i < events.size(); i++) {
-            long size = Watcher.size(events.get(i));
+        for (int i = 0; watcher.allowsFragments && i < events.size(); i++) {
+            long size = Watcher.estimateBytes(events.get(i));
             if (i > start && bytes + size > EtcdLimits.REQUEST_BYTES_MAX) {
                 send(new WatchResponse(header, watcher.id, false, false, 0, "", true, events.subList(start, i)));
                 start = i;
@@ -83,8 +83,8 @@ final class WatchOutput {
     }
 
     private void send(WatchResponse response) {
-        long size = RESPONSE_BYTES + Watcher.size(response.events());
-        sizes.add(size);
+        long size = RESPONSE_OVERHEAD_BYTES + Watcher.estimateBytes(response.events());
+        unacknowledgedSizes.add(size);
         unacknowledgedBytes += size;
         listener.onResponse(response);
     }

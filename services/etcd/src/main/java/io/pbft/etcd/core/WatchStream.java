@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class WatchStream implements Watch.Stream {
     /** The total size of the requests that may wait while the client does not read responses. */
-    private static final long REQUEST_BYTES_MAX = 16 << 20;
+    private static final long QUEUED_BYTES_MAX = 16 << 20;
 
     private static final int REQUEST_OVERHEAD_BYTES = 200;
 
@@ -38,14 +38,14 @@ final class WatchStream implements Watch.Stream {
         final long bytes;
 
         /** The highest revision that the front end may have returned when the request arrived. */
-        final long revision;
+        final long revisionAtArrival;
 
         /** For a new watcher, the state of the store at some time after the request arrived. */
-        Result.@Nullable StoreStatus store;
+        Result.@Nullable StoreStatus storeStatus;
 
-        QueuedRequest(WatchRequest request, long revision) {
+        QueuedRequest(WatchRequest request, long revisionAtArrival) {
             this.request = request;
-            this.revision = revision;
+            this.revisionAtArrival = revisionAtArrival;
             this.bytes = REQUEST_OVERHEAD_BYTES
                     + (request instanceof WatchCreateRequest create
                             ? (long) create.key().size()
@@ -55,7 +55,7 @@ final class WatchStream implements Watch.Stream {
         }
     }
 
-    final long number;
+    final long streamNumber;
     private final Watches watches;
     private final WatchFeed feed;
     private final Watch.Listener listener;
@@ -68,25 +68,25 @@ final class WatchStream implements Watch.Stream {
     /** The watchers that are behind, in round-robin order. It may also contain watchers that have been closed. */
     private final ArrayDeque<Watcher> unsyncedWatchers = new ArrayDeque<>();
 
-    private long requestBytes;
-    private int openWatchers;
-    private int readingWatchers;
-    private long nextId;
-    private long progressRequests;
+    private long queuedRequestBytes;
+    private int openWatcherCount;
+    private int catchUpWatcherCount;
+    private long nextWatchId;
+    private long pendingProgressCount;
 
     /** Progress is reported only at or after this revision. */
-    private long progressRevision;
+    private long minProgressRevision;
 
-    private long periodicProgressMillis;
+    private long nextProgressMillis;
     private boolean closed;
 
-    WatchStream(long number, Watches watches, Watch.Listener listener) {
-        this.number = number;
+    WatchStream(long streamNumber, Watches watches, Watch.Listener listener) {
+        this.streamNumber = streamNumber;
         this.watches = watches;
         this.feed = watches.feed;
         this.listener = listener;
-        this.output = new WatchOutput(listener, watches.headers, watches.settings.windowBytes());
-        this.periodicProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressMillis();
+        this.output = new WatchOutput(listener, watches.headers, watches.settings.watchWindowBytes());
+        this.nextProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressIntervalMillis();
     }
 
     @Override
@@ -96,13 +96,14 @@ final class WatchStream implements Watch.Stream {
         }
         QueuedRequest waiting = new QueuedRequest(request, watches.headers.latestRevision());
         requests.add(waiting);
-        requestBytes += waiting.bytes;
+        queuedRequestBytes += waiting.bytes;
         watches.markBusy(this);
-        if (requestBytes > REQUEST_BYTES_MAX) {
+        if (queuedRequestBytes > QUEUED_BYTES_MAX) {
             fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
         } else if (request instanceof WatchCreateRequest) {
             watches.dispatcher.call(
-                    new Call.Status(), Callback.of(store -> waiting.store = (Result.StoreStatus) store, this::fail));
+                    new Call.Status(),
+                    Callback.of(store -> waiting.storeStatus = (Result.StoreStatus) store, this::fail));
         }
     }
 
@@ -117,7 +118,7 @@ final class WatchStream implements Watch.Stream {
     @Override
     public void close() {
         closed = true;
-        watchers.values().forEach(this::discard);
+        watchers.values().forEach(this::discardWatcher);
         watchers.clear();
         unsyncedWatchers.clear();
         requests.clear();
@@ -133,79 +134,80 @@ final class WatchStream implements Watch.Stream {
 
     /** Does the work that is currently possible, and returns whether more can be done before an acknowledgment. */
     boolean processPending() {
-        while (!requests.isEmpty() && !output.isFull() && handle(requests.element())) {
-            requestBytes -= requests.remove().bytes;
+        while (!requests.isEmpty() && !output.isFull() && tryHandleRequest(requests.element())) {
+            queuedRequestBytes -= requests.remove().bytes;
         }
         catchUp();
-        if (openWatchers == 0) {
-            progressRequests = 0;
+        if (openWatcherCount == 0) {
+            pendingProgressCount = 0;
         }
-        boolean synced = unsyncedWatchers.isEmpty() && readingWatchers == 0 && feed.headRevision() >= progressRevision;
+        boolean synced =
+                unsyncedWatchers.isEmpty() && catchUpWatcherCount == 0 && feed.headRevision() >= minProgressRevision;
         if (synced
-                && progressRequests > 0
+                && pendingProgressCount > 0
                 && watchers.values().stream().anyMatch(w -> w.startsAfter(feed.headRevision()))) {
             // The client would resume that watcher before its start revision.
-            progressRequests = 0;
+            pendingProgressCount = 0;
         }
-        for (; synced && progressRequests > 0 && !output.isFull(); progressRequests--) {
+        for (; synced && pendingProgressCount > 0 && !output.isFull(); pendingProgressCount--) {
             output.sendProgress(WatchOutput.NO_WATCHER, feed.headRevision());
         }
-        return !output.isFull() && (!requests.isEmpty() || !unsyncedWatchers.isEmpty() || progressRequests > 0);
+        return !output.isFull() && (!requests.isEmpty() || !unsyncedWatchers.isEmpty() || pendingProgressCount > 0);
     }
 
     /** Handles a request, or returns false if it has to wait. */
-    private boolean handle(QueuedRequest waiting) {
+    private boolean tryHandleRequest(QueuedRequest waiting) {
         if (waiting.request instanceof WatchCreateRequest create) {
-            if (waiting.store == null) {
+            if (waiting.storeStatus == null) {
                 return false;
             }
-            create(create, waiting.store);
+            createWatcher(create, waiting.storeStatus);
         } else if (waiting.request instanceof WatchCancelRequest cancel) {
             // Deliver the events of the writes that completed before the cancellation first, as etcd usually does.
-            if (feed.headRevision() < waiting.revision) {
+            if (feed.headRevision() < waiting.revisionAtArrival) {
                 return false;
             }
             Watcher watcher = watchers.remove(cancel.watchId());
             if (watcher != null) {
-                discard(watcher);
+                discardWatcher(watcher);
                 output.sendCanceled(watcher.id, "");
             }
-        } else if (openWatchers > 0) {
-            progressRequests++;
-            progressRevision = Math.max(progressRevision, waiting.revision);
+        } else if (openWatcherCount > 0) {
+            pendingProgressCount++;
+            minProgressRevision = Math.max(minProgressRevision, waiting.revisionAtArrival);
         }
         return true;
     }
 
-    private void create(WatchCreateRequest request, Result.StoreStatus store) {
-        String rejection = rejection(request);
+    private void createWatcher(WatchCreateRequest request, Result.StoreStatus store) {
+        String rejection = rejectionReason(request);
         if (rejection != null) {
             output.sendRejected(store.revision(), rejection);
             return;
         }
         long id = request.watchId() != 0 ? request.watchId() : unusedId();
         output.sendCreated(id, store.revision());
-        Watcher watcher = new Watcher(watches.addWatcher(), id, this, request, store);
+        Watcher watcher = new Watcher(watches.countNewWatcher(), id, this, request, store);
         watchers.put(id, watcher);
-        watches.addWatcherBytes(watcher.bytes());
-        openWatchers++;
-        progressRevision = Math.max(progressRevision, store.revision());
+        watches.addWatcherBytes(watcher.memoryBytes());
+        openWatcherCount++;
+        minProgressRevision = Math.max(minProgressRevision, store.revision());
         if (request.startRevision() != 0 && request.startRevision() < store.compactRevision()) {
             cancelCompacted(watcher, store.compactRevision());
         } else {
-            schedule(watcher);
+            syncOrQueueWatcher(watcher);
         }
     }
 
     private long unusedId() {
-        while (watchers.containsKey(nextId)) {
-            nextId++;
+        while (watchers.containsKey(nextWatchId)) {
+            nextWatchId++;
         }
-        return nextId++;
+        return nextWatchId++;
     }
 
     /** Returns why a watcher cannot be created, or null if it can. All but the last text are etcd's. */
-    private @Nullable String rejection(WatchCreateRequest request) {
+    private @Nullable String rejectionReason(WatchCreateRequest request) {
         if (request.startRevision() < 0) {
             return EtcdError.COMPACTED.text();
         }
@@ -216,24 +218,26 @@ final class WatchStream implements Watch.Stream {
         if (request.watchId() != 0 && watchers.containsKey(request.watchId())) {
             return "mvcc: duplicate watch ID provided on the WatchStream";
         }
-        return watches.isFull() ? "pbft: this front end has too many watchers; start another front end" : null;
+        return watches.isWatcherMemoryFull()
+                ? "pbft: this front end has too many watchers; start another front end"
+                : null;
     }
 
     /** Closes a watcher that is being removed from {@link #watchers}. */
-    private void discard(Watcher watcher) {
+    private void discardWatcher(Watcher watcher) {
         closeWatcher(watcher);
-        watches.addWatcherBytes(-watcher.bytes());
+        watches.addWatcherBytes(-watcher.memoryBytes());
     }
 
     private void closeWatcher(Watcher watcher) {
-        if (watcher.state == Watcher.State.READING) {
-            readingWatchers--;
+        if (watcher.state == Watcher.State.READING_HISTORY) {
+            catchUpWatcherCount--;
         }
         if (watcher.state != Watcher.State.CLOSED) {
             watcher.state = Watcher.State.CLOSED;
             feed.remove(watcher);
-            openWatchers--;
-            watches.removeWatcher();
+            openWatcherCount--;
+            watches.decrementWatcherCount();
         }
     }
 
@@ -243,7 +247,7 @@ final class WatchStream implements Watch.Stream {
             return;
         }
         List<Event> selected = new ArrayList<>(events.size());
-        watcher.select(events, selected);
+        watcher.selectEvents(events, selected);
         if (!selected.isEmpty() && output.isFull()) {
             markUnsynced(watcher, revision);
         } else if (!selected.isEmpty()) {
@@ -261,9 +265,9 @@ final class WatchStream implements Watch.Stream {
     }
 
     /** Hands a watcher to the feed if it has reached the head, and otherwise queues it for catching up. */
-    private void schedule(Watcher watcher) {
+    private void syncOrQueueWatcher(Watcher watcher) {
         if (watcher.state == Watcher.State.BEHIND && watcher.nextRevision > feed.headRevision()) {
-            feed.add(watcher);
+            feed.addSyncedWatcher(watcher);
         } else if (watcher.state == Watcher.State.BEHIND) {
             unsyncedWatchers.add(watcher);
             watches.markBusy(this);
@@ -277,9 +281,9 @@ final class WatchStream implements Watch.Stream {
 
     /** Receives a watcher back from {@link WatcherCatchUp}. */
     void resumeAfterCatchUp(Watcher watcher) {
-        readingWatchers--;
+        catchUpWatcherCount--;
         watcher.state = Watcher.State.BEHIND;
-        schedule(watcher);
+        syncOrQueueWatcher(watcher);
     }
 
     void cancelCompacted(Watcher watcher, long compactRevision) {
@@ -300,12 +304,12 @@ final class WatchStream implements Watch.Stream {
                 continue;
             }
             if (watcher.nextRevision > feed.headRevision()) {
-                schedule(watcher);
-            } else if (feed.isBuffered(watcher.nextRevision) && watches.roundEvents > 0) {
+                syncOrQueueWatcher(watcher);
+            } else if (feed.isBuffered(watcher.nextRevision) && watches.roundEventsLeft > 0) {
                 sendBuffered(watcher);
-                schedule(watcher);
+                syncOrQueueWatcher(watcher);
             } else {
-                readingWatchers++;
+                catchUpWatcherCount++;
                 watches.catchUp.add(watcher);
             }
         }
@@ -317,9 +321,9 @@ final class WatchStream implements Watch.Stream {
         long last = 0;
         for (Map.Entry<Long, List<Event>> revision : feed.eventsSince(watcher.nextRevision)) {
             int before = selected.size();
-            watcher.select(revision.getValue(), selected);
-            space -= Watcher.size(selected.subList(before, selected.size()));
-            watches.roundEvents -= revision.getValue().size();
+            watcher.selectEvents(revision.getValue(), selected);
+            space -= Watcher.estimateBytes(selected.subList(before, selected.size()));
+            watches.roundEventsLeft -= revision.getValue().size();
             last = revision.getKey();
             if (space <= 0) {
                 break;
@@ -338,10 +342,10 @@ final class WatchStream implements Watch.Stream {
 
     /** Reports the current revision to the watchers that have requested it and have been idle for one interval. */
     void sendPeriodicProgress() {
-        if (watches.dispatcher.nowMillis() < periodicProgressMillis) {
+        if (watches.dispatcher.nowMillis() < nextProgressMillis) {
             return;
         }
-        periodicProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressMillis();
+        nextProgressMillis = watches.dispatcher.nowMillis() + watches.settings.progressIntervalMillis();
         for (Watcher watcher : watchers.values()) {
             boolean synced = watcher.state == Watcher.State.SYNCED
                     && feed.headRevision() >= watcher.createdRevision

@@ -18,7 +18,7 @@ final class Watcher {
         /** The watcher needs the events from {@link Watcher#nextRevision} on, and waits in its stream's queue. */
         BEHIND,
         /** The watcher is behind, and {@link WatcherCatchUp} reads its events from the cluster. */
-        READING,
+        READING_HISTORY,
         /** The watcher receives no more events. */
         CLOSED
     }
@@ -34,15 +34,15 @@ final class Watcher {
     final WatchStream stream;
     final KeyRange range;
     final boolean wantsPrevKv;
-    final boolean fragment;
+    final boolean allowsFragments;
     final boolean progressNotify;
 
     /** The store's revision when the watcher was created. */
     final long createdRevision;
 
-    private final long compactedAtCreation;
-    private final boolean puts;
-    private final boolean deletes;
+    private final long initialCompactRevision;
+    private final boolean wantsPuts;
+    private final boolean wantsDeletes;
 
     State state = State.BEHIND;
 
@@ -50,7 +50,7 @@ final class Watcher {
     long nextRevision;
 
     /** The number of reads that {@link WatcherCatchUp} had started when it last served or received this watcher. */
-    long waitingSince;
+    long lastServedReadCount;
 
     /** Whether no event has been sent since the last periodic progress check. */
     boolean idle = true;
@@ -61,34 +61,34 @@ final class Watcher {
         this.stream = stream;
         this.range = range(request);
         this.wantsPrevKv = request.prevKv();
-        this.fragment = request.fragment();
+        this.allowsFragments = request.fragment();
         this.progressNotify = request.progressNotify();
         this.createdRevision = store.revision();
-        this.compactedAtCreation = store.compactRevision();
-        this.puts = !request.filters().contains(FilterType.NOPUT);
-        this.deletes = !request.filters().contains(FilterType.NODELETE);
+        this.initialCompactRevision = store.compactRevision();
+        this.wantsPuts = !request.filters().contains(FilterType.NOPUT);
+        this.wantsDeletes = !request.filters().contains(FilterType.NODELETE);
         this.nextRevision = request.startRevision() > 0 ? request.startRevision() : store.revision() + 1;
     }
 
     /** Returns the watched keys. An empty key stands for the smallest valid key. */
     static KeyRange range(WatchCreateRequest request) {
         return KeyRange.of(
-                request.key().isEmpty() ? KeyRange.successor(Bytes.EMPTY) : request.key(), request.rangeEnd());
+                request.key().isEmpty() ? KeyRange.keyPlusZeroByte(Bytes.EMPTY) : request.key(), request.rangeEnd());
     }
 
     /** Adds the events that this watcher has requested to {@code selected}. */
-    void select(List<Event> events, List<Event> selected) {
+    void selectEvents(List<Event> events, List<Event> selected) {
         for (Event event : events) {
             KeyValue kv = event.kv();
-            if ((event.type() == EventType.PUT ? puts : deletes) && range.contains(kv.key())) {
-                boolean withPrevious = wantsPrevKv && kv.modRevision() > compactedAtCreation;
+            if ((event.type() == EventType.PUT ? wantsPuts : wantsDeletes) && range.contains(kv.key())) {
+                boolean withPrevious = wantsPrevKv && kv.modRevision() > initialCompactRevision;
                 selected.add(withPrevious || event.prevKv() == null ? event : new Event(event.type(), kv, null));
             }
         }
     }
 
     /** Estimates the memory of this watcher. */
-    long bytes() {
+    long memoryBytes() {
         return (long) OVERHEAD_BYTES + range.from().size() + range.to().size();
     }
 
@@ -98,19 +98,19 @@ final class Watcher {
     }
 
     /** Estimates the memory of an event. */
-    static long size(Event event) {
-        return size(event.kv()) + (event.prevKv() == null ? 0 : size(event.prevKv()));
+    static long estimateBytes(Event event) {
+        return estimateBytes(event.kv()) + (event.prevKv() == null ? 0 : estimateBytes(event.prevKv()));
     }
 
-    static long size(List<Event> events) {
+    static long estimateBytes(List<Event> events) {
         long bytes = 0;
         for (Event event : events) {
-            bytes += size(event);
+            bytes += estimateBytes(event);
         }
         return bytes;
     }
 
-    private static long size(KeyValue kv) {
+    private static long estimateBytes(KeyValue kv) {
         return (long) ResponseMemory.ITEM_BYTES + kv.key().size() + kv.value().size();
     }
 }

@@ -5,8 +5,8 @@ import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.api.Watch.Event;
 import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -29,23 +29,24 @@ final class WatcherCatchUp {
     private static final List<Comparator<Watcher>> READ_ORDERS = List.of(
             OLDEST_FIRST,
             OLDEST_FIRST.reversed(),
-            Comparator.<Watcher>comparingLong(watcher -> watcher.waitingSince).thenComparing(OLDEST_FIRST));
+            Comparator.<Watcher>comparingLong(watcher -> watcher.lastServedReadCount)
+                    .thenComparing(OLDEST_FIRST));
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final ResponseMemory memory;
     private final WatchFeed feed;
 
-    /** The watchers in the state {@code READING}, and those that have been closed since the last read. */
-    private final List<Watcher> waiting = new ArrayList<>();
+    /** The watchers in the state {@code READING_HISTORY}, and those that have been closed since the last read. */
+    private final List<Watcher> waitingWatchers = new ArrayList<>();
 
     /** The watchers that may share a read. It halves while their events together are too large for one response. */
-    private int groupMax = Integer.MAX_VALUE;
+    private int watchersPerReadMax = Integer.MAX_VALUE;
 
     private long readCount;
     private boolean readInFlight;
-    private long retryMillis = Long.MIN_VALUE;
+    private long retryAtMillis = Long.MIN_VALUE;
 
-    WatcherCatchUp(Dispatcher dispatcher, ResponseMemory memory, WatchFeed feed) {
+    WatcherCatchUp(CallDispatcher dispatcher, ResponseMemory memory, WatchFeed feed) {
         this.dispatcher = dispatcher;
         this.memory = memory;
         this.feed = feed;
@@ -53,71 +54,77 @@ final class WatcherCatchUp {
 
     /** Takes over a watcher that needs a revision up to the head, until {@link WatchStream#resumeAfterCatchUp} returns it. */
     void add(Watcher watcher) {
-        watcher.state = Watcher.State.READING;
-        watcher.waitingSince = readCount;
-        waiting.add(watcher);
+        watcher.state = Watcher.State.READING_HISTORY;
+        watcher.lastServedReadCount = readCount;
+        waitingWatchers.add(watcher);
     }
 
     /** Starts the next read if one is due. */
-    void advance() {
-        if (readInFlight || waiting.isEmpty() || dispatcher.nowMillis() < retryMillis) {
+    void startReadIfDue() {
+        if (readInFlight || waitingWatchers.isEmpty() || dispatcher.nowMillis() < retryAtMillis) {
             return;
         }
-        for (Watcher watcher : waiting) {
-            if (watcher.state == Watcher.State.READING && watcher.stream.isFull()) {
+        for (Watcher watcher : waitingWatchers) {
+            if (watcher.state == Watcher.State.READING_HISTORY && watcher.stream.isFull()) {
                 watcher.stream.resumeAfterCatchUp(watcher);
             }
         }
         removeClosedWatchers();
-        if (!waiting.isEmpty()) {
-            read(Collections.min(waiting, READ_ORDERS.get((int) (readCount++ % READ_ORDERS.size()))).nextRevision);
+        if (!waitingWatchers.isEmpty()) {
+            read(Collections.min(waitingWatchers, READ_ORDERS.get((int) (readCount++ % READ_ORDERS.size())))
+                    .nextRevision);
         }
     }
 
     private void removeClosedWatchers() {
-        waiting.removeIf(watcher -> watcher.state != Watcher.State.READING);
+        waitingWatchers.removeIf(watcher -> watcher.state != Watcher.State.READING_HISTORY);
     }
 
     private void read(long first) {
-        waiting.sort(Comparator.comparing(watcher -> watcher.range.from()));
-        List<Watcher> group = waiting.stream()
-                .filter(watcher ->
-                        groupMax == Integer.MAX_VALUE ? watcher.nextRevision >= first : watcher.nextRevision == first)
-                .limit(groupMax)
+        waitingWatchers.sort(Comparator.comparing(watcher -> watcher.range.from()));
+        List<Watcher> group = waitingWatchers.stream()
+                .filter(watcher -> watchersPerReadMax == Integer.MAX_VALUE
+                        ? watcher.nextRevision >= first
+                        : watcher.nextRevision == first)
+                .limit(watchersPerReadMax)
                 .toList();
-        KeySet keys = new KeySet(group.stream().map(watcher -> watcher.range).toList());
+        KeyRangeUnion keys =
+                new KeyRangeUnion(group.stream().map(watcher -> watcher.range).toList());
         boolean previous = group.stream().anyMatch(watcher -> watcher.wantsPrevKv);
         readInFlight = true;
         Call.ReadChanges log =
-                new Call.ReadChanges(keys.bounds(), Position.of(first, 0), feed.headRevision(), previous);
-        ChangeReader.read(dispatcher, log, keys::contains, memory.newReservation(), new Read(group));
+                new Call.ReadChanges(keys.bounds(), HistoryPosition.of(first, 0), feed.headRevision(), previous);
+        ChangeReader.read(dispatcher, log, keys::contains, memory.newReservation(), new GroupReadListener(group));
     }
 
     /** The events of a page, indexed by key so that each watcher pays only for its own events. */
     private static final class Page {
         private final List<Event> events = new ArrayList<>();
-        private final TreeMap<Bytes, List<Integer>> indexes = new TreeMap<>();
+        private final TreeMap<Bytes, List<Integer>> eventIndexesByKey = new TreeMap<>();
 
-        Page(List<ChangeReader.Events> revisions) {
+        Page(List<ChangeReader.RevisionEvents> revisions) {
             revisions.forEach(revision -> events.addAll(revision.events()));
             for (int i = 0; i < events.size(); i++) {
-                indexes.computeIfAbsent(events.get(i).kv().key(), key -> new ArrayList<>(1))
+                eventIndexesByKey
+                        .computeIfAbsent(events.get(i).kv().key(), key -> new ArrayList<>(1))
                         .add(i);
             }
         }
 
-        private SortedMap<Bytes, List<Integer>> within(KeyRange range) {
-            return range.to().isEmpty() ? indexes.tailMap(range.from()) : indexes.subMap(range.from(), range.to());
+        private SortedMap<Bytes, List<Integer>> indexesInRange(KeyRange range) {
+            return range.to().isEmpty()
+                    ? eventIndexesByKey.tailMap(range.from())
+                    : eventIndexesByKey.subMap(range.from(), range.to());
         }
 
-        boolean concerns(Watcher watcher) {
-            return !within(watcher.range).isEmpty();
+        boolean hasEventsFor(Watcher watcher) {
+            return !indexesInRange(watcher.range).isEmpty();
         }
 
         List<Event> select(Watcher watcher) {
             List<Event> selected = new ArrayList<>();
-            watcher.select(
-                    within(watcher.range).values().stream()
+            watcher.selectEvents(
+                    indexesInRange(watcher.range).values().stream()
                             .flatMap(List::stream)
                             .sorted()
                             .map(events::get)
@@ -129,30 +136,31 @@ final class WatcherCatchUp {
     }
 
     /** A read that starts at or before the next revision of each watcher in its group. */
-    private final class Read implements ChangeReader.Listener {
+    private final class GroupReadListener implements ChangeReader.Listener {
         private final List<Watcher> group;
 
-        Read(List<Watcher> group) {
+        GroupReadListener(List<Watcher> group) {
             this.group = group;
         }
 
         /** Ends the read, and returns the open watchers that need a revision up to {@code lastRevision}. */
         private List<Watcher> end(long lastRevision) {
             readInFlight = false;
-            groupMax = Integer.MAX_VALUE;
+            watchersPerReadMax = Integer.MAX_VALUE;
             return group.stream()
-                    .filter(watcher -> watcher.state == Watcher.State.READING && watcher.nextRevision <= lastRevision)
+                    .filter(watcher ->
+                            watcher.state == Watcher.State.READING_HISTORY && watcher.nextRevision <= lastRevision)
                     .toList();
         }
 
         @Override
-        public void read(List<ChangeReader.Events> revisions, long lastRevision) {
+        public void onEvents(List<ChangeReader.RevisionEvents> revisions, long lastRevision) {
             Page page = new Page(revisions);
             for (Watcher watcher : end(lastRevision)) {
-                boolean concerned = page.concerns(watcher);
+                boolean concerned = page.hasEventsFor(watcher);
                 if (!concerned || !watcher.stream.isFull()) {
                     watcher.stream.sendUpTo(watcher, lastRevision, concerned ? page.select(watcher) : List.of());
-                    watcher.waitingSince = readCount;
+                    watcher.lastServedReadCount = readCount;
                 }
                 if (watcher.nextRevision > feed.headRevision() || feed.isBuffered(watcher.nextRevision)) {
                     watcher.stream.resumeAfterCatchUp(watcher);
@@ -162,17 +170,17 @@ final class WatcherCatchUp {
         }
 
         @Override
-        public void compacted(long compactRevision) {
+        public void onCompacted(long compactRevision) {
             end(compactRevision - 1).forEach(watcher -> watcher.stream.cancelCompacted(watcher, compactRevision));
         }
 
         @Override
-        public void failed(EtcdException error) {
+        public void onFailure(EtcdException error) {
             List<Watcher> open = end(Long.MAX_VALUE);
             if (error.error() != EtcdError.RESPONSE_TOO_LARGE) {
-                retryMillis = dispatcher.nowMillis() + WatchFeed.RETRY_MILLIS;
+                retryAtMillis = dispatcher.nowMillis() + WatchFeed.RETRY_MILLIS;
             } else if (group.size() > 1) {
-                groupMax = group.size() / 2;
+                watchersPerReadMax = group.size() / 2;
             } else {
                 open.forEach(watcher -> watcher.stream.cancelTooLarge(watcher));
             }

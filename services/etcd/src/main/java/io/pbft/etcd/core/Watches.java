@@ -21,11 +21,11 @@ final class Watches {
     private static final int POLL_MILLIS = 50;
 
     /** How often to check the streams' timers for periodic progress. */
-    private static final int SWEEP_MILLIS = 100;
+    private static final int PROGRESS_CHECK_MILLIS = 100;
 
-    private static final Comparator<WatchStream> BY_NUMBER = Comparator.comparingLong(stream -> stream.number);
+    private static final Comparator<WatchStream> BY_NUMBER = Comparator.comparingLong(stream -> stream.streamNumber);
 
-    final Dispatcher dispatcher;
+    final CallDispatcher dispatcher;
     final ResponseHeaders headers;
     final WatchFeed feed;
     final WatcherCatchUp catchUp;
@@ -40,25 +40,25 @@ final class Watches {
     private final Set<WatchStream> busyStreams = new TreeSet<>(BY_NUMBER);
 
     /** The part of {@link #ROUND_EVENTS_MAX} that is left in this round. */
-    long roundEvents;
+    long roundEventsLeft;
 
     private long lastNumber;
-    private int watchers;
+    private int watcherCount;
     private long watcherBytes;
     private boolean subscribed;
-    private boolean polling;
-    private long pollMillis = Long.MIN_VALUE;
-    private long sweepMillis = Long.MIN_VALUE;
+    private boolean pollInFlight;
+    private long nextPollMillis = Long.MIN_VALUE;
+    private long nextProgressCheckMillis = Long.MIN_VALUE;
 
-    Watches(Dispatcher dispatcher, ResponseHeaders headers, ResponseMemory memory, FrontEnd.Settings settings) {
+    Watches(CallDispatcher dispatcher, ResponseHeaders headers, ResponseMemory memory, FrontEnd.Settings settings) {
         this.dispatcher = dispatcher;
         this.headers = headers;
         this.settings = settings;
-        this.feed = new WatchFeed(dispatcher, headers, memory, settings.bufferBytes());
+        this.feed = new WatchFeed(dispatcher, headers, memory, settings.eventBufferBytes());
         this.catchUp = new WatcherCatchUp(dispatcher, memory, feed);
     }
 
-    WatchStream open(Watch.Listener listener) {
+    WatchStream openStream(Watch.Listener listener) {
         WatchStream stream = new WatchStream(++lastNumber, this, listener);
         streams.add(stream);
         return stream;
@@ -73,8 +73,8 @@ final class Watches {
         busyStreams.add(stream);
     }
 
-    boolean isFull() {
-        return watcherBytes >= settings.responseBytes() / WATCHER_MEMORY_DIVISOR;
+    boolean isWatcherMemoryFull() {
+        return watcherBytes >= settings.responseMemoryBytes() / WATCHER_MEMORY_DIVISOR;
     }
 
     /** Counts the memory of a watcher, or releases it if the number is negative. */
@@ -83,15 +83,15 @@ final class Watches {
     }
 
     /** Counts a new watcher and returns its number. */
-    long addWatcher() {
+    long countNewWatcher() {
         // Without watchers the feed has nothing to deliver, so let it skip to the latest revision first.
-        feed.advance(watchers > 0);
-        watchers++;
+        feed.readNewRevisions(watcherCount > 0);
+        watcherCount++;
         return ++lastNumber;
     }
 
-    void removeWatcher() {
-        watchers--;
+    void decrementWatcherCount() {
+        watcherCount--;
     }
 
     void setSubscribed(boolean enabled) {
@@ -99,36 +99,36 @@ final class Watches {
         if (enabled && !streams.isEmpty()) {
             // A revision may have been committed since the last poll, or since the read for a watcher that is still
             // being created.
-            poll();
+            pollRevision();
         }
     }
 
     void tick() {
         long now = dispatcher.nowMillis();
-        if (!subscribed && watchers > 0 && !polling && now >= pollMillis) {
-            poll();
+        if (!subscribed && watcherCount > 0 && !pollInFlight && now >= nextPollMillis) {
+            pollRevision();
         }
-        if (now >= sweepMillis) {
-            sweepMillis = now + SWEEP_MILLIS;
+        if (now >= nextProgressCheckMillis) {
+            nextProgressCheckMillis = now + PROGRESS_CHECK_MILLIS;
             streams.forEach(WatchStream::sendPeriodicProgress);
         }
     }
 
-    private void poll() {
-        polling = true;
-        pollMillis = dispatcher.nowMillis() + POLL_MILLIS;
-        dispatcher.call(new Call.Status(), Callback.of(this::onPollResult, error -> polling = false));
+    private void pollRevision() {
+        pollInFlight = true;
+        nextPollMillis = dispatcher.nowMillis() + POLL_MILLIS;
+        dispatcher.call(new Call.Status(), Callback.of(this::onPollResult, error -> pollInFlight = false));
     }
 
     private void onPollResult(Result result) {
-        polling = false;
-        headers.observe(((Result.StoreStatus) result).revision());
+        pollInFlight = false;
+        headers.observeRevision(((Result.StoreStatus) result).revision());
     }
 
     /** Lets the feed, the busy streams and the watchers that are behind make progress. */
     void flush() {
-        roundEvents = ROUND_EVENTS_MAX;
-        feed.advance(watchers > 0);
+        roundEventsLeft = ROUND_EVENTS_MAX;
+        feed.readNewRevisions(watcherCount > 0);
         if (!busyStreams.isEmpty()) {
             for (WatchStream stream : List.copyOf(busyStreams)) {
                 if (!stream.processPending()) {
@@ -136,7 +136,7 @@ final class Watches {
                 }
             }
         }
-        catchUp.advance();
+        catchUp.startReadIfDue();
     }
 
     /** Fails every stream even if listeners throw, and then rethrows the first exception. */

@@ -8,7 +8,7 @@ import io.pbft.etcd.api.KeyValue;
 import io.pbft.etcd.api.Kv.PutRequest;
 import io.pbft.etcd.api.Kv.RangeResponse;
 import io.pbft.etcd.api.ResponseHeader;
-import io.pbft.etcd.rpc.Administration.HeaderOnly;
+import io.pbft.etcd.rpc.AdminServices.HeaderOnly;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -48,26 +48,26 @@ final class Elections {
     }
 
     CompletableFuture<HeaderOnly> proclaim(ProclaimRequest request) {
-        LeaderKey leader = required(request.leader());
+        LeaderKey leader = requireLeaderKey(request.leader());
         PutRequest put = PutRequest.of(leader.key(), request.value(), leader.lease());
-        return WaitQueue.mapLeaseError(WaitQueue.ifPresent(etcd, leader.key(), leader.rev(), put))
+        return WaitQueue.mapLeaseError(WaitQueue.runIfKeyExists(etcd, leader.key(), leader.rev(), put))
                 .thenApply(response -> {
                     if (!response.succeeded()) {
-                        throw new RpcException(Code.UNKNOWN, NOT_LEADER);
+                        throw new RpcException(GrpcStatusCode.UNKNOWN, NOT_LEADER);
                     }
                     return new HeaderOnly(response.header());
                 });
     }
 
     CompletableFuture<HeaderOnly> resign(ResignRequest request) {
-        LeaderKey leader = required(request.leader());
+        LeaderKey leader = requireLeaderKey(request.leader());
         return WaitQueue.leave(etcd, leader.key(), leader.rev()).thenApply(left -> new HeaderOnly(left.header()));
     }
 
     CompletableFuture<LeaderResponse> leader(LeaderRequest request) {
-        return new WaitQueue(etcd, request.name()).first(0).thenApply(first -> {
+        return new WaitQueue(etcd, request.name()).readFirstContender(0).thenApply(first -> {
             if (first.kvs().isEmpty()) {
-                throw new RpcException(Code.UNKNOWN, "election: no leader");
+                throw new RpcException(GrpcStatusCode.UNKNOWN, "election: no leader");
             }
             return new LeaderResponse(first.header(), first.kvs().get(0));
         });
@@ -75,13 +75,13 @@ final class Elections {
 
     /** Returns a future that never completes, because the observer lasts as long as the call. */
     CompletableFuture<Void> observe(LeaderRequest request, Call call) {
-        new Observer(new WaitQueue(etcd, request.name()), call).report(0);
+        new Observer(new WaitQueue(etcd, request.name()), call).reportLeader(0);
         return new CompletableFuture<>();
     }
 
-    private static LeaderKey required(@Nullable LeaderKey leader) {
+    private static LeaderKey requireLeaderKey(@Nullable LeaderKey leader) {
         if (leader == null) {
-            throw new RpcException(Code.UNKNOWN, "\"leader\" field must be provided");
+            throw new RpcException(GrpcStatusCode.UNKNOWN, "\"leader\" field must be provided");
         }
         return leader;
     }
@@ -98,12 +98,12 @@ final class Elections {
         }
 
         /** Reports the leader at a revision, or at the current revision if it is 0. */
-        void report(long revision) {
-            queue.first(revision).whenComplete((first, failure) -> {
+        void reportLeader(long revision) {
+            queue.readFirstContender(revision).whenComplete((first, failure) -> {
                 if (failure == null) {
                     send(first, revision == 0 ? first.header().revision() : revision);
                 } else if (failure instanceof EtcdException etcd && etcd.error() == EtcdError.COMPACTED) {
-                    report(0);
+                    reportLeader(0);
                 } else {
                     call.fail(failure);
                 }
@@ -120,9 +120,9 @@ final class Elections {
         }
 
         private void awaitChange(long after) {
-            queue.nextChange(call, after).whenComplete((revision, failure) -> {
+            queue.awaitNextChange(call, after).whenComplete((revision, failure) -> {
                 if (failure == null) {
-                    report(revision);
+                    reportLeader(revision);
                 } else {
                     call.fail(failure);
                 }

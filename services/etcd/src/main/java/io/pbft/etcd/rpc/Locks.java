@@ -4,7 +4,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.etcd.api.Etcd;
 import io.pbft.etcd.api.Kv.DeleteRangeRequest;
 import io.pbft.etcd.api.ResponseHeader;
-import io.pbft.etcd.rpc.Administration.HeaderOnly;
+import io.pbft.etcd.rpc.AdminServices.HeaderOnly;
 import java.util.concurrent.CompletableFuture;
 
 /** etcd's Lock service. */

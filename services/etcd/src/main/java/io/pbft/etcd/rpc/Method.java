@@ -6,18 +6,18 @@ import java.util.function.Function;
 /**
  * A remote method.
  *
- * @param start creates the handler for the requests of one call
+ * @param handlerFactory creates the handler for the requests of one call
  */
-public record Method(Kind kind, Class<?> requestType, Function<Call, Handler> start) {
+public record Method(Kind kind, Class<?> requestType, Function<Call, Handler> handlerFactory) {
     public enum Kind {
         /** One request has one response. */
         UNARY,
         /** Each request has one response, in order. The call ends after the last request's response. */
-        PAIRED,
+        PAIRED_STREAM,
         /** One request has any number of responses, which the handler sends through {@link Call#send}. */
         SUBSCRIPTION,
         /** The handler sends responses through {@link Call#send}, even after the client has stopped sending. */
-        OPEN_ENDED
+        OPEN_ENDED_STREAM
     }
 
     /** Handles the requests of one call. */

@@ -10,8 +10,8 @@ import io.pbft.etcd.api.Lease.LeaseGrantRequest;
 import io.pbft.etcd.api.Lease.LeaseKeepAliveRequest;
 import io.pbft.etcd.api.Lease.LeaseRevokeRequest;
 import io.pbft.etcd.api.Lease.LeaseTimeToLiveRequest;
-import io.pbft.etcd.rpc.Administration.AlarmRequest;
-import io.pbft.etcd.rpc.Administration.Empty;
+import io.pbft.etcd.rpc.AdminServices.AlarmRequest;
+import io.pbft.etcd.rpc.AdminServices.Empty;
 import io.pbft.etcd.rpc.Elections.CampaignRequest;
 import io.pbft.etcd.rpc.Elections.LeaderRequest;
 import io.pbft.etcd.rpc.Elections.ProclaimRequest;
@@ -28,26 +28,26 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the supported methods by their gRPC path or their path in the JSON gateway. Thread-safe. */
 public final class Methods {
-    private final Map<String, Method> grpc = new HashMap<>();
-    private final Map<String, Method> gateway = new HashMap<>();
+    private final Map<String, Method> byGrpcPath = new HashMap<>();
+    private final Map<String, Method> byGatewayPath = new HashMap<>();
 
     public Methods(Etcd etcd, Members members) {
-        addStore(etcd);
+        addKvWatchAndLease(etcd);
         addLocksAndElections(new Locks(etcd), new Elections(etcd));
-        addAdministration(new Administration(etcd, members));
+        addAdministration(new AdminServices(etcd, members));
     }
 
     /** Returns the method for a path such as {@code /etcdserverpb.KV/Put}. */
-    public @Nullable Method grpc(String path) {
-        return grpc.get(path);
+    public @Nullable Method findByGrpcPath(String path) {
+        return byGrpcPath.get(path);
     }
 
     /** Returns the method for a path such as {@code kv/put}, which follows the gateway's version prefix. */
-    public @Nullable Method gateway(String path) {
-        return gateway.get(path);
+    public @Nullable Method findByGatewayPath(String path) {
+        return byGatewayPath.get(path);
     }
 
-    private void addStore(Etcd etcd) {
+    private void addKvWatchAndLease(Etcd etcd) {
         add("etcdserverpb.KV/Range", unary(RangeRequest.class, etcd::range), "kv/range");
         add("etcdserverpb.KV/Put", unary(PutRequest.class, etcd::put), "kv/put");
         add("etcdserverpb.KV/DeleteRange", unary(DeleteRangeRequest.class, etcd::deleteRange), "kv/deleterange");
@@ -55,7 +55,7 @@ public final class Methods {
         add("etcdserverpb.KV/Compact", unary(CompactionRequest.class, etcd::compact), "kv/compaction");
         add(
                 "etcdserverpb.Watch/Watch",
-                new Method(Method.Kind.OPEN_ENDED, WatchCall.Request.class, call -> WatchCall.start(etcd, call)),
+                new Method(Method.Kind.OPEN_ENDED_STREAM, WatchCall.Request.class, call -> WatchCall.start(etcd, call)),
                 "watch");
         add("etcdserverpb.Lease/LeaseGrant", unary(LeaseGrantRequest.class, etcd::leaseGrant), "lease/grant");
         add(
@@ -66,7 +66,7 @@ public final class Methods {
         add(
                 "etcdserverpb.Lease/LeaseKeepAlive",
                 method(
-                        Method.Kind.PAIRED,
+                        Method.Kind.PAIRED_STREAM,
                         LeaseKeepAliveRequest.class,
                         (request, call) -> etcd.leaseKeepAlive(request)),
                 "lease/keepalive");
@@ -94,7 +94,7 @@ public final class Methods {
         add("v3electionpb.Election/Resign", unary(ResignRequest.class, elections::resign), "election/resign");
     }
 
-    private void addAdministration(Administration admin) {
+    private void addAdministration(AdminServices admin) {
         add(
                 "etcdserverpb.Cluster/MemberList",
                 method(Method.Kind.UNARY, Empty.class, (request, call) -> admin.members(call.clientUrl())),
@@ -111,9 +111,9 @@ public final class Methods {
     }
 
     private void add(String name, Method method, String... gatewayPaths) {
-        grpc.put("/" + name, method);
+        byGrpcPath.put("/" + name, method);
         for (String path : gatewayPaths) {
-            gateway.put(path, method);
+            byGatewayPath.put(path, method);
         }
     }
 

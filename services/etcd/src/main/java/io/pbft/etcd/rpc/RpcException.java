@@ -11,10 +11,10 @@ public final class RpcException extends RuntimeException {
     private static final long serialVersionUID = 1;
     private static final Logger LOG = LoggerFactory.getLogger(RpcException.class);
 
-    private final Code code;
+    private final GrpcStatusCode code;
     private final String text;
 
-    public RpcException(Code code, String text) {
+    public RpcException(GrpcStatusCode code, String text) {
         super(text, null, false, false);
         this.code = code;
         this.text = text;
@@ -27,19 +27,20 @@ public final class RpcException extends RuntimeException {
         } else if (failure instanceof RpcException rpc) {
             return rpc;
         } else if (failure instanceof EtcdException etcd) {
-            return new RpcException(Code.of(etcd.error().code()), String.valueOf(etcd.getMessage()));
+            return new RpcException(GrpcStatusCode.of(etcd.error().code()), String.valueOf(etcd.getMessage()));
         } else if (failure instanceof MalformedMessageException) {
-            return new RpcException(Code.INVALID_ARGUMENT, "cannot decode the request: " + failure.getMessage());
+            return new RpcException(
+                    GrpcStatusCode.INVALID_ARGUMENT, "cannot decode the request: " + failure.getMessage());
         }
         LOG.error("An etcd request failed unexpectedly", failure);
-        return new RpcException(Code.INTERNAL, "pbft: internal error; see the log of the front end");
+        return new RpcException(GrpcStatusCode.INTERNAL, "pbft: internal error; see the log of the front end");
     }
 
-    public static RpcException unsupported(String what) {
-        return new RpcException(Code.UNIMPLEMENTED, "pbft: " + what + " is not supported");
+    public static RpcException unsupported(String feature) {
+        return new RpcException(GrpcStatusCode.UNIMPLEMENTED, "pbft: " + feature + " is not supported");
     }
 
-    public Code code() {
+    public GrpcStatusCode code() {
         return code;
     }
 

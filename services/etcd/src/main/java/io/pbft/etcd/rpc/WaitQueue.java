@@ -81,16 +81,16 @@ final class WaitQueue {
     }
 
     private void checkTurn(KeyValue entry, Call call, String expired, CompletableFuture<Ticket> turn) {
-        RangeRequest predecessor = byCreation(SortOrder.DESCEND, 0, entry.createRevision() - 1);
-        ifPresent(etcd, entry.key(), entry.createRevision(), predecessor)
+        RangeRequest predecessor = rangeByCreateRevision(SortOrder.DESCEND, 0, entry.createRevision() - 1);
+        runIfKeyExists(etcd, entry.key(), entry.createRevision(), predecessor)
                 .thenCompose(state -> {
                     if (!state.succeeded()) {
-                        throw new RpcException(Code.UNKNOWN, expired);
+                        throw new RpcException(GrpcStatusCode.UNKNOWN, expired);
                     } else if (kvs(state, 0).isEmpty()) {
                         return completedFuture(turn.complete(new Ticket(state.header(), entry)));
                     }
                     Bytes key = kvs(state, 0).get(0).key();
-                    return NextChange.await(
+                    return ChangeWaiter.await(
                                     etcd, call, key, Bytes.EMPTY, state.header().revision())
                             .thenApply(revision -> false);
                 })
@@ -104,21 +104,21 @@ final class WaitQueue {
     }
 
     /** Reads the first key in the queue at a revision, or at the current revision if it is 0. */
-    CompletableFuture<RangeResponse> first(long revision) {
-        return etcd.range(byCreation(SortOrder.ASCEND, revision, 0));
+    CompletableFuture<RangeResponse> readFirstContender(long revision) {
+        return etcd.range(rangeByCreateRevision(SortOrder.ASCEND, revision, 0));
     }
 
-    /** Waits for the first change in the queue after a revision. See {@link NextChange#await}. */
-    CompletableFuture<Long> nextChange(Call call, long after) {
-        return NextChange.await(etcd, call, prefix, prefixEnd, after);
+    /** Waits for the first change in the queue after a revision. See {@link ChangeWaiter#await}. */
+    CompletableFuture<Long> awaitNextChange(Call call, long after) {
+        return ChangeWaiter.await(etcd, call, prefix, prefixEnd, after);
     }
 
     /** Deletes a contender's key, unless it has been deleted and created again. */
     static CompletableFuture<TxnResponse> leave(Etcd etcd, Bytes key, long createRevision) {
-        return ifPresent(etcd, key, createRevision, new DeleteRangeRequest(key, Bytes.EMPTY, false));
+        return runIfKeyExists(etcd, key, createRevision, new DeleteRangeRequest(key, Bytes.EMPTY, false));
     }
 
-    static CompletableFuture<TxnResponse> ifPresent(Etcd etcd, Bytes key, long createRevision, RequestOp then) {
+    static CompletableFuture<TxnResponse> runIfKeyExists(Etcd etcd, Bytes key, long createRevision, RequestOp then) {
         Compare present = Compare.of(key, CompareTarget.CREATE, CompareResult.EQUAL, createRevision);
         return etcd.txn(new TxnRequest(List.of(present), List.of(then), List.of()));
     }
@@ -127,11 +127,13 @@ final class WaitQueue {
     static <T> CompletableFuture<T> mapLeaseError(CompletableFuture<T> result) {
         return result.exceptionally(failure -> {
             RpcException status = RpcException.of(failure);
-            throw status.code() == Code.NOT_FOUND ? new RpcException(Code.UNKNOWN, status.text()) : status;
+            throw status.code() == GrpcStatusCode.NOT_FOUND
+                    ? new RpcException(GrpcStatusCode.UNKNOWN, status.text())
+                    : status;
         });
     }
 
-    private RangeRequest byCreation(SortOrder order, long revision, long createdAtMost) {
+    private RangeRequest rangeByCreateRevision(SortOrder order, long revision, long createdAtMost) {
         return new RangeRequest(
                 prefix, prefixEnd, 1, revision, order, SortTarget.CREATE, false, false, false, 0, 0, 0, createdAtMost);
     }

@@ -23,27 +23,27 @@ final class BufferLimit {
 
     private final long bytesMax;
     private final Set<Account> accounts = new HashSet<>();
-    private long total;
+    private long totalBytes;
 
     BufferLimit(long bytesMax) {
         this.bytesMax = bytesMax;
     }
 
     /** Returns the account of a new connection. */
-    synchronized Account open(Channel channel) {
+    synchronized Account openAccount(Channel channel) {
         Account account = new Account(channel);
         accounts.add(account);
         channel.closeFuture().addListener(closed -> remove(account));
         return account;
     }
 
-    synchronized long total() {
-        return total;
+    synchronized long totalBytes() {
+        return totalBytes;
     }
 
     private synchronized void remove(Account account) {
         if (accounts.remove(account)) {
-            total -= account.bytes;
+            totalBytes -= account.bytes;
         }
     }
 
@@ -52,8 +52,8 @@ final class BufferLimit {
             return;
         }
         account.bytes += bytes;
-        total += bytes;
-        if (total > bytesMax) {
+        totalBytes += bytes;
+        if (totalBytes > bytesMax) {
             // The largest account has at least the bytes that were just added, so closing it is enough.
             Account largest = Collections.max(accounts, Comparator.comparingLong(other -> other.bytes));
             remove(largest);
@@ -63,7 +63,7 @@ final class BufferLimit {
                     largest.channel.remoteAddress(),
                     largest.bytes,
                     bytesMax);
-            largest.channel.eventLoop().execute(largest::abort);
+            largest.channel.eventLoop().execute(largest::closeConnection);
         }
     }
 
@@ -90,7 +90,7 @@ final class BufferLimit {
         }
 
         /** Bypasses the HTTP/2 and TLS handlers, which would first try to send a last message. */
-        private void abort() {
+        private void closeConnection() {
             ChannelHandlerContext first = channel.pipeline().firstContext();
             if (first != null) {
                 first.close();

@@ -78,10 +78,10 @@ public final class EtcdServer implements AutoCloseable {
     private static InetSocketAddress bind(
             EventLoopGroup loops, Etcd etcd, ListenOptions listen, @Nullable ServerTls tls, BufferLimit buffers)
             throws IOException {
-        Endpoint endpoint = new Endpoint(
+        ServerContext endpoint = new ServerContext(
                 etcd, new Methods(etcd, new Members(listen.members())), listen, ConcurrentHashMap.newKeySet());
-        etcd.onLeaderLost(
-                () -> endpoint.leaderStreams().forEach(call -> call.fail(new EtcdException(EtcdError.NO_LEADER))));
+        etcd.onLeaderLost(() ->
+                endpoint.streamsRequiringLeader().forEach(call -> call.fail(new EtcdException(EtcdError.NO_LEADER))));
         ChannelFuture bound = new ServerBootstrap()
                 .group(loops)
                 .channel(NioServerSocketChannel.class)
@@ -105,7 +105,7 @@ public final class EtcdServer implements AutoCloseable {
     }
 
     private static ChannelInitializer<Channel> initializer(
-            Endpoint endpoint, @Nullable ServerTls tls, BufferLimit buffers) {
+            ServerContext endpoint, @Nullable ServerTls tls, BufferLimit buffers) {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
@@ -113,7 +113,9 @@ public final class EtcdServer implements AutoCloseable {
                     channel.pipeline().addLast(tls.newHandler(channel.alloc()));
                 }
                 channel.pipeline()
-                        .addLast(new ProtocolDetector(endpoint, buffers.open(channel)), ConnectionErrors.INSTANCE);
+                        .addLast(
+                                new ProtocolDetector(endpoint, buffers.openAccount(channel)),
+                                ConnectionErrorHandler.INSTANCE);
             }
         };
     }
@@ -129,8 +131,8 @@ public final class EtcdServer implements AutoCloseable {
     }
 
     /** Returns a future for an internal error, such as a lack of memory, after which the server must be replaced. */
-    public CompletableFuture<Throwable> crash() {
-        return etcd.crash();
+    public CompletableFuture<Throwable> crashCause() {
+        return etcd.crashCause();
     }
 
     /** Closes all connections, which cancels their calls. */

@@ -34,16 +34,21 @@ import org.jspecify.annotations.Nullable;
 final class GatewayCall extends ServerCall {
     private final BufferLimit.Account account;
     private final GatewayJson.Reader requests;
-    private final Runnable done;
+    private final Runnable onResponseWritten;
     private boolean hadRequest;
     private boolean streaming;
 
-    /** @param done runs when the response is completely written */
-    GatewayCall(Endpoint endpoint, BufferLimit.Account account, Method method, byte[] body, Runnable done) {
+    /** @param onResponseWritten runs when the response is completely written */
+    GatewayCall(
+            ServerContext endpoint,
+            BufferLimit.Account account,
+            Method method,
+            byte[] body,
+            Runnable onResponseWritten) {
         super(endpoint, account.channel, method);
         this.account = account;
         this.requests = new GatewayJson.Reader(body);
-        this.done = done;
+        this.onResponseWritten = onResponseWritten;
     }
 
     @Override
@@ -56,7 +61,7 @@ final class GatewayCall extends ServerCall {
         }
         hadRequest = true;
         if (request != null && Protobuf.size(request) > MESSAGE_BYTES_MAX) {
-            throw tooLarge(Protobuf.size(request));
+            throw tooLargeException(Protobuf.size(request));
         }
         return request;
     }
@@ -80,7 +85,7 @@ final class GatewayCall extends ServerCall {
     }
 
     @Override
-    void writeOnly(Object response) {
+    void writeUnaryResponse(Object response) {
         writeLast(response(HttpResponseStatus.OK, json("", response, "")));
     }
 
@@ -94,7 +99,7 @@ final class GatewayCall extends ServerCall {
     }
 
     private void writeLast(LastHttpContent last) {
-        writeContent(last).addListener(written -> done.run());
+        writeContent(last).addListener(written -> onResponseWritten.run());
     }
 
     private ChannelFuture writeContent(HttpContent content) {
@@ -108,19 +113,19 @@ final class GatewayCall extends ServerCall {
     static FullHttpResponse errorResponse(RpcException error) {
         return response(
                 HttpResponseStatus.valueOf(error.code().httpStatus()),
-                utf8(status(error).put("error", error.text()).toString()));
+                utf8(errorJson(error).put("error", error.text()).toString()));
     }
 
     private static ByteBuf streamError(RpcException error) {
         int http = error.code().httpStatus();
-        ObjectNode status = status(error)
+        ObjectNode status = errorJson(error)
                 .put("grpc_code", error.code().number())
                 .put("http_code", http)
                 .put("http_status", HttpResponseStatus.valueOf(http).reasonPhrase());
         return utf8("{\"error\":" + status + "}\n");
     }
 
-    private static ObjectNode status(RpcException error) {
+    private static ObjectNode errorJson(RpcException error) {
         return JsonNodeFactory.instance
                 .objectNode()
                 .put("code", error.code().number())

@@ -21,7 +21,7 @@ import io.netty.handler.codec.http.HttpServerCodec;
 import io.netty.handler.codec.http.HttpServerKeepAliveHandler;
 import io.netty.handler.codec.http.HttpUtil;
 import io.netty.util.ReferenceCountUtil;
-import io.pbft.etcd.rpc.Code;
+import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
 import java.util.ArrayDeque;
@@ -40,7 +40,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
     private static final int PIPELINED_MAX = 16;
 
     private static final Pattern API_PATH = Pattern.compile("/v3(?:beta)?/(?<method>.*)");
-    private static final Pattern ADMINISTRATION = Pattern.compile("(auth|cluster|maintenance)/.*");
+    private static final Pattern ADMIN_PATH = Pattern.compile("(auth|cluster|maintenance)/.*");
 
     @SuppressWarnings("ArrayRecordComponent") // Requests are never compared.
     private record Request(
@@ -51,34 +51,34 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             byte[] body,
             @Nullable Throwable failure) {}
 
-    private final Endpoint endpoint;
+    private final ServerContext endpoint;
     private final BufferLimit.Account account;
-    private final Queue<Request> waiting = new ArrayDeque<>();
+    private final Queue<Request> pipelinedRequests = new ArrayDeque<>();
     private @Nullable GatewayCall call;
-    private boolean busy;
+    private boolean requestInFlight;
 
-    private GatewayConnection(Endpoint endpoint, BufferLimit.Account account) {
+    private GatewayConnection(ServerContext endpoint, BufferLimit.Account account) {
         this.endpoint = endpoint;
         this.account = account;
     }
 
-    static List<ChannelHandler> newHandlers(Endpoint endpoint, BufferLimit.Account account) {
+    static List<ChannelHandler> newHandlers(ServerContext endpoint, BufferLimit.Account account) {
         return List.of(
                 new HttpServerCodec(),
                 new HttpServerKeepAliveHandler(),
-                new BodyLimit(account),
+                new BoundedBodyAggregator(account),
                 new GatewayConnection(endpoint, account));
     }
 
     @Override
     protected void channelRead0(ChannelHandlerContext context, FullHttpRequest request) {
-        if (waiting.size() == PIPELINED_MAX) {
+        if (pipelinedRequests.size() == PIPELINED_MAX) {
             context.close();
             return;
         }
         account.add(request.content().readableBytes());
         String[] uri = request.uri().split("\\?", 2);
-        waiting.add(new Request(
+        pipelinedRequests.add(new Request(
                 request.method(),
                 uri[0],
                 uri.length > 1 ? uri[1] : "",
@@ -90,22 +90,22 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
 
     @Override
     public void channelInactive(ChannelHandlerContext context) {
-        waiting.clear();
+        pipelinedRequests.clear();
         if (call != null) {
-            call.release();
+            call.endWithoutStatus();
         }
         context.fireChannelInactive();
     }
 
     private void serveNext(Channel channel) {
-        if (busy || waiting.isEmpty()) {
+        if (requestInFlight || pipelinedRequests.isEmpty()) {
             return;
         }
-        busy = true;
-        Request request = waiting.remove();
+        requestInFlight = true;
+        Request request = pipelinedRequests.remove();
         Runnable done = () -> {
             account.add(-request.body().length);
-            busy = false;
+            requestInFlight = false;
             call = null;
             channel.eventLoop().execute(() -> serveNext(channel));
         };
@@ -125,25 +125,25 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         if (request.failure() instanceof RpcException oversized) {
             throw oversized;
         } else if (request.failure() != null) {
-            return closing(new RpcException(Code.INVALID_ARGUMENT, "malformed HTTP request"));
+            return closingErrorResponse(new RpcException(GrpcStatusCode.INVALID_ARGUMENT, "malformed HTTP request"));
         }
         if (request.headers().contains(HttpHeaderNames.ORIGIN)) {
             // Otherwise any web page that a local browser opens could write to the loopback address.
-            throw new RpcException(Code.PERMISSION_DENIED, "pbft: requests from web pages are not allowed");
+            throw new RpcException(GrpcStatusCode.PERMISSION_DENIED, "pbft: requests from web pages are not allowed");
         }
         Matcher api = API_PATH.matcher(request.path());
         if (!api.matches()) {
             return StatusRoutes.respond(
                     request.path(), request.query(), endpoint.etcd().hasLeader());
         }
-        Method method = endpoint.methods().gateway(api.group("method"));
+        Method method = endpoint.methods().findByGatewayPath(api.group("method"));
         if (method == null) {
-            throw ADMINISTRATION.matcher(api.group("method")).matches()
+            throw ADMIN_PATH.matcher(api.group("method")).matches()
                     ? RpcException.unsupported(request.path())
-                    : new RpcException(Code.NOT_FOUND, "Not Found");
+                    : new RpcException(GrpcStatusCode.NOT_FOUND, "Not Found");
         }
         if (!request.method().equals(HttpMethod.POST)) {
-            throw new RpcException(Code.UNIMPLEMENTED, "Method Not Allowed");
+            throw new RpcException(GrpcStatusCode.UNIMPLEMENTED, "Method Not Allowed");
         }
         GatewayCall started = new GatewayCall(endpoint, account, method, request.body(), done);
         call = started;
@@ -154,20 +154,20 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         return null;
     }
 
-    private static FullHttpResponse closing(RpcException error) {
+    private static FullHttpResponse closingErrorResponse(RpcException error) {
         FullHttpResponse response = GatewayCall.errorResponse(error);
         HttpUtil.setKeepAlive(response, false);
         return response;
     }
 
     /** Collects a request's body. An oversized body is discarded, and gets the status of an oversized gRPC message. */
-    private static final class BodyLimit extends HttpObjectAggregator {
+    private static final class BoundedBodyAggregator extends HttpObjectAggregator {
         private final BufferLimit.Account account;
 
         /** The bytes of the incomplete body that count against the account. */
-        private int accounted;
+        private int accountedBytes;
 
-        BodyLimit(BufferLimit.Account account) {
+        BoundedBodyAggregator(BufferLimit.Account account) {
             super(BODY_BYTES_MAX);
             this.account = account;
         }
@@ -185,8 +185,8 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
         }
 
         private void setAccounted(int bytes) {
-            account.add((long) bytes - accounted);
-            accounted = bytes;
+            account.add((long) bytes - accountedBytes);
+            accountedBytes = bytes;
         }
 
         @Override
@@ -194,7 +194,7 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             Object response = super.newContinueResponse(start, limit, pipeline);
             if (response != null && HttpUtil.getContentLength(start, 0L) > limit) {
                 ReferenceCountUtil.release(response);
-                return closing(oversized(start));
+                return closingErrorResponse(tooLargeException(start));
             }
             return response;
         }
@@ -204,12 +204,12 @@ final class GatewayConnection extends SimpleChannelInboundHandler<FullHttpReques
             setAccounted(0);
             // The error must not overtake the responses to earlier requests.
             FullHttpRequest failed = new DefaultFullHttpRequest(oversized.protocolVersion(), HttpMethod.POST, "/");
-            failed.setDecoderResult(DecoderResult.failure(oversized(oversized)));
+            failed.setDecoderResult(DecoderResult.failure(tooLargeException(oversized)));
             context.fireChannelRead(failed);
         }
 
-        private static RpcException oversized(HttpMessage request) {
-            return ServerCall.tooLarge(HttpUtil.getContentLength(request, (long) BODY_BYTES_MAX));
+        private static RpcException tooLargeException(HttpMessage request) {
+            return ServerCall.tooLargeException(HttpUtil.getContentLength(request, (long) BODY_BYTES_MAX));
         }
     }
 }

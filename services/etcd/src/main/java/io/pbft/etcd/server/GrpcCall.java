@@ -10,7 +10,7 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.netty.handler.codec.http2.ReadOnlyHttp2Headers;
 import io.netty.util.AsciiString;
-import io.pbft.etcd.rpc.Code;
+import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
 import io.pbft.etcd.wire.MalformedMessageException;
@@ -32,13 +32,14 @@ final class GrpcCall extends ServerCall {
     /** A status message can quote the request, and clients limit the size of headers. */
     private static final int STATUS_CHARS_MAX = 1_000;
 
-    private static final AsciiString STATUS = AsciiString.cached("grpc-status");
+    private static final AsciiString STATUS_HEADER = AsciiString.cached("grpc-status");
     private static final Http2Headers RESPONSE_HEADERS = ReadOnlyHttp2Headers.serverHeaders(
             false, HttpResponseStatus.OK.codeAsText(), HttpHeaderNames.CONTENT_TYPE, CONTENT_TYPE);
-    private static final Http2Headers SUCCESS = ReadOnlyHttp2Headers.trailers(false, STATUS, AsciiString.cached("0"));
+    private static final Http2Headers SUCCESS_TRAILERS =
+            ReadOnlyHttp2Headers.trailers(false, STATUS_HEADER, AsciiString.cached("0"));
 
     private static final String TIMEOUT_UNIT_LETTERS = "numSMH";
-    private static final Pattern TIMEOUT = Pattern.compile("(\\d{1,8})([" + TIMEOUT_UNIT_LETTERS + "])");
+    private static final Pattern TIMEOUT_PATTERN = Pattern.compile("(\\d{1,8})([" + TIMEOUT_UNIT_LETTERS + "])");
     private static final List<TimeUnit> TIMEOUT_UNITS = List.of(
             TimeUnit.NANOSECONDS,
             TimeUnit.MICROSECONDS,
@@ -64,7 +65,7 @@ final class GrpcCall extends ServerCall {
     private boolean headersWritten;
 
     GrpcCall(
-            Endpoint endpoint,
+            ServerContext endpoint,
             BufferLimit.Account account,
             Method method,
             GrpcConnection connection,
@@ -76,12 +77,12 @@ final class GrpcCall extends ServerCall {
     }
 
     void applyTimeout(CharSequence header) {
-        Matcher timeout = TIMEOUT.matcher(header);
+        Matcher timeout = TIMEOUT_PATTERN.matcher(header);
         if (timeout.matches()) {
             TimeUnit unit = TIMEOUT_UNITS.get(TIMEOUT_UNIT_LETTERS.indexOf(timeout.group(2)));
             expireAfter(unit.toNanos(Long.parseLong(timeout.group(1))));
         } else {
-            finish(new RpcException(Code.INTERNAL, "malformed grpc-timeout: " + header));
+            finish(new RpcException(GrpcStatusCode.INTERNAL, "malformed grpc-timeout: " + header));
         }
     }
 
@@ -119,19 +120,19 @@ final class GrpcCall extends ServerCall {
             }
             long length = input.getUnsignedInt(input.readerIndex() + 1);
             if (length > MESSAGE_BYTES_MAX) {
-                throw tooLarge(length);
+                throw tooLargeException(length);
             }
             if (input.readableBytes() >= PREFIX_BYTES + length) {
                 return decode(type, (int) length);
             }
         }
         if (inputEnded && input.isReadable()) {
-            throw new RpcException(Code.INTERNAL, "unexpected EOF");
+            throw new RpcException(GrpcStatusCode.INTERNAL, "unexpected EOF");
         }
         // The window reopens only when the call needs more input. This applies backpressure to the client.
         int bytes = unreleasedWindowBytes;
         unreleasedWindowBytes = 0;
-        connection.grant(stream, bytes);
+        connection.releaseWindowBytes(stream, bytes);
         return null;
     }
 
@@ -141,7 +142,7 @@ final class GrpcCall extends ServerCall {
         try {
             return Protobuf.decode(type, input.array(), offset, length);
         } catch (MalformedMessageException e) {
-            throw new RpcException(Code.INTERNAL, "grpc: error unmarshalling request: " + e.getMessage());
+            throw new RpcException(GrpcStatusCode.INTERNAL, "grpc: error unmarshalling request: " + e.getMessage());
         } finally {
             if (!input.isReadable()) {
                 trimInput();
@@ -166,7 +167,7 @@ final class GrpcCall extends ServerCall {
     }
 
     @Override
-    void writeOnly(Object response) {
+    void writeUnaryResponse(Object response) {
         write(response);
         writeStatus(null);
     }
@@ -174,16 +175,18 @@ final class GrpcCall extends ServerCall {
     @Override
     void writeStatus(@Nullable RpcException error) {
         connection.writeHeaders(
-                stream, error == null && headersWritten ? SUCCESS : status(error, !headersWritten), true);
+                stream,
+                error == null && headersWritten ? SUCCESS_TRAILERS : statusTrailers(error, !headersWritten),
+                true);
     }
 
     /** Returns the trailers of a call. If they are its only frame, they include the response headers. */
-    static Http2Headers status(@Nullable RpcException error, boolean onlyFrame) {
+    static Http2Headers statusTrailers(@Nullable RpcException error, boolean onlyFrame) {
         Http2Headers trailers = new DefaultHttp2Headers();
         if (onlyFrame) {
             trailers.add(RESPONSE_HEADERS);
         }
-        trailers.addInt(STATUS, (error == null ? Code.OK : error.code()).number());
+        trailers.addInt(STATUS_HEADER, (error == null ? GrpcStatusCode.OK : error.code()).number());
         return error == null ? trailers : trailers.add("grpc-message", percentEncode(error.text()));
     }
 

@@ -32,10 +32,10 @@ import org.jspecify.annotations.Nullable;
 final class GrpcConnection extends Http2EventAdapter {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int STREAMS_MAX = 100_000;
-    private static final AsciiString TIMEOUT = AsciiString.cached("grpc-timeout");
-    private static final AsciiString HAS_LEADER = AsciiString.cached("hasleader");
+    private static final AsciiString TIMEOUT_HEADER = AsciiString.cached("grpc-timeout");
+    private static final AsciiString HAS_LEADER_HEADER = AsciiString.cached("hasleader");
 
-    private final Endpoint endpoint;
+    private final ServerContext endpoint;
     private final BufferLimit.Account account;
     private final Channel channel;
     private final Http2Connection connection = new DefaultHttp2Connection(true);
@@ -44,7 +44,7 @@ final class GrpcConnection extends Http2EventAdapter {
     private @Nullable ChannelHandlerContext context;
     private boolean flushScheduled;
 
-    private GrpcConnection(Endpoint endpoint, BufferLimit.Account account) {
+    private GrpcConnection(ServerContext endpoint, BufferLimit.Account account) {
         this.endpoint = endpoint;
         this.account = account;
         this.channel = account.channel;
@@ -68,7 +68,7 @@ final class GrpcConnection extends Http2EventAdapter {
                 .build();
     }
 
-    static ChannelHandler newHandler(Endpoint endpoint, BufferLimit.Account account) {
+    static ChannelHandler newHandler(ServerContext endpoint, BufferLimit.Account account) {
         return new GrpcConnection(endpoint, account).handler;
     }
 
@@ -97,7 +97,7 @@ final class GrpcConnection extends Http2EventAdapter {
     public void onHeadersRead(ChannelHandlerContext ctx, int id, Http2Headers headers, int padding, boolean end) {
         Http2Stream stream = connection.stream(id);
         if (!stream.isHeadersSent() && stream.getProperty(callKey) == null) {
-            open(stream, headers);
+            startCall(stream, headers);
         }
         GrpcCall call = stream.getProperty(callKey);
         if (call != null && end) {
@@ -105,26 +105,27 @@ final class GrpcConnection extends Http2EventAdapter {
         }
     }
 
-    private void open(Http2Stream stream, Http2Headers headers) {
+    private void startCall(Http2Stream stream, Http2Headers headers) {
         CharSequence type = headers.get(HttpHeaderNames.CONTENT_TYPE);
         if (type == null || !AsciiString.of(type).startsWith(GrpcCall.CONTENT_TYPE)) {
-            Http2Headers status = GrpcCall.status(RpcException.unsupported("the JSON gateway over HTTP/2"), true);
+            Http2Headers status =
+                    GrpcCall.statusTrailers(RpcException.unsupported("the JSON gateway over HTTP/2"), true);
             writeHeaders(stream, status.status(HttpResponseStatus.UNSUPPORTED_MEDIA_TYPE.codeAsText()), true);
             return;
         }
         String path = String.valueOf(headers.path());
-        Method method = endpoint.methods().grpc(path);
+        Method method = endpoint.methods().findByGrpcPath(path);
         if (method == null) {
-            writeHeaders(stream, GrpcCall.status(RpcException.unsupported("the method " + path), true), true);
+            writeHeaders(stream, GrpcCall.statusTrailers(RpcException.unsupported("the method " + path), true), true);
             return;
         }
         GrpcCall call = new GrpcCall(endpoint, account, method, this, stream);
         stream.setProperty(callKey, call);
-        CharSequence timeout = headers.get(TIMEOUT);
+        CharSequence timeout = headers.get(TIMEOUT_HEADER);
         if (timeout != null) {
             call.applyTimeout(timeout);
         }
-        if (headers.contains(HAS_LEADER, "true") && !call.hasEnded()) {
+        if (headers.contains(HAS_LEADER_HEADER, "true") && !call.hasEnded()) {
             call.requireLeader();
         }
     }
@@ -143,13 +144,13 @@ final class GrpcConnection extends Http2EventAdapter {
     public void onStreamClosed(Http2Stream stream) {
         GrpcCall call = stream.getProperty(callKey);
         if (call != null) {
-            call.release();
+            call.endWithoutStatus();
             call.trimInput();
         }
     }
 
     /** Allows the client to send this many further bytes on a stream. */
-    void grant(Http2Stream stream, int bytes) {
+    void releaseWindowBytes(Http2Stream stream, int bytes) {
         try {
             if (connection.local().flowController().consumeBytes(stream, bytes)) {
                 scheduleFlush();

@@ -12,10 +12,10 @@ final class ProtocolDetector extends ByteToMessageDecoder {
     private static final String HTTP2_PREFACE = "PRI ";
     private static final byte TLS_HANDSHAKE = 22;
 
-    private final Endpoint endpoint;
+    private final ServerContext endpoint;
     private final BufferLimit.Account account;
 
-    ProtocolDetector(Endpoint endpoint, BufferLimit.Account account) {
+    ProtocolDetector(ServerContext endpoint, BufferLimit.Account account) {
         this.account = account;
         this.endpoint = endpoint;
     }

@@ -5,7 +5,7 @@ import io.netty.channel.ChannelFuture;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.rpc.Call;
-import io.pbft.etcd.rpc.Code;
+import io.pbft.etcd.rpc.GrpcStatusCode;
 import io.pbft.etcd.rpc.Method;
 import io.pbft.etcd.rpc.RpcException;
 import java.util.ArrayDeque;
@@ -28,18 +28,18 @@ abstract class ServerCall implements Call {
     /** A call stops reading requests while it has this many responses that are pending or not yet written. */
     private static final int BACKLOG_MAX = 1_024;
 
-    private final Endpoint endpoint;
+    private final ServerContext endpoint;
     private final Channel channel;
     private final Method method;
-    private final Queue<CompletableFuture<?>> pending = new ArrayDeque<>(1);
+    private final Queue<CompletableFuture<?>> pendingResponses = new ArrayDeque<>(1);
     private Method.@Nullable Handler handler;
     private @Nullable Runnable endAction;
-    private @Nullable Future<?> deadline;
+    private @Nullable Future<?> deadlineTimer;
     private int pendingWriteCount;
     private boolean requiresLeader;
     private boolean ended;
 
-    ServerCall(Endpoint endpoint, Channel channel, Method method) {
+    ServerCall(ServerContext endpoint, Channel channel, Method method) {
         this.endpoint = endpoint;
         this.channel = channel;
         this.method = method;
@@ -55,14 +55,14 @@ abstract class ServerCall implements Call {
     abstract ChannelFuture write(Object response);
 
     /** Writes the only response of a unary call, and the status of success. */
-    abstract void writeOnly(Object response);
+    abstract void writeUnaryResponse(Object response);
 
     /** Ends the call with an error, or successfully if there is none. */
     abstract void writeStatus(@Nullable RpcException error);
 
-    static RpcException tooLarge(long bytes) {
+    static RpcException tooLargeException(long bytes) {
         return new RpcException(
-                Code.RESOURCE_EXHAUSTED,
+                GrpcStatusCode.RESOURCE_EXHAUSTED,
                 "grpc: received message larger than max (" + bytes + " vs. " + MESSAGE_BYTES_MAX + ")");
     }
 
@@ -70,7 +70,7 @@ abstract class ServerCall implements Call {
     final void requireLeader() {
         if (method.kind() != Method.Kind.UNARY) {
             requiresLeader = true;
-            endpoint.leaderStreams().add(this);
+            endpoint.streamsRequiringLeader().add(this);
         }
         // The check follows the registration so that a concurrent loss cannot be missed.
         if (endpoint.etcd().isLeaderLost()) {
@@ -79,9 +79,9 @@ abstract class ServerCall implements Call {
     }
 
     final void expireAfter(long nanos) {
-        deadline = channel.eventLoop()
+        deadlineTimer = channel.eventLoop()
                 .schedule(
-                        () -> finish(new RpcException(Code.DEADLINE_EXCEEDED, "context deadline exceeded")),
+                        () -> finish(new RpcException(GrpcStatusCode.DEADLINE_EXCEEDED, "context deadline exceeded")),
                         nanos,
                         TimeUnit.NANOSECONDS);
     }
@@ -91,7 +91,7 @@ abstract class ServerCall implements Call {
         try {
             boolean progressed = true;
             while (progressed && !ended) {
-                progressed = writeCompleted() || readRequest();
+                progressed = writeReadyResponse() || readRequest();
             }
         } catch (RuntimeException | Error e) {
             abort(e);
@@ -114,49 +114,51 @@ abstract class ServerCall implements Call {
         }
     }
 
-    private boolean writeCompleted() {
-        CompletableFuture<?> oldest = pending.peek();
+    private boolean writeReadyResponse() {
+        CompletableFuture<?> oldest = pendingResponses.peek();
         if (oldest == null || !oldest.isDone()) {
             return false;
         }
-        Object response = pending.remove().join();
+        Object response = pendingResponses.remove().join();
         if (method.kind() == Method.Kind.UNARY) {
-            writeOnly(Objects.requireNonNull(response));
-            release();
+            writeUnaryResponse(Objects.requireNonNull(response));
+            endWithoutStatus();
         } else if (response != null) {
-            writeCounted(response, () -> {});
+            writeStreamResponse(response, () -> {});
         }
         return true;
     }
 
     private boolean readRequest() {
         boolean single = method.kind() == Method.Kind.UNARY || method.kind() == Method.Kind.SUBSCRIPTION;
-        if ((single && handler != null) || pending.size() + pendingWriteCount >= BACKLOG_MAX) {
+        if ((single && handler != null) || pendingResponses.size() + pendingWriteCount >= BACKLOG_MAX) {
             return false;
         }
         Object request = nextRequest(method.requestType());
         if (request == null) {
-            if (requestsEnded() && pending.isEmpty() && (handler == null || method.kind() == Method.Kind.PAIRED)) {
-                finish(single ? new RpcException(Code.INTERNAL, "the call ended without a request") : null);
+            if (requestsEnded()
+                    && pendingResponses.isEmpty()
+                    && (handler == null || method.kind() == Method.Kind.PAIRED_STREAM)) {
+                finish(single ? new RpcException(GrpcStatusCode.INTERNAL, "the call ended without a request") : null);
             }
             return false;
         }
         if (handler == null) {
-            handler = method.start().apply(this);
+            handler = method.handlerFactory().apply(this);
         }
         CompletableFuture<?> response = handler.handle(request);
-        pending.add(response);
+        pendingResponses.add(response);
         if (!response.isDone()) {
-            response.handle((value, failure) -> execute(this::advance));
+            response.handle((value, failure) -> runOnEventLoop(this::advance));
         }
         return true;
     }
 
-    private void writeCounted(Object response, Runnable written) {
+    private void writeStreamResponse(Object response, Runnable written) {
         pendingWriteCount++;
         write(response).addListener(result -> {
-            if (pending.size() + pendingWriteCount-- >= BACKLOG_MAX) {
-                execute(this::advance);
+            if (pendingResponses.size() + pendingWriteCount-- >= BACKLOG_MAX) {
+                runOnEventLoop(this::advance);
             }
             if (result.isSuccess()) {
                 written.run();
@@ -166,22 +168,22 @@ abstract class ServerCall implements Call {
 
     final void finish(@Nullable RpcException error) {
         if (!ended) {
-            release();
+            endWithoutStatus();
             writeStatus(error);
         }
     }
 
     /** Ends the call without writing, for example because the client has cancelled it. */
-    final void release() {
+    final void endWithoutStatus() {
         if (ended) {
             return;
         }
         ended = true;
-        if (deadline != null) {
-            deadline.cancel(false);
+        if (deadlineTimer != null) {
+            deadlineTimer.cancel(false);
         }
         if (requiresLeader) {
-            endpoint.leaderStreams().remove(this);
+            endpoint.streamsRequiringLeader().remove(this);
         }
         if (endAction != null) {
             endAction.run();
@@ -194,10 +196,10 @@ abstract class ServerCall implements Call {
 
     @Override
     public final void send(Object response, Runnable written) {
-        execute(() -> {
+        runOnEventLoop(() -> {
             try {
                 if (!ended) {
-                    writeCounted(response, written);
+                    writeStreamResponse(response, written);
                 }
             } catch (RuntimeException | Error e) {
                 abort(e);
@@ -207,7 +209,7 @@ abstract class ServerCall implements Call {
 
     @Override
     public final void fail(Throwable failure) {
-        execute(() -> {
+        runOnEventLoop(() -> {
             if (!ended) {
                 abort(failure);
             }
@@ -216,7 +218,7 @@ abstract class ServerCall implements Call {
 
     @Override
     public final void onEnd(Runnable action) {
-        boolean accepted = execute(() -> {
+        boolean accepted = runOnEventLoop(() -> {
             if (ended) {
                 action.run();
             } else {
@@ -234,7 +236,7 @@ abstract class ServerCall implements Call {
     }
 
     /** Runs a task on the event loop. Returns false if the server has stopped, which has ended this call. */
-    private boolean execute(Runnable task) {
+    private boolean runOnEventLoop(Runnable task) {
         try {
             channel.eventLoop().execute(task);
             return true;

@@ -5,7 +5,7 @@ import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.pbft.etcd.api.EtcdError;
-import io.pbft.etcd.rpc.Administration;
+import io.pbft.etcd.rpc.AdminServices;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -13,10 +13,10 @@ import java.util.Map;
 
 /** etcd's routes for its version and for health probes. Only the linearizable read depends on the cluster. */
 final class StatusRoutes {
-    private static final String LINEARIZABLE = "linearizable_read";
-    private static final Map<String, List<String>> CHECKS = Map.of(
+    private static final String LINEARIZABLE_READ_CHECK = "linearizable_read";
+    private static final Map<String, List<String>> CHECKS_BY_PATH = Map.of(
             "/livez", List.of("serializable_read"),
-            "/readyz", List.of("data_corruption", "serializable_read", LINEARIZABLE));
+            "/readyz", List.of("data_corruption", "serializable_read", LINEARIZABLE_READ_CHECK));
 
     private StatusRoutes() {}
 
@@ -24,44 +24,44 @@ final class StatusRoutes {
     static FullHttpResponse respond(String path, String query, boolean hasLeader) {
         List<String> parameters = Arrays.asList(query.split("&", -1));
         if (path.equals("/version")) {
-            return text(
+            return textResponse(
                     true,
-                    "{\"etcdserver\":\"" + Administration.VERSION + "\",\"etcdcluster\":\""
-                            + Administration.CLUSTER_VERSION + "\"}");
+                    "{\"etcdserver\":\"" + AdminServices.ETCD_VERSION + "\",\"etcdcluster\":\""
+                            + AdminServices.CLUSTER_VERSION + "\"}");
         }
         if (path.equals("/health")) {
             boolean healthy = hasLeader || parameters.contains("serializable=true");
-            return text(
+            return textResponse(
                     healthy,
                     "{\"health\":\"" + healthy + "\",\"reason\":\"" + (healthy ? "" : "RAFT NO LEADER") + "\"}");
         }
-        for (Map.Entry<String, List<String>> probe : CHECKS.entrySet()) {
+        for (Map.Entry<String, List<String>> probe : CHECKS_BY_PATH.entrySet()) {
             List<String> checks = probe.getValue().stream()
                     .filter(check -> path.equals(probe.getKey()) || path.equals(probe.getKey() + "/" + check))
                     .toList();
             if (!checks.isEmpty()) {
-                return run(checks, parameters, hasLeader);
+                return runHealthChecks(checks, parameters, hasLeader);
             }
         }
-        return text(true, "404 page not found\n").setStatus(HttpResponseStatus.NOT_FOUND);
+        return textResponse(true, "404 page not found\n").setStatus(HttpResponseStatus.NOT_FOUND);
     }
 
-    private static FullHttpResponse run(List<String> checks, List<String> parameters, boolean hasLeader) {
+    private static FullHttpResponse runHealthChecks(List<String> checks, List<String> parameters, boolean hasLeader) {
         StringBuilder report = new StringBuilder();
         for (String check : checks) {
             if (parameters.contains("exclude=" + check)) {
                 continue;
             }
-            if (check.equals(LINEARIZABLE) && !hasLeader) {
-                return text(false, report + "[-]" + check + " failed: " + EtcdError.NO_LEADER.text() + "\n");
+            if (check.equals(LINEARIZABLE_READ_CHECK) && !hasLeader) {
+                return textResponse(false, report + "[-]" + check + " failed: " + EtcdError.NO_LEADER.text() + "\n");
             }
             report.append("[+]").append(check).append(" ok\n");
         }
         boolean verbose = parameters.stream().anyMatch(parameter -> parameter.matches("verbose(=.*)?"));
-        return text(true, (verbose ? report.toString() : "") + "ok\n");
+        return textResponse(true, (verbose ? report.toString() : "") + "ok\n");
     }
 
-    private static FullHttpResponse text(boolean success, String body) {
+    private static FullHttpResponse textResponse(boolean success, String body) {
         FullHttpResponse response = GatewayCall.response(
                 success ? HttpResponseStatus.OK : HttpResponseStatus.SERVICE_UNAVAILABLE,
                 Unpooled.copiedBuffer(body, StandardCharsets.UTF_8));

@@ -10,7 +10,7 @@ import io.pbft.etcd.api.EtcdException;
  * <ul>
  *   <li>Pages, batches and cleanup can stop anywhere, so they end when the budget is {@linkplain #isExhausted
  *       exhausted}.
- *   <li>Transactions and revocations are atomic, so they {@linkplain #pay pay} for the entries that they need before they
+ *   <li>Transactions and revocations are atomic, so they {@linkplain #prepayUnits pay} for the entries that they need before they
  *       change anything. Their remaining work is a small multiple of that payment.
  * </ul>
  *
@@ -24,7 +24,7 @@ final class CommandBudget {
     /** The work of a query, which replicas schedule by the bytes that it reads, and of the cleanup in one batch. */
     static final int BULK_UNITS = 10_000;
 
-    private static final int FREE_PAYMENT_UNITS = 128;
+    private static final int BASE_CREDIT_UNITS = 128;
     private static final int COMMAND_BYTES_PER_UNIT = 8;
     private static final int BYTES_PER_UNIT = 256;
     private static final int RESULT_BYTES = 240 << 10;
@@ -36,15 +36,15 @@ final class CommandBudget {
 
     CommandBudget(int units, long commandBytes) {
         workMax = units + commandBytes / COMMAND_BYTES_PER_UNIT;
-        creditUnits = FREE_PAYMENT_UNITS + commandBytes / COMMAND_BYTES_PER_UNIT;
+        creditUnits = BASE_CREDIT_UNITS + commandBytes / COMMAND_BYTES_PER_UNIT;
     }
 
-    static int units(int entryBytes) {
+    static int unitsForEntry(int entryBytes) {
         return 1 + entryBytes / BYTES_PER_UNIT;
     }
 
     /** Takes space in the result, unless too little is left. */
-    boolean reserve(int bytes) {
+    boolean reserveResultBytes(int bytes) {
         if (bytes > remainingResultBytes) {
             return false;
         }
@@ -52,17 +52,17 @@ final class CommandBudget {
         return true;
     }
 
-    void release(int bytes) {
+    void releaseResultBytes(int bytes) {
         remainingResultBytes += bytes;
     }
 
     /** Records the access to one state entry. */
-    void charge(int entryBytes) {
-        workUnits += units(entryBytes);
+    void chargeEntryAccess(int entryBytes) {
+        workUnits += unitsForEntry(entryBytes);
     }
 
     /** @throws EtcdException if the command is too small for this work. The front end then pads the call */
-    void pay(long units) {
+    void prepayUnits(long units) {
         creditUnits -= units;
         if (creditUnits < 0) {
             throw new EtcdException(EtcdError.TOO_MANY_KEYS);

@@ -14,9 +14,9 @@ import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
 import io.pbft.etcd.codec.EtcdLimits;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.HistoryPosition;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.Requests;
 import io.pbft.etcd.codec.Result;
 import io.pbft.etcd.codec.ResultCodec;
@@ -46,11 +46,11 @@ final class CommandExecution {
     private final long quotaBytes;
     private final StoreMetadata meta;
     private final CommandBudget budget;
-    private final KeyIndex index;
+    private final KeyCountIndex index;
     private final History history;
     private final PageReader pages;
     private final Leases leases;
-    private boolean cleans;
+    private boolean runsCleanup;
 
     /** @param units the work that the command may do regardless of its size */
     CommandExecution(Operation operation, StateView view, StoreMetadata meta, long quotaBytes, int units) {
@@ -59,7 +59,7 @@ final class CommandExecution {
         this.state = new MeteredState(view, budget);
         this.quotaBytes = quotaBytes;
         this.meta = meta;
-        this.index = new KeyIndex(state, meta);
+        this.index = new KeyCountIndex(state, meta);
         this.history = new History(state, meta, index);
         this.pages = new PageReader(history, meta, budget);
         this.leases = new Leases(state, meta, budget, history, index);
@@ -67,30 +67,30 @@ final class CommandExecution {
 
     /** @param cleans whether the command is a heartbeat that may expire leases and do other background work */
     Bytes run(Command command, boolean cleans) {
-        this.cleans = cleans;
-        long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.debtSeq));
+        this.runsCleanup = cleans;
+        long elapsed = Math.max(0, Math.min(Integer.MAX_VALUE, operation.seq() - meta.writeDebtSeq));
         meta.writeDebtBytes = Math.max(0, meta.writeDebtBytes - elapsed * DEBT_REPAID_PER_SEQ);
-        meta.debtSeq = operation.seq();
+        meta.writeDebtSeq = operation.seq();
         if (command instanceof Command.Batch batch) {
             return run(batch.calls(), operation.payloadView().size());
         }
         if (command instanceof Command.UploadPart part) {
-            upload(part.frontEndId()).add(part.index(), part.content());
+            uploadOf(part.frontEndId()).add(part.index(), part.content());
             return run(List.of(new Call.Status()), 0);
         }
         Command.FinishUpload whole = (Command.FinishUpload) command;
-        Bytes uploaded = whole.prefix().concat(upload(whole.frontEndId()).assemble(whole.partCount()));
+        Bytes uploaded = whole.prefix().concat(uploadOf(whole.frontEndId()).assemble(whole.partCount()));
         if (!Digest.of(uploaded).equals(whole.digest())) {
             throw new IllegalArgumentException("the uploaded parts belong to a different request");
         }
         return run(List.of(CallCodec.decode(uploaded)), uploaded.size());
     }
 
-    private Upload upload(long speaker) {
-        if (!clock().isRegistered(speaker, operation.client())) {
+    private Upload uploadOf(long frontEndId) {
+        if (!clock().isRegistered(frontEndId, operation.client())) {
             throw new IllegalStateException("this front end has not sent a recent heartbeat");
         }
-        return new Upload(state, Keys.UPLOADS, speaker);
+        return new Upload(state, Keys.UPLOADS, frontEndId);
     }
 
     private SessionClock clock() {
@@ -103,7 +103,7 @@ final class CommandExecution {
         for (Call call : calls) {
             boolean postponed = meta.writeDebtBytes > WRITE_DEBT_MAX
                     && (call instanceof Call.RevokeLease || (call instanceof Call.Txn && !call.isReadOnly()));
-            if (postponed || budget.isExhausted() || !budget.reserve(minResultBytes(call))) {
+            if (postponed || budget.isExhausted() || !budget.reserveResultBytes(minResultBytes(call))) {
                 break;
             }
             Result result;
@@ -111,7 +111,7 @@ final class CommandExecution {
                 result = run(call);
             } catch (EtcdException e) {
                 result = new Result.Failed(e.error());
-            } catch (Postponed e) {
+            } catch (CallPostponedException e) {
                 break;
             }
             ResultCodec.write(out, result);
@@ -138,7 +138,7 @@ final class CommandExecution {
         } else if (call instanceof Call.Scan scan) {
             return pages.scan(scan);
         } else if (call instanceof Call.ReadValue value) {
-            return pages.value(value);
+            return pages.readValuePart(value);
         } else if (call instanceof Call.ReadChanges log) {
             return pages.readChanges(log);
         } else if (call instanceof Call.KeepAlive keepAlive) {
@@ -146,17 +146,17 @@ final class CommandExecution {
         } else if (call instanceof Call.TimeToLive timeToLive) {
             return leases.timeToLive(timeToLive);
         } else if (call instanceof Call.ListLeases list) {
-            return leases.list(list.from());
+            return leases.list(list.fromLeaseId());
         } else if (call instanceof Call.GrantLease grant) {
-            requireSpace(Leases.LEASE_BYTES);
+            requireQuota(Leases.LEASE_BYTES);
             return leases.grant(state, grant, operation.seed());
         } else if (call instanceof Call.Heartbeat beat) {
             return heartbeat(beat);
         } else if (call instanceof Call.RevokeLease revoke) {
-            if (leases.hasDeletedKeys(revoke.id())) {
-                throw new Postponed();
+            if (leases.hasPendingDeletes(revoke.id())) {
+                throw new CallPostponedException();
             }
-            budget.pay(leases.require(revoke.id()).keys());
+            budget.prepayUnits(leases.require(revoke.id()).keyWeight());
             leases.revoke(state, revoke.id());
         } else if (call instanceof Call.Compact compact) {
             new Compactor(state, meta, budget, history, index).compact(compact.revision());
@@ -169,7 +169,7 @@ final class CommandExecution {
     }
 
     /** Deletes are exempt from the quota, because they are the only way to free space. */
-    private void requireSpace(long bytes) {
+    private void requireQuota(long bytes) {
         if (bytes > 0 && meta.usedBytes + bytes > quotaBytes) {
             throw new EtcdException(EtcdError.NO_SPACE);
         }
@@ -177,7 +177,7 @@ final class CommandExecution {
 
     private Result transact(Call.Txn txn) {
         TxnPlan plan = new TxnPlan(txn, history, leases, meta, budget);
-        requireSpace(plan.addedBytes());
+        requireQuota(plan.addedBytes());
         long before = meta.revision;
         RevisionWriter revision = new RevisionWriter(state, meta, leases, index);
         List<Result.OpResult> steps = new ArrayList<>(plan.ops().size());
@@ -197,7 +197,7 @@ final class CommandExecution {
     }
 
     private Result.OpResult range(RangeRequest range, RevisionWriter revision) {
-        long view = range.revision() > 0 ? Position.after(range.revision()) : revision.position();
+        long view = range.revision() > 0 ? HistoryPosition.afterRevision(range.revision()) : revision.nextPosition();
         KeyRange keys = KeyRange.of(range.key(), range.rangeEnd());
         return new Result.OpResult(
                 0, pages.firstPage(keys, view, Requests.keysToRead(range), Requests.needsValues(range)));
@@ -205,9 +205,9 @@ final class CommandExecution {
 
     private Result.OpResult put(PutRequest put, RevisionWriter revision) {
         Result.Page previous = put.prevKv()
-                ? pages.firstPage(KeyRange.of(put.key(), Bytes.EMPTY), revision.position(), Integer.MAX_VALUE, true)
+                ? pages.firstPage(KeyRange.of(put.key(), Bytes.EMPTY), revision.nextPosition(), Integer.MAX_VALUE, true)
                 : null;
-        Item head = history.head(put.key());
+        KeyChange head = history.latestChange(put.key());
         Bytes value = put.ignoreValue() && head != null ? history.value(head) : put.value();
         revision.put(put.key(), head, value, put.ignoreLease() && head != null ? head.lease() : put.lease());
         return new Result.OpResult(1, previous);
@@ -216,9 +216,9 @@ final class CommandExecution {
     private Result.OpResult delete(DeleteRangeRequest delete, @Nullable Set<Bytes> keys, RevisionWriter revision) {
         KeyRange range = KeyRange.of(delete.key(), delete.rangeEnd());
         Result.Page previous =
-                delete.prevKv() ? pages.firstPage(range, revision.position(), Integer.MAX_VALUE, true) : null;
+                delete.prevKv() ? pages.firstPage(range, revision.nextPosition(), Integer.MAX_VALUE, true) : null;
         if (keys == null) {
-            int count = history.count(range);
+            int count = history.countLiveKeys(range);
             if (count > 0) {
                 meta.largeDelete.add(range, count, revision);
             }
@@ -226,7 +226,7 @@ final class CommandExecution {
         }
         int deleted = 0;
         for (Bytes key : keys) {
-            Item head = history.liveHead(key);
+            KeyChange head = history.liveHead(key);
             if (head != null) {
                 revision.delete(head);
                 deleted++;
@@ -240,30 +240,30 @@ final class CommandExecution {
         if (meta.clock.frontEndCount() == SessionClock.FRONT_ENDS_MAX
                 && !clock.isRegistered(beat.frontEndId(), operation.client())) {
             // Leases do not belong to speakers, so an evicted front end loses nothing but an upload in progress.
-            clock.frontEnds().stream()
+            clock.frontEndIdleTimes().stream()
                     .max(Comparator.comparingLong(SessionClock.FrontEndIdleTime::idleMillis))
-                    .ifPresent(idle -> evict(idle.frontEndId()));
+                    .ifPresent(idle -> evictFrontEnd(idle.frontEndId()));
         }
         clock.heartbeat(beat.frontEndId(), beat.clockMillis(), operation.client(), operation.timeMillis());
-        if (!cleans) {
+        if (!runsCleanup) {
             return storeStatus(false);
         }
-        if (meta.clock.millis() >= meta.expiryMillis) {
-            meta.expiryMillis = Math.min(evictIdle(clock), leases.expire(state));
+        if (meta.clock.millis() >= meta.nextExpiryMillis) {
+            meta.nextExpiryMillis = Math.min(evictIdleFrontEnds(clock), leases.expire(state));
         }
         meta.largeDelete.writeDeletes(history, new RevisionWriter(state, meta, leases, index), meta, budget);
-        boolean building = index.build(budget);
+        boolean building = index.indexRemainingKeys(budget);
         boolean cleaning =
                 meta.largeDelete.isPending() || new Compactor(state, meta, budget, history, index).removeHistory();
-        return storeStatus(building || cleaning || meta.clock.millis() >= meta.expiryMillis);
+        return storeStatus(building || cleaning || meta.clock.millis() >= meta.nextExpiryMillis);
     }
 
     /** Evicts the front ends that have stopped, and returns the clock at which the next one may be due. */
-    private long evictIdle(SessionClock clock) {
+    private long evictIdleFrontEnds(SessionClock clock) {
         long idleMax = 0;
-        for (SessionClock.FrontEndIdleTime idle : clock.frontEnds()) {
+        for (SessionClock.FrontEndIdleTime idle : clock.frontEndIdleTimes()) {
             if (idle.idleMillis() >= SessionClock.EVICTION_MILLIS && !budget.isExhausted()) {
-                evict(idle.frontEndId());
+                evictFrontEnd(idle.frontEndId());
             } else {
                 idleMax = Math.max(idleMax, idle.idleMillis());
             }
@@ -271,8 +271,8 @@ final class CommandExecution {
         return meta.clock.millis() + SessionClock.EVICTION_MILLIS - idleMax;
     }
 
-    private void evict(long speaker) {
-        clock().evict(speaker);
-        new Upload(state, Keys.UPLOADS, speaker).discard();
+    private void evictFrontEnd(long frontEndId) {
+        clock().evictFrontEnd(frontEndId);
+        new Upload(state, Keys.UPLOADS, frontEndId).discard();
     }
 }

@@ -3,8 +3,8 @@ package io.pbft.etcd.store;
 import io.pbft.checkpoint.State;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
-import io.pbft.etcd.codec.Item;
-import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.HistoryPosition;
+import io.pbft.etcd.codec.KeyChange;
 
 /**
  * Compacts the history. A compaction only moves {@link StoreMetadata#compactRevision}, which makes new requests for older
@@ -20,9 +20,9 @@ final class Compactor {
     private final StoreMetadata meta;
     private final CommandBudget budget;
     private final History history;
-    private final KeyIndex index;
+    private final KeyCountIndex index;
 
-    Compactor(State state, StoreMetadata meta, CommandBudget budget, History history, KeyIndex index) {
+    Compactor(State state, StoreMetadata meta, CommandBudget budget, History history, KeyCountIndex index) {
         this.state = state;
         this.meta = meta;
         this.budget = budget;
@@ -43,11 +43,11 @@ final class Compactor {
     /** Removes history below the floor, and returns whether the budget ended before all of it was removed. */
     boolean removeHistory() {
         raiseFloor();
-        long end = Position.after(meta.historyFloor);
+        long end = HistoryPosition.afterRevision(meta.historyFloor);
         if (meta.cleanupPosition >= end) {
             return false;
         }
-        History.Sequence<HistoryEntry> changes = history.changes(meta.cleanupPosition);
+        History.Sequence<HistoryEntry> changes = history.changesFrom(meta.cleanupPosition);
         long last = 0;
         for (HistoryEntry next = changes.next(); next != null && next.item().position() < end; next = changes.next()) {
             if (budget.isExhausted() && next.item().position() != last) {
@@ -62,43 +62,44 @@ final class Compactor {
     }
 
     private void raiseFloor() {
-        if (meta.nextFloor > meta.historyFloor && meta.clock.millis() >= meta.nextFloorMillis) {
+        if (meta.nextHistoryFloor > meta.historyFloor && meta.clock.millis() >= meta.nextFloorMillis) {
             // The deletes at the old floor were kept for watchers, so visit that revision again.
-            meta.cleanupPosition = Math.min(meta.cleanupPosition, Position.of(meta.historyFloor, 0));
-            meta.historyFloor = meta.nextFloor;
+            meta.cleanupPosition = Math.min(meta.cleanupPosition, HistoryPosition.of(meta.historyFloor, 0));
+            meta.historyFloor = meta.nextHistoryFloor;
         }
-        if (meta.nextFloor == meta.historyFloor && meta.compactRevision > meta.historyFloor) {
-            meta.nextFloor = meta.compactRevision;
+        if (meta.nextHistoryFloor == meta.historyFloor && meta.compactRevision > meta.historyFloor) {
+            meta.nextHistoryFloor = meta.compactRevision;
             meta.nextFloorMillis = meta.clock.millis() + GRACE_MILLIS;
         }
     }
 
     /** Removes the change that {@code change} replaced, and a delete itself. Changes at the floor stay for watchers. */
     private void removeHistory(HistoryEntry change) {
-        HistoryEntry replaced = history.at(change.previous(), change.item().key());
+        HistoryEntry replaced =
+                history.entryAt(change.previousPosition(), change.item().key());
         if (replaced != null && replaced.item().revision() < meta.historyFloor) {
             remove(replaced.item());
         }
-        Item item = change.item();
+        KeyChange item = change.item();
         if (item.isDelete() && item.revision() < meta.historyFloor) {
             remove(item);
-            Item head = history.head(item.key());
+            KeyChange head = history.latestChange(item.key());
             if (head != null && head.position() == item.position()) {
                 state.delete(Keys.head(item.key()));
-                index.remove(item.key());
+                index.onHeadRemoved(item.key());
             }
         }
     }
 
-    private void remove(Item item) {
+    private void remove(KeyChange item) {
         if (!state.delete(Keys.change(item.position()))) {
-            state.delete(Keys.sharedChange(item.position(), item.key()));
+            state.delete(Keys.largeDeleteChange(item.position(), item.key()));
         }
         // A delete reads the value, but the metered state charges only for the key.
-        budget.charge(item.size());
+        budget.chargeEntryAccess(item.valueSize());
         for (int part = 0; part < item.partCount(); part++) {
             state.delete(Keys.valuePart(item.position(), part));
         }
-        meta.usedBytes -= RevisionWriter.quotaBytes(item.key(), item.size());
+        meta.usedBytes -= RevisionWriter.quotaBytes(item.key(), item.valueSize());
     }
 }

@@ -5,7 +5,7 @@ import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.Command;
-import io.pbft.etcd.codec.Position;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.protocol.wire.WireWriter;
 import io.pbft.replica.Operation;
 import io.pbft.replica.StateMachine;
@@ -27,7 +27,7 @@ public final class EtcdMachine implements StateMachine {
     private static final long QUOTA_BYTES = LargeDelete.BYTES_MAX;
 
     /** A restore advances the revision by at least this much in case the clock is behind. */
-    private static final long RESTORE_STEP_MIN = 1_000_000_000;
+    private static final long RESTORE_REVISION_JUMP_MIN = 1_000_000_000;
 
     /** 2025-01-01T00:00:00Z. */
     private static final long RESTORE_ORIGIN_MILLIS = 1_735_689_600_000L;
@@ -36,7 +36,7 @@ public final class EtcdMachine implements StateMachine {
     private static final long REVISIONS_PER_MILLI = 50;
 
     /** Leaves revisions for the future even if the clock of a restore is wrong. */
-    private static final long RESTORE_CLOCK_REVISION_MAX = Position.revision(Long.MAX_VALUE) / 8 * 7;
+    private static final long RESTORE_CLOCK_REVISION_MAX = HistoryPosition.revision(Long.MAX_VALUE) / 8 * 7;
 
     private final long quotaBytes;
     private final boolean hasIndex;
@@ -85,7 +85,8 @@ public final class EtcdMachine implements StateMachine {
         }
         StoreMetadata meta = StoreMetadata.read(state, true);
         long byClock = (nowMillis - RESTORE_ORIGIN_MILLIS) * REVISIONS_PER_MILLI;
-        meta.revision = Math.max(meta.revision + RESTORE_STEP_MIN, Math.min(byClock, RESTORE_CLOCK_REVISION_MAX));
+        meta.revision =
+                Math.max(meta.revision + RESTORE_REVISION_JUMP_MIN, Math.min(byClock, RESTORE_CLOCK_REVISION_MAX));
         meta.compactRevision = meta.revision;
         state.put(Keys.META, meta.encode());
         return OptionalLong.of(meta.revision);
@@ -98,7 +99,7 @@ public final class EtcdMachine implements StateMachine {
     }
 
     private Bytes execute(Operation operation, State state) {
-        Command command = command(operation);
+        Command command = authorizeAndDecode(operation);
         StoreMetadata meta = StoreMetadata.read(state, hasIndex);
         long quota = meta.usedBytes
                 + Math.min(quotaBytes - meta.usedBytes, state.sizeLimit().availableBytes());
@@ -131,7 +132,7 @@ public final class EtcdMachine implements StateMachine {
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        Command command = command(operation);
+        Command command = authorizeAndDecode(operation);
         if (!isReadOnly(command)) {
             throw new IllegalArgumentException("this request writes, so it must be ordered");
         }
@@ -140,7 +141,7 @@ public final class EtcdMachine implements StateMachine {
                 .run(command, false);
     }
 
-    private static Command command(Operation operation) {
+    private static Command authorizeAndDecode(Operation operation) {
         if (operation.rights().readOnly() || !operation.rights().prefixes().isEmpty()) {
             throw new IllegalStateException("client " + operation.client()
                     + " has restricted permissions, but the etcd front end needs a client without restrictions");

@@ -2,7 +2,7 @@ package io.pbft.etcd.store;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.protocol.wire.WireWriter;
 import java.util.List;
@@ -17,7 +17,7 @@ final class History {
     static final long LATEST_VIEW = Long.MAX_VALUE;
 
     /** Changes contain values, so reading ahead costs more than for heads. */
-    private static final int CHANGES_CHUNK = 16;
+    private static final int CHANGE_SCAN_ENTRIES = 16;
 
     /** Produces elements until it returns null. */
     interface Sequence<T> {
@@ -27,30 +27,31 @@ final class History {
 
     private final StateView state;
     private final StoreMetadata meta;
-    private final KeyIndex index;
+    private final KeyCountIndex index;
 
-    History(StateView state, StoreMetadata meta, KeyIndex index) {
+    History(StateView state, StoreMetadata meta, KeyCountIndex index) {
         this.state = state;
         this.meta = meta;
         this.index = index;
     }
 
     @Nullable
-    Item head(Bytes key) {
+    KeyChange latestChange(Bytes key) {
         Bytes stored = get(Keys.head(key));
         return stored == null ? null : HistoryEntry.decodeHead(key, stored);
     }
 
     /** Returns the head of a key that currently exists. */
     @Nullable
-    Item liveHead(Bytes key) {
-        Item head = head(key);
+    KeyChange liveHead(Bytes key) {
+        KeyChange head = latestChange(key);
         return head == null || head.isDelete() || isBeingDeleted(key) ? null : head;
     }
 
     /** Returns whether a key is in the part of a {@link LargeDelete} that has not been written. */
     boolean isBeingDeleted(Bytes key) {
-        return meta.largeDelete.isPending() && meta.largeDelete.ranges.stream().anyMatch(range -> range.contains(key));
+        return meta.largeDelete.isPending()
+                && meta.largeDelete.pendingRanges.stream().anyMatch(range -> range.contains(key));
     }
 
     boolean isIndexed() {
@@ -68,45 +69,45 @@ final class History {
     }
 
     /** Counts the keys that currently exist. The work is bounded only if the history {@link #isIndexed}. */
-    int count(KeyRange range) {
+    int countLiveKeys(KeyRange range) {
         HeadIterator heads = heads(range, LATEST_VIEW);
         int count = 0;
-        Item head;
+        KeyChange head;
         do {
             head = heads.next(Integer.MAX_VALUE);
-            count += heads.countedKeys() + (head == null || head.isDelete() ? 0 : 1);
+            count += heads.skippedKeyCount() + (head == null || head.isDelete() ? 0 : 1);
         } while (head != null);
         return count;
     }
 
     /** Returns a key's change at a position, or null if there is none or a compaction has removed it. */
     @Nullable
-    HistoryEntry at(long position, Bytes key) {
+    HistoryEntry entryAt(long position, Bytes key) {
         if (position == 0) {
             return null;
         }
         Bytes stored = get(Keys.change(position));
         if (stored == null && meta.hasIndex) {
-            stored = get(Keys.sharedChange(position, key));
+            stored = get(Keys.largeDeleteChange(position, key));
         }
         return stored == null ? null : HistoryEntry.decode(position, stored);
     }
 
     /** Returns the changes from a position onwards, in order. */
-    Sequence<HistoryEntry> changes(long from) {
-        Cursor cursor = new Cursor(state, Keys.CHANGES, Keys.change(from), CHANGES_CHUNK);
+    Sequence<HistoryEntry> changesFrom(long from) {
+        PrefixScanCursor cursor = new PrefixScanCursor(state, Keys.CHANGES, Keys.change(from), CHANGE_SCAN_ENTRIES);
         return () -> {
             StateView.Entry entry = cursor.next();
-            return entry == null ? null : HistoryEntry.decode(Keys.number(entry.key(), 0), entry.value());
+            return entry == null ? null : HistoryEntry.decode(Keys.decodeNumber(entry.key(), 0), entry.value());
         };
     }
 
     /** Adds the value to a head, unless the value is stored in parts. */
-    Item withInlineValue(Item head) {
+    KeyChange withInlineValue(KeyChange head) {
         if (!head.isValueOmitted() || head.partCount() > 0) {
             return head;
         }
-        HistoryEntry stored = at(head.position(), head.key());
+        HistoryEntry stored = entryAt(head.position(), head.key());
         if (stored == null) {
             throw new IllegalStateException("the history lacks the change at position " + head.position());
         }
@@ -114,7 +115,7 @@ final class History {
     }
 
     /** Returns the complete value of a head. */
-    Bytes value(Item head) {
+    Bytes value(KeyChange head) {
         if (head.partCount() == 0) {
             return withInlineValue(head).value();
         }

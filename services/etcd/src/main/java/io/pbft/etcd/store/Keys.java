@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  *   d deadline lease   the leases in the order of their expiry
  *   h position         one change, with a small value and the position of the key's previous change
  *   h position key     one delete of a {@link LargeDelete}, which shares its position with others
- *   i node             a node of the {@link KeyIndex}
+ *   i node             a node of the {@link KeyCountIndex}
  *   k key              the key's latest change, without its value
  *   l lease            a lease
  *   m                  the global counters ({@link StoreMetadata})
@@ -21,7 +21,7 @@ import java.nio.ByteBuffer;
  * </pre>
  */
 final class Keys {
-    static final Bytes DEADLINES = Bytes.utf8("d");
+    static final Bytes LEASE_DEADLINES = Bytes.utf8("d");
     static final Bytes CHANGES = Bytes.utf8("h");
     static final Bytes HEADS = Bytes.utf8("k");
     static final Bytes LEASES = Bytes.utf8("l");
@@ -31,24 +31,24 @@ final class Keys {
 
     private Keys() {}
 
-    static Bytes attachments(long lease) {
-        return numbered('a', lease);
+    static Bytes leaseKeysPrefix(long lease) {
+        return encodeKey('a', lease);
     }
 
-    static Bytes deadline(long deadlineMillis, long lease) {
-        return numbered('d', deadlineMillis, lease);
+    static Bytes leaseDeadline(long deadlineMillis, long lease) {
+        return encodeKey('d', deadlineMillis, lease);
     }
 
     static Bytes change(long position) {
-        return numbered('h', position);
+        return encodeKey('h', position);
     }
 
-    static Bytes sharedChange(long position, Bytes key) {
+    static Bytes largeDeleteChange(long position, Bytes key) {
         return change(position).concat(key);
     }
 
     static Bytes indexNode(long node) {
-        return numbered('i', node);
+        return encodeKey('i', node);
     }
 
     static Bytes head(Bytes key) {
@@ -56,19 +56,19 @@ final class Keys {
     }
 
     static Bytes lease(long lease) {
-        return numbered('l', lease);
+        return encodeKey('l', lease);
     }
 
     static Bytes valuePart(long position, int part) {
-        return numbered('v', position, part);
+        return encodeKey('v', position, part);
     }
 
     /** Returns the number with the given index in a key. */
-    static long number(Bytes key, int index) {
+    static long decodeNumber(Bytes key, int index) {
         return key.getLong(1 + index * Long.BYTES);
     }
 
-    private static Bytes numbered(char kind, long... numbers) {
+    private static Bytes encodeKey(char kind, long... numbers) {
         ByteBuffer key = ByteBuffer.allocate(1 + numbers.length * Long.BYTES).put((byte) kind);
         for (long number : numbers) {
             key.putLong(number);

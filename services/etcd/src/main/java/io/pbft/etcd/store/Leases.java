@@ -7,7 +7,7 @@ import io.pbft.crypto.Digest;
 import io.pbft.etcd.api.EtcdError;
 import io.pbft.etcd.api.EtcdException;
 import io.pbft.etcd.codec.Call;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.KeyRange;
 import io.pbft.etcd.codec.Result;
 import io.pbft.protocol.wire.WireReader;
@@ -32,10 +32,10 @@ final class Leases {
 
     private static final long TTL_MAX = 9_000_000_000L;
 
-    private static final int CHUNK = 256;
+    private static final int SCAN_ENTRIES = 256;
 
     /** A stored lease and the total {@link RevisionWriter#keyWeight} of its keys. */
-    record Lease(long id, long ttl, long deadlineMillis, int keys) {
+    record Lease(long id, long ttl, long deadlineMillis, int keyWeight) {
         static Lease decode(long id, Bytes encoded) {
             WireReader in = new WireReader(encoded);
             return new Lease(id, in.i64("ttl"), in.i64("deadline"), in.u32("keys", Integer.MAX_VALUE));
@@ -45,7 +45,7 @@ final class Leases {
             WireWriter out = WireWriter.scratch();
             out.i64(ttl);
             out.i64(deadlineMillis);
-            out.u32(keys);
+            out.u32(keyWeight);
             state.put(Keys.lease(id), out.toBytes());
         }
     }
@@ -54,9 +54,9 @@ final class Leases {
     private final StoreMetadata meta;
     private final CommandBudget budget;
     private final History history;
-    private final KeyIndex index;
+    private final KeyCountIndex index;
 
-    Leases(StateView view, StoreMetadata meta, CommandBudget budget, History history, KeyIndex index) {
+    Leases(StateView view, StoreMetadata meta, CommandBudget budget, History history, KeyCountIndex index) {
         this.view = view;
         this.meta = meta;
         this.budget = budget;
@@ -86,15 +86,16 @@ final class Leases {
             throw new EtcdException(EtcdError.LEASE_EXISTS);
         }
         meta.usedBytes += LEASE_BYTES;
-        return start(state, grant.id() != 0 ? grant.id() : generateId(seed), Math.max(TTL_MIN, grant.ttl()), 0);
+        return storeWithNewDeadline(
+                state, grant.id() != 0 ? grant.id() : generateId(seed), Math.max(TTL_MIN, grant.ttl()), 0);
     }
 
     /** All operations of a batch have the same seed, so a counter distinguishes their IDs. */
     private long generateId(Digest seed) {
         long id;
         do {
-            meta.generatedIds++;
-            id = (seed.toBytes().getLong(0) + meta.generatedIds) & Long.MAX_VALUE;
+            meta.generatedLeaseIdCount++;
+            id = (seed.toBytes().getLong(0) + meta.generatedLeaseIdCount) & Long.MAX_VALUE;
         } while (id == 0 || find(id) != null);
         return id;
     }
@@ -104,15 +105,15 @@ final class Leases {
         if (lease == null) {
             return notFoundResult(id);
         }
-        state.delete(Keys.deadline(lease.deadlineMillis(), id));
-        return start(state, id, lease.ttl(), lease.keys());
+        state.delete(Keys.leaseDeadline(lease.deadlineMillis(), id));
+        return storeWithNewDeadline(state, id, lease.ttl(), lease.keyWeight());
     }
 
-    private Result start(State state, long id, long ttl, int keys) {
+    private Result storeWithNewDeadline(State state, long id, long ttl, int keys) {
         long deadlineMillis = meta.clock.millis() + ttl * 1_000 + SessionClock.STEP_MILLIS_MAX;
         new Lease(id, ttl, deadlineMillis, keys).writeTo(state);
-        state.put(Keys.deadline(deadlineMillis, id), Bytes.EMPTY);
-        meta.expiryMillis = Math.min(meta.expiryMillis, deadlineMillis);
+        state.put(Keys.leaseDeadline(deadlineMillis, id), Bytes.EMPTY);
+        meta.nextExpiryMillis = Math.min(meta.nextExpiryMillis, deadlineMillis);
         return new Result.LeaseState(meta.revision, id, ttl, ttl, List.of(), false);
     }
 
@@ -123,24 +124,24 @@ final class Leases {
     /** Moves a key from one lease to another. The ID 0 means no lease. */
     void moveKey(State state, Bytes key, long from, long to) {
         if (from != to && from != 0) {
-            state.delete(Keys.attachments(from).concat(key));
-            addKeys(state, from, -RevisionWriter.keyWeight(key));
+            state.delete(Keys.leaseKeysPrefix(from).concat(key));
+            addKeyWeight(state, from, -RevisionWriter.keyWeight(key));
         }
         if (from != to && to != 0) {
-            state.put(Keys.attachments(to).concat(key), Bytes.EMPTY);
-            addKeys(state, to, RevisionWriter.keyWeight(key));
+            state.put(Keys.leaseKeysPrefix(to).concat(key), Bytes.EMPTY);
+            addKeyWeight(state, to, RevisionWriter.keyWeight(key));
         }
     }
 
-    private void addKeys(State state, long id, int keys) {
+    private void addKeyWeight(State state, long id, int keys) {
         Lease lease = Objects.requireNonNull(find(id));
-        new Lease(id, lease.ttl(), lease.deadlineMillis(), lease.keys() + keys).writeTo(state);
+        new Lease(id, lease.ttl(), lease.deadlineMillis(), lease.keyWeight() + keys).writeTo(state);
     }
 
     /** Returns whether a {@link LargeDelete} has yet to detach keys from a lease, which cannot be revoked until then. */
-    boolean hasDeletedKeys(long id) {
-        for (KeyRange range : meta.largeDelete.ranges) {
-            Bytes key = keys(id, range.from()).next();
+    boolean hasPendingDeletes(long id) {
+        for (KeyRange range : meta.largeDelete.pendingRanges) {
+            Bytes key = attachedKeys(id, range.from()).next();
             if (key != null && range.endsAfter(key)) {
                 return true;
             }
@@ -152,20 +153,20 @@ final class Leases {
     void revoke(State state, long id) {
         Lease lease = require(id);
         RevisionWriter revision = new RevisionWriter(state, meta, this, index);
-        History.Sequence<Bytes> keys = keys(id, Bytes.EMPTY);
+        History.Sequence<Bytes> keys = attachedKeys(id, Bytes.EMPTY);
         for (Bytes key = keys.next(); key != null; key = keys.next()) {
-            Item head = Objects.requireNonNull(history.liveHead(key));
+            KeyChange head = Objects.requireNonNull(history.liveHead(key));
             revision.delete(head);
         }
         revision.commit();
-        state.delete(Keys.deadline(lease.deadlineMillis(), id));
+        state.delete(Keys.leaseDeadline(lease.deadlineMillis(), id));
         state.delete(Keys.lease(id));
         meta.usedBytes -= LEASE_BYTES;
     }
 
-    private History.Sequence<Bytes> keys(long id, Bytes from) {
-        Bytes prefix = Keys.attachments(id);
-        Cursor cursor = new Cursor(view, prefix, prefix.concat(from), CHUNK);
+    private History.Sequence<Bytes> attachedKeys(long id, Bytes from) {
+        Bytes prefix = Keys.leaseKeysPrefix(id);
+        PrefixScanCursor cursor = new PrefixScanCursor(view, prefix, prefix.concat(from), SCAN_ENTRIES);
         return () -> {
             StateView.Entry entry = cursor.next();
             return entry == null
@@ -177,16 +178,17 @@ final class Leases {
     /** Revokes expired leases while the budget lasts, and returns the earliest deadline that remains. */
     long expire(State state) {
         // No deadline is earlier. A scan from the start would read all deadlines deleted since the last checkpoint.
-        Cursor deadlines = new Cursor(view, Keys.DEADLINES, Keys.deadline(meta.expiryMillis, 0), CHUNK);
+        PrefixScanCursor deadlines = new PrefixScanCursor(
+                view, Keys.LEASE_DEADLINES, Keys.leaseDeadline(meta.nextExpiryMillis, 0), SCAN_ENTRIES);
         for (StateView.Entry next = deadlines.next(); next != null; next = deadlines.next()) {
-            long deadlineMillis = Keys.number(next.key(), 0);
+            long deadlineMillis = Keys.decodeNumber(next.key(), 0);
             if (deadlineMillis > meta.clock.millis()
                     || budget.isExhausted()
                     || meta.writeDebtBytes > CommandExecution.WRITE_DEBT_MAX) {
                 return deadlineMillis;
             }
-            long id = Keys.number(next.key(), 1);
-            if (hasDeletedKeys(id)) {
+            long id = Keys.decodeNumber(next.key(), 1);
+            if (hasPendingDeletes(id)) {
                 return deadlineMillis;
             }
             revoke(state, id);
@@ -199,13 +201,13 @@ final class Leases {
         if (lease == null) {
             return notFoundResult(call.id());
         }
-        if (call.keys() && hasDeletedKeys(lease.id())) {
+        if (call.withKeys() && hasPendingDeletes(lease.id())) {
             return new Result.RevisionNotReached();
         }
         List<Bytes> page = new ArrayList<>();
-        History.Sequence<Bytes> keys = keys(lease.id(), call.from());
-        Bytes key = call.keys() ? keys.next() : null;
-        while (key != null && !budget.isExhausted() && budget.reserve(Integer.BYTES + key.size())) {
+        History.Sequence<Bytes> keys = attachedKeys(lease.id(), call.fromKey());
+        Bytes key = call.withKeys() ? keys.next() : null;
+        while (key != null && !budget.isExhausted() && budget.reserveResultBytes(Integer.BYTES + key.size())) {
             page.add(key);
             key = keys.next();
         }
@@ -217,10 +219,10 @@ final class Leases {
 
     Result list(long from) {
         List<Result.LeaseDeadline> page = new ArrayList<>();
-        Cursor cursor = new Cursor(view, Keys.LEASES, Keys.lease(from), CHUNK);
+        PrefixScanCursor cursor = new PrefixScanCursor(view, Keys.LEASES, Keys.lease(from), SCAN_ENTRIES);
         StateView.Entry next = cursor.next();
-        while (next != null && !budget.isExhausted() && budget.reserve(2 * Long.BYTES)) {
-            Lease lease = Lease.decode(Keys.number(next.key(), 0), next.value());
+        while (next != null && !budget.isExhausted() && budget.reserveResultBytes(2 * Long.BYTES)) {
+            Lease lease = Lease.decode(Keys.decodeNumber(next.key(), 0), next.value());
             page.add(new Result.LeaseDeadline(lease.id(), lease.deadlineMillis()));
             next = cursor.next();
         }

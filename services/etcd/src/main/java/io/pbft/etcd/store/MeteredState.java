@@ -11,29 +11,29 @@ record MeteredState(StateView view, CommandBudget budget) implements State {
     @Override
     public Optional<Bytes> get(Bytes key) {
         Optional<Bytes> value = view.get(key);
-        budget.charge(key.size() + value.orElse(Bytes.EMPTY).size());
+        budget.chargeEntryAccess(key.size() + value.orElse(Bytes.EMPTY).size());
         return value;
     }
 
     @Override
     public List<Entry> scan(Bytes prefix, Bytes from, int limit) {
         List<Entry> entries = view.scan(prefix, from, limit);
-        budget.charge(0);
+        budget.chargeEntryAccess(0);
         for (Entry entry : entries) {
-            budget.charge(entry.key().size() + entry.value().size());
+            budget.chargeEntryAccess(entry.key().size() + entry.value().size());
         }
         return entries;
     }
 
     @Override
     public void put(Bytes key, Bytes value) {
-        budget.charge(key.size() + value.size());
+        budget.chargeEntryAccess(key.size() + value.size());
         ((State) view).put(key, value);
     }
 
     @Override
     public boolean delete(Bytes key) {
-        budget.charge(key.size());
+        budget.chargeEntryAccess(key.size());
         return ((State) view).delete(key);
     }
 }

@@ -3,9 +3,9 @@ package io.pbft.etcd.store;
 import io.pbft.crypto.Bytes;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.EtcdLimits;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.HistoryPosition;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.Result;
 import io.pbft.etcd.codec.ResultCodec;
 import java.util.ArrayList;
@@ -27,7 +27,7 @@ final class PageReader {
     private static final int INDEXED_EXTRA_COUNT_MAX = 256;
 
     /** The space charged for an omitted large value. It bounds the memory that the front end needs for one page. */
-    private static final int LARGE_VALUE_BYTES = 48 << 10;
+    private static final int OMITTED_VALUE_CHARGE_BYTES = 48 << 10;
 
     private final History history;
     private final StoreMetadata meta;
@@ -41,71 +41,73 @@ final class PageReader {
 
     /** Returns the first page of a range inside a transaction, or null if the budget is used up. */
     Result.@Nullable Page firstPage(KeyRange range, long view, int take, boolean values) {
-        if (budget.isExhausted() || !budget.reserve(OVERHEAD_BYTES)) {
+        if (budget.isExhausted() || !budget.reserveResultBytes(OVERHEAD_BYTES)) {
             return null;
         }
         Result.Page page = page(new Call.Scan(range, view, 0, take, values));
-        budget.release(EtcdLimits.KEY_BYTES_MAX - page.nextKey().size());
+        budget.releaseResultBytes(EtcdLimits.KEY_BYTES_MAX - page.nextKey().size());
         return page;
     }
 
     /** Returns a page of a past view. The caller has reserved {@link #OVERHEAD_BYTES}. */
     Result scan(Call.Scan scan) {
-        Result unavailable = unavailable(scan.revision());
+        Result unavailable = errorIfUnavailable(scan.viewPosition());
         return unavailable != null ? unavailable : page(scan);
     }
 
     /** Returns a part of a large value. The caller has reserved the space. */
-    Result value(Call.ReadValue value) {
-        Result unavailable = unavailable(value.revision());
+    Result readValuePart(Call.ReadValue value) {
+        Result unavailable = errorIfUnavailable(value.viewPosition());
         return unavailable != null
                 ? unavailable
-                : new Result.ValuePart(history.valuePart(value.position(), value.part()));
+                : new Result.ValuePart(history.valuePart(value.position(), value.partIndex()));
     }
 
-    private @Nullable Result unavailable(long view) {
-        if (view > Position.after(meta.revision)) {
+    private @Nullable Result errorIfUnavailable(long view) {
+        if (view > HistoryPosition.afterRevision(meta.revision)) {
             return new Result.RevisionNotReached();
         }
-        return view < Position.after(meta.historyFloor) ? new Result.Compacted(meta.compactRevision) : null;
+        return view < HistoryPosition.afterRevision(meta.historyFloor)
+                ? new Result.Compacted(meta.compactRevision)
+                : null;
     }
 
     private Result.Page page(Call.Scan scan) {
-        List<Item> items = new ArrayList<>();
+        List<KeyChange> items = new ArrayList<>();
         int count = 0;
         int extra = 0;
         int extraMax = history.isIndexed() ? INDEXED_EXTRA_COUNT_MAX : EXTRA_COUNT_MAX;
         int skip = meta.hasIndex ? scan.skipCount() : 0;
-        HeadIterator heads = history.heads(scan.range(), scan.revision());
+        HeadIterator heads = history.heads(scan.range(), scan.viewPosition());
         while (true) {
             boolean counting = items.size() == scan.limit();
-            Item head = heads.next(counting ? Integer.MAX_VALUE : Math.max(0, skip - count));
-            count += heads.countedKeys();
+            KeyChange head = heads.next(counting ? Integer.MAX_VALUE : Math.max(0, skip - count));
+            count += heads.skippedKeyCount();
             if (head == null) {
                 return new Result.Page(items, count, Bytes.EMPTY, 0);
             }
             if (budget.isExhausted() || (counting && scan.limit() > 0 && ++extra > extraMax)) {
                 return new Result.Page(items, count, head.key(), 0);
             }
-            Item visible = head;
+            KeyChange visible = head;
             long position =
                     scan.resumePosition() != 0 && head.key().equals(scan.range().from())
                             ? scan.resumePosition()
                             : head.position();
             // The budget may end in the middle of a key's versions, because a key can have any number of them.
-            while (visible != null && visible.position() >= scan.revision()) {
+            while (visible != null && visible.position() >= scan.viewPosition()) {
                 if (position != 0 && budget.isExhausted()) {
                     return new Result.Page(items, count, head.key(), position);
                 }
-                HistoryEntry version = history.at(position, head.key());
+                HistoryEntry version = history.entryAt(position, head.key());
                 visible = version == null ? null : version.item();
-                position = version == null ? 0 : version.previous();
+                position = version == null ? 0 : version.previousPosition();
             }
             if (visible == null || visible.isDelete()) {
                 continue;
             }
             if (!counting && count >= skip) {
-                if (!budget.reserve(changeBytes(visible, scan.withValues()))) {
+                if (!budget.reserveResultBytes(changeBytes(visible, scan.withValues()))) {
                     return new Result.Page(items, count, head.key(), 0);
                 }
                 items.add(scan.withValues() ? history.withInlineValue(visible) : visible.withValue(Bytes.EMPTY));
@@ -115,13 +117,13 @@ final class PageReader {
     }
 
     /** Returns the space of a change in a page of changes. */
-    static int changeBytes(Item item, @Nullable Item previous) {
+    static int changeBytes(KeyChange item, @Nullable KeyChange previous) {
         return 1 + changeBytes(item, true) + (previous == null ? 0 : changeBytes(previous, true));
     }
 
-    private static int changeBytes(Item item, boolean values) {
-        int valueBytes = item.partCount() > 0 ? LARGE_VALUE_BYTES : item.size();
-        return Item.OVERHEAD_BYTES + item.key().size() + (values ? valueBytes : 0);
+    private static int changeBytes(KeyChange item, boolean values) {
+        int valueBytes = item.partCount() > 0 ? OMITTED_VALUE_CHARGE_BYTES : item.valueSize();
+        return KeyChange.OVERHEAD_BYTES + item.key().size() + (values ? valueBytes : 0);
     }
 
     /** Returns a page of changes. The caller has reserved the space for the result without its changes. */
@@ -129,25 +131,25 @@ final class PageReader {
         if (log.lastRevision() > meta.revision || includesLargeDelete(log)) {
             return new Result.RevisionNotReached();
         }
-        if (Position.revision(log.from()) < meta.historyFloor) {
+        if (HistoryPosition.revision(log.fromPosition()) < meta.historyFloor) {
             return new Result.Compacted(meta.compactRevision);
         }
-        long end = Position.after(log.lastRevision());
+        long end = HistoryPosition.afterRevision(log.lastRevision());
         List<Result.Change> changes = new ArrayList<>();
-        History.Sequence<HistoryEntry> versions = history.changes(log.from());
-        long last = log.from();
+        History.Sequence<HistoryEntry> versions = history.changesFrom(log.fromPosition());
+        long last = log.fromPosition();
         for (HistoryEntry next = versions.next();
                 next != null && next.item().position() < end;
                 next = versions.next()) {
-            Item item = next.item();
+            KeyChange item = next.item();
             // Reading ahead may have used up the budget, but every page must advance.
             if (budget.isExhausted() && item.position() > last) {
                 return new Result.Changes(changes, item.position());
             }
             last = item.position();
             if (log.range().contains(item.key())) {
-                Item previous = log.withPrevious() ? previous(next) : null;
-                if (!budget.reserve(changeBytes(item, previous))) {
+                KeyChange previous = log.withPrevious() ? previousValue(next) : null;
+                if (!budget.reserveResultBytes(changeBytes(item, previous))) {
                     changes.removeIf(change -> change.item().position() == item.position());
                     return new Result.Changes(changes, item.position());
                 }
@@ -160,20 +162,20 @@ final class PageReader {
     private boolean includesLargeDelete(Call.ReadChanges log) {
         LargeDelete delete = meta.largeDelete;
         return delete.isPending()
-                && Position.revision(log.from()) <= delete.revision()
+                && HistoryPosition.revision(log.fromPosition()) <= delete.revision()
                 && delete.revision() <= log.lastRevision();
     }
 
     /** Returns the key's value in the revision before a change, if that revision can still be read. */
-    private @Nullable Item previous(HistoryEntry change) {
+    private @Nullable KeyChange previousValue(HistoryEntry change) {
         long revision = change.item().revision();
         if (change.item().createRevision() == revision || revision <= meta.historyFloor) {
             return null;
         }
         Bytes key = change.item().key();
-        HistoryEntry before = history.at(change.previous(), key);
+        HistoryEntry before = history.entryAt(change.previousPosition(), key);
         while (before != null && before.item().revision() == revision) {
-            before = history.at(before.previous(), key);
+            before = history.entryAt(before.previousPosition(), key);
         }
         return before == null || before.item().isDelete() ? null : before.item();
     }

@@ -20,7 +20,7 @@ final class StoreMetadata {
     long historyFloor;
 
     /** The next value of {@link #historyFloor}, and the clock at which it takes effect. */
-    long nextFloor;
+    long nextHistoryFloor;
 
     long nextFloorMillis;
 
@@ -34,27 +34,27 @@ final class StoreMetadata {
      * The clock before which no lease expires and no front end is evicted. Until then, heartbeats avoid scans, which
      * would make the store keep all recent writes sorted.
      */
-    long expiryMillis;
+    long nextExpiryMillis;
 
     /** The bytes that count against the quota. */
     long usedBytes;
 
     /** The number of lease IDs that the store has generated. */
-    long generatedIds;
+    long generatedLeaseIdCount;
 
     /** The bytes written recently beyond the size of their commands, as of a sequence number; see {@link CommandExecution}. */
     long writeDebtBytes;
 
-    long debtSeq;
+    long writeDebtSeq;
 
     SessionClock.Counters clock = new SessionClock.Counters();
 
-    /** Whether the store has a {@link KeyIndex}, which is the case from version 3. The following fields need it. */
+    /** Whether the store has a {@link KeyCountIndex}, which is the case from version 3. The following fields need it. */
     final boolean hasIndex;
 
     /** The first key that the index does not cover yet, or null if it covers all keys. */
     @Nullable
-    Bytes unindexed;
+    Bytes firstUnindexedKey;
 
     long lastIndexNode;
 
@@ -74,23 +74,23 @@ final class StoreMetadata {
         WireReader in = new WireReader(encoded);
         StoreMetadata meta = new StoreMetadata(hasIndex);
         meta.revision = in.i64("revision");
-        meta.compactRevision = in.anyI64("compacted");
+        meta.compactRevision = in.signedI64("compacted");
         meta.historyFloor = in.i64("floor");
-        meta.nextFloor = in.i64("nextFloor");
+        meta.nextHistoryFloor = in.i64("nextFloor");
         meta.nextFloorMillis = in.i64("nextFloorMillis");
         meta.cleanupPosition = in.i64("cleaned");
         meta.cleanupSeq = in.i64("cleanupSeq");
-        meta.expiryMillis = in.i64("expiryMillis");
+        meta.nextExpiryMillis = in.i64("expiryMillis");
         meta.usedBytes = in.i64("bytes");
-        meta.generatedIds = in.i64("generatedIds");
+        meta.generatedLeaseIdCount = in.i64("generatedIds");
         meta.writeDebtBytes = in.i64("debt");
-        meta.debtSeq = in.i64("debtSeq");
+        meta.writeDebtSeq = in.i64("debtSeq");
         meta.clock = SessionClock.Counters.read(in);
         if (in.remaining() == 0) {
             // Version 2 wrote this entry.
-            meta.unindexed = Bytes.EMPTY;
+            meta.firstUnindexedKey = Bytes.EMPTY;
         } else {
-            meta.unindexed = in.bool("building") ? in.bytes("unindexed", KeyRange.BOUND_BYTES_MAX) : null;
+            meta.firstUnindexedKey = in.bool("building") ? in.bytes("unindexed", KeyRange.BOUND_BYTES_MAX) : null;
             meta.lastIndexNode = in.i64("lastIndexNode");
             meta.largeDelete.read(in);
         }
@@ -102,20 +102,20 @@ final class StoreMetadata {
         out.i64(revision);
         out.i64(compactRevision);
         out.i64(historyFloor);
-        out.i64(nextFloor);
+        out.i64(nextHistoryFloor);
         out.i64(nextFloorMillis);
         out.i64(cleanupPosition);
         out.i64(cleanupSeq);
-        out.i64(expiryMillis);
+        out.i64(nextExpiryMillis);
         out.i64(usedBytes);
-        out.i64(generatedIds);
+        out.i64(generatedLeaseIdCount);
         out.i64(writeDebtBytes);
-        out.i64(debtSeq);
+        out.i64(writeDebtSeq);
         clock.write(out);
         if (hasIndex) {
-            out.bool(unindexed != null);
-            if (unindexed != null) {
-                out.bytes(unindexed);
+            out.bool(firstUnindexedKey != null);
+            if (firstUnindexedKey != null) {
+                out.bytes(firstUnindexedKey);
             }
             out.i64(lastIndexNode);
             largeDelete.write(out);

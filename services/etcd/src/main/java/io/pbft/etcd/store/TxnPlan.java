@@ -13,7 +13,7 @@ import io.pbft.etcd.api.Kv.RequestOp;
 import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.EtcdLimits;
-import io.pbft.etcd.codec.Item;
+import io.pbft.etcd.codec.KeyChange;
 import io.pbft.etcd.codec.KeyRange;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses the branches of a transaction and checks the chosen operations, so that executing them cannot fail. As in
  * etcd, all comparisons and checks see the store before the transaction, including those of nested transactions. The
- * plan {@linkplain CommandBudget#pay pays} for the entries that it reads and the entries that the execution will add. Not
+ * plan {@linkplain CommandBudget#prepayUnits pays} for the entries that it reads and the entries that the execution will add. Not
  * thread-safe.
  */
 final class TxnPlan {
@@ -46,27 +46,27 @@ final class TxnPlan {
     private final CommandBudget budget;
     private final List<RequestOp> ops = new ArrayList<>();
     private final BitSet succeeded = new BitSet();
-    private final Map<Long, Integer> leaseKeys = new TreeMap<>();
+    private final Map<Long, Integer> addedWeightByLease = new TreeMap<>();
     private final TreeSet<Bytes> putKeys = new TreeSet<>();
     private final Map<Integer, Set<Bytes>> keysToDelete = new TreeMap<>();
-    private final long workBefore;
-    private int largeDeletes;
-    private long paidWork;
-    private int keys;
+    private final long initialWorkUnits;
+    private int largeDeleteCount;
+    private long paidWorkUnits;
+    private int visitedKeyWeight;
     private long copiedBytes;
     private long addedBytes;
 
     /**
      * @throws EtcdException if the transaction must be rejected
-     * @throws Postponed if it must wait for a large delete
+     * @throws CallPostponedException if it must wait for a large delete
      */
     TxnPlan(Call.Txn txn, History history, Leases leases, StoreMetadata meta, CommandBudget budget) {
         this.history = history;
         this.leases = leases;
         this.meta = meta;
         this.budget = budget;
-        this.workBefore = budget.workUnits();
-        this.paidWork = workBefore;
+        this.initialWorkUnits = budget.workUnits();
+        this.paidWorkUnits = initialWorkUnits;
         chooseBranch(txn.request());
         for (RequestOp op : ops) {
             if (op instanceof PutRequest put) {
@@ -138,10 +138,11 @@ final class TxnPlan {
 
     private boolean evaluateCompare(Compare compare) {
         HeadIterator heads = history.heads(KeyRange.of(compare.key(), compare.rangeEnd()), History.LATEST_VIEW);
-        Item head = nextLive(heads);
+        KeyChange head = nextLive(heads);
         if (head == null) {
             // A missing key has the number 0 in all fields, but it has no value to compare.
-            return compare.target() != CompareTarget.VALUE && evaluateCompare(compare, Item.delete(compare.key(), 0));
+            return compare.target() != CompareTarget.VALUE
+                    && evaluateCompare(compare, KeyChange.tombstone(compare.key(), 0));
         }
         while (head != null && evaluateCompare(compare, head)) {
             head = nextLive(heads);
@@ -149,7 +150,7 @@ final class TxnPlan {
         return head == null;
     }
 
-    private boolean evaluateCompare(Compare compare, Item head) {
+    private boolean evaluateCompare(Compare compare, KeyChange head) {
         int order = switch (compare.target()) {
             case VERSION -> Long.compare(head.version(), compare.number());
             case CREATE -> Long.compare(head.createRevision(), compare.number());
@@ -165,9 +166,9 @@ final class TxnPlan {
         };
     }
 
-    private int compareValue(Compare compare, Item head) {
+    private int compareValue(Compare compare, KeyChange head) {
         boolean equality = compare.result() == CompareResult.EQUAL || compare.result() == CompareResult.NOT_EQUAL;
-        if (equality && head.size() != compare.value().size()) {
+        if (equality && head.valueSize() != compare.value().size()) {
             return 1;
         }
         Bytes value = history.value(head);
@@ -176,19 +177,19 @@ final class TxnPlan {
     }
 
     private void payForReads() {
-        budget.pay(budget.workUnits() - paidWork);
-        paidWork = budget.workUnits();
+        budget.prepayUnits(budget.workUnits() - paidWorkUnits);
+        paidWorkUnits = budget.workUnits();
     }
 
     /** Returns the next existing key, and counts it against the transaction's limits. */
-    private @Nullable Item nextLive(HeadIterator heads) {
-        Item head;
+    private @Nullable KeyChange nextLive(HeadIterator heads) {
+        KeyChange head;
         do {
             head = heads.next();
             payForReads();
         } while (head != null && head.isDelete());
-        keys += head == null ? 0 : RevisionWriter.keyWeight(head.key());
-        require(keys <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_KEYS);
+        visitedKeyWeight += head == null ? 0 : RevisionWriter.keyWeight(head.key());
+        require(visitedKeyWeight <= EtcdLimits.KEYS_MAX, EtcdError.TOO_MANY_KEYS);
         return head;
     }
 
@@ -196,19 +197,19 @@ final class TxnPlan {
     private void planDelete(int index, KeyRange range, boolean noLaterReads) {
         boolean mayBeLarge = noLaterReads && mayBeLarge(range);
         long smallWorkMax = budget.workUnits() + SMALL_DELETE_UNITS;
-        int keysBefore = keys;
+        int keysBefore = visitedKeyWeight;
         int count = -1;
         Set<Bytes> found = new TreeSet<>();
         HeadIterator heads = history.heads(range, History.LATEST_VIEW);
-        for (Item head = nextLive(heads); head != null; head = nextLive(heads)) {
+        for (KeyChange head = nextLive(heads); head != null; head = nextLive(heads)) {
             found.add(head.key());
             if (mayBeLarge && budget.workUnits() > smallWorkMax) {
-                count = count < 0 ? history.count(range) : count;
-                if (budget.workUnits() - workBefore + count - found.size() > DELETE_UNITS_MAX) {
+                count = count < 0 ? history.countLiveKeys(range) : count;
+                if (budget.workUnits() - initialWorkUnits + count - found.size() > DELETE_UNITS_MAX) {
                     payForReads();
                     postponeIf(meta.largeDelete.isPending());
-                    keys = keysBefore;
-                    largeDeletes++;
+                    visitedKeyWeight = keysBefore;
+                    largeDeleteCount++;
                     return;
                 }
             }
@@ -217,7 +218,7 @@ final class TxnPlan {
             if (!range.endsAfter(key)) {
                 break;
             }
-            budget.pay(RevisionWriter.keyWeight(key));
+            budget.prepayUnits(RevisionWriter.keyWeight(key));
             found.add(key);
         }
         keysToDelete.put(index, found);
@@ -225,12 +226,14 @@ final class TxnPlan {
 
     private boolean mayBeLarge(KeyRange range) {
         Bytes put = putKeys.ceiling(range.from());
-        return history.isIndexed() && largeDeletes < LargeDelete.RANGES_MAX && (put == null || !range.endsAfter(put));
+        return history.isIndexed()
+                && largeDeleteCount < LargeDelete.RANGES_MAX
+                && (put == null || !range.endsAfter(put));
     }
 
     private static void postponeIf(boolean condition) {
         if (condition) {
-            throw new Postponed();
+            throw new CallPostponedException();
         }
     }
 
@@ -242,11 +245,11 @@ final class TxnPlan {
         if (plain && attaches) {
             leases.require(put.lease());
         }
-        Item current = attaches || put.ignoreValue() || put.ignoreLease() ? history.liveHead(put.key()) : null;
+        KeyChange current = attaches || put.ignoreValue() || put.ignoreLease() ? history.liveHead(put.key()) : null;
         require(current != null || !(put.ignoreValue() || put.ignoreLease()), EtcdError.KEY_NOT_FOUND);
         if (attaches) {
-            int before = leases.require(put.lease()).keys();
-            int added = leaseKeys.merge(
+            int before = leases.require(put.lease()).keyWeight();
+            int added = addedWeightByLease.merge(
                     put.lease(),
                     current != null && current.lease() == put.lease() ? 0 : RevisionWriter.keyWeight(put.key()),
                     Integer::sum);
@@ -254,10 +257,10 @@ final class TxnPlan {
         }
         int valueBytes = put.value().size();
         if (current != null && put.ignoreValue()) {
-            valueBytes = current.size();
+            valueBytes = current.valueSize();
             copiedBytes += valueBytes;
             require(copiedBytes <= COPIED_BYTES_MAX, EtcdError.REQUEST_TOO_LARGE);
-            budget.pay(CommandBudget.units(valueBytes));
+            budget.prepayUnits(CommandBudget.unitsForEntry(valueBytes));
         }
         addedBytes += RevisionWriter.quotaBytes(put.key(), valueBytes);
     }

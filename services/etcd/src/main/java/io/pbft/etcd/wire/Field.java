@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
  * A field of a message.
  *
  * @param name the name in etcd's protocol definition
- * @param alias the name in camel case, which JSON requests may also use
+ * @param camelCaseName the name in camel case, which JSON requests may also use
  * @param type the Java type of a value, or of an element if the field is repeated
  */
-record Field(int number, String name, String alias, Kind kind, Class<?> type, boolean repeated) {
+record Field(int number, String name, String camelCaseName, Kind kind, Class<?> type, boolean repeated) {
     enum Kind {
         INT64,
         BOOL,
@@ -55,15 +55,15 @@ record Field(int number, String name, String alias, Kind kind, Class<?> type, bo
     }
 
     /** Returns the enum constant with the given number. */
-    Object constant(long ordinal) {
+    Object enumConstant(long ordinal) {
         Object[] constants = type.getEnumConstants();
         if (ordinal < 0 || ordinal >= constants.length) {
-            throw invalid();
+            throw invalidValueException();
         }
         return constants[(int) ordinal];
     }
 
-    MalformedMessageException invalid() {
+    MalformedMessageException invalidValueException() {
         return new MalformedMessageException("invalid value for the field " + name);
     }
 }

@@ -90,7 +90,7 @@ public final class GatewayJson {
                     builder.add(index, readValue(in, field, depth));
                 }
             } else {
-                throw field.invalid();
+                throw field.invalidValueException();
             }
         }
         return builder.build();
@@ -99,53 +99,55 @@ public final class GatewayJson {
     private static Object readValue(JsonParser in, Field field, int depth) throws IOException {
         try {
             return switch (field.kind()) {
-                case INT64 -> number(in, field);
+                case INT64 -> readNumber(in, field);
                 case BOOL -> {
                     if (!in.currentToken().isBoolean()) {
-                        throw field.invalid();
+                        throw field.invalidValueException();
                     }
                     yield in.getBooleanValue();
                 }
                 case ENUM ->
-                    in.currentToken().isNumeric() ? field.constant(number(in, field)) : named(text(in, field), field);
+                    in.currentToken().isNumeric()
+                            ? field.enumConstant(readNumber(in, field))
+                            : enumConstantByName(readText(in, field), field);
                 case BYTES ->
                     Bytes.wrap(Base64.getDecoder()
-                            .decode(text(in, field)
+                            .decode(readText(in, field)
                                     .replace('-', '+')
                                     .replace('_', '/')
                                     .replace("\n", "")
                                     .replace("\r", "")));
-                case STRING -> text(in, field);
+                case STRING -> readText(in, field);
                 case MESSAGE -> readMessage(in, field.type(), depth + 1);
             };
         } catch (IllegalArgumentException | ArithmeticException e) {
-            throw field.invalid();
+            throw field.invalidValueException();
         }
     }
 
     /** Accepts a number or a string, also in forms such as 30.0 that some languages produce for integers. */
-    private static long number(JsonParser in, Field field) throws IOException {
-        String text = in.currentToken().isNumeric() ? in.getText() : text(in, field);
+    private static long readNumber(JsonParser in, Field field) throws IOException {
+        String text = in.currentToken().isNumeric() ? in.getText() : readText(in, field);
         if (text.length() > NUMBER_CHARS_MAX) {
-            throw field.invalid();
+            throw field.invalidValueException();
         }
         return new BigDecimal(text).longValueExact();
     }
 
-    private static String text(JsonParser in, Field field) throws IOException {
+    private static String readText(JsonParser in, Field field) throws IOException {
         if (!in.hasToken(JsonToken.VALUE_STRING)) {
-            throw field.invalid();
+            throw field.invalidValueException();
         }
         return in.getText();
     }
 
-    private static Object named(String name, Field field) {
+    private static Object enumConstantByName(String name, Field field) {
         for (Object constant : field.type().getEnumConstants()) {
             if (((Enum<?>) constant).name().equals(name)) {
                 return constant;
             }
         }
-        throw field.invalid();
+        throw field.invalidValueException();
     }
 
     private static void writeMessage(JsonGenerator out, Class<?> type, Object message) throws IOException {

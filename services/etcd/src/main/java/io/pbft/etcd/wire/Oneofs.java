@@ -58,7 +58,7 @@ final class Oneofs {
         }
 
         RequestOp operation() {
-            return only(requestRange, requestPut, requestDeleteRange, requestTxn);
+            return requireExactlyOne(requestRange, requestPut, requestDeleteRange, requestTxn);
         }
     }
 
@@ -76,7 +76,7 @@ final class Oneofs {
         }
 
         ResponseOp operation() {
-            return only(responseRange, responsePut, responseDeleteRange, responseTxn);
+            return requireExactlyOne(responseRange, responsePut, responseDeleteRange, responseTxn);
         }
     }
 
@@ -119,7 +119,7 @@ final class Oneofs {
     }
 
     @SafeVarargs
-    private static <T> T only(@Nullable T... members) {
+    private static <T> T requireExactlyOne(@Nullable T... members) {
         T found = null;
         for (T member : members) {
             if (member != null) {

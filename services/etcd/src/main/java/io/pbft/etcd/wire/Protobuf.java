@@ -66,7 +66,7 @@ public final class Protobuf {
                 }
                 in.popLimit(outer);
             } else {
-                throw field.invalid();
+                throw field.invalidValueException();
             }
         }
         return builder.build();
@@ -76,7 +76,7 @@ public final class Protobuf {
         return switch (field.kind()) {
             case INT64 -> in.readInt64();
             case BOOL -> in.readBool();
-            case ENUM -> field.constant(in.readEnum());
+            case ENUM -> field.enumConstant(in.readEnum());
             case BYTES -> Bytes.wrap(in.readByteArray());
             case STRING -> in.readString();
             case MESSAGE -> {

@@ -25,9 +25,10 @@ final class Schema {
     /** Each nested transaction adds two levels, and etcd's limit of 128 operations also limits their nesting. */
     private static final int DEPTH_MAX = 2 * 128 + 2;
 
-    private static final Map<String, Integer> NUMBERS = Map.of("WatchResponse.events", 11, "Condition.rangeEnd", 64);
+    private static final Map<String, Integer> FIELD_NUMBER_OVERRIDES =
+            Map.of("WatchResponse.events", 11, "Condition.rangeEnd", 64);
 
-    private static final Map<String, String> NAMES = Map.ofEntries(
+    private static final Map<String, String> FIELD_NAME_OVERRIDES = Map.ofEntries(
             Map.entry("id", "ID"),
             Map.entry("ttl", "TTL"),
             Map.entry("grantedTtl", "grantedTTL"),
@@ -35,7 +36,7 @@ final class Schema {
             Map.entry("clientUrls", "clientURLs"));
 
     /** The messages for which etcd's definition uses camel case. */
-    private static final List<String> CAMEL_CASE = List.of("StatusResponse", "AuthStatusResponse");
+    private static final List<String> CAMEL_CASE_MESSAGES = List.of("StatusResponse", "AuthStatusResponse");
 
     private static final ClassValue<Schema> SCHEMAS = new ClassValue<>() {
         @Override
@@ -61,7 +62,7 @@ final class Schema {
             Field field = field(layout.getSimpleName(), components[i], i + 1);
             fields.add(field);
             indexByName.put(field.name(), i);
-            indexByName.put(field.alias(), i);
+            indexByName.put(field.camelCaseName(), i);
             defaults[i] = field.defaultValue();
             accessors[i] = components[i].getAccessor();
             accessors[i].setAccessible(true);
@@ -81,15 +82,16 @@ final class Schema {
 
     private static Field field(String message, RecordComponent component, int position) {
         String alias = component.getName();
-        String regular = CAMEL_CASE.contains(message)
+        String regular = CAMEL_CASE_MESSAGES.contains(message)
                 ? alias
                 : alias.replaceAll("[A-Z]", "_$0").toLowerCase(Locale.ROOT);
         boolean repeated = component.getType() == List.class;
         Class<?> type = repeated
                 ? (Class<?>) ((ParameterizedType) component.getGenericType()).getActualTypeArguments()[0]
                 : component.getType();
-        int number = NUMBERS.getOrDefault(message + "." + alias, position);
-        return new Field(number, NAMES.getOrDefault(alias, regular), alias, Field.Kind.of(type), type, repeated);
+        int number = FIELD_NUMBER_OVERRIDES.getOrDefault(message + "." + alias, position);
+        return new Field(
+                number, FIELD_NAME_OVERRIDES.getOrDefault(alias, regular), alias, Field.Kind.of(type), type, repeated);
     }
 
     /** Rejects input before its nesting can overflow the stack. */

@@ -15,8 +15,8 @@ import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
 import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.ResultCodec;
 import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.protocol.MalformedMessage;
@@ -34,7 +34,7 @@ class HostileClientTest {
     private final EtcdMachine machine = new EtcdMachine();
 
     private static Bytes command(Call call) {
-        return Command.batch(List.of(CallCodec.encode(call)));
+        return Command.encodeBatch(List.of(CallCodec.encode(call)));
     }
 
     private static Call txn(List<RequestOp> ops) {
@@ -47,7 +47,7 @@ class HostileClientTest {
 
     private static Bytes randomCommand(Random random) {
         long small = random.nextInt(4);
-        long view = Position.of(random.nextInt(60), random.nextInt(3));
+        long view = HistoryPosition.of(random.nextInt(60), random.nextInt(3));
         Call call = switch (random.nextInt(16)) {
             case 0 -> new Call.GrantLease(small, small);
             case 1 -> new Call.RevokeLease(small);
@@ -134,16 +134,16 @@ class HostileClientTest {
     void uploadBelongsToOneClientAndOneCall() {
         Bytes call = CallCodec.encode(txn(List.of(PutRequest.of(utf8("k"), Bytes.wrap(new byte[300_000]), 0))));
         Bytes start = call.slice(0, EtcdLimits.COMMAND_BYTES_MAX);
-        Operation part = Operation.of(Command.uploadPart(1, 0, call.slice(start.size(), call.size())));
+        Operation part = Operation.of(Command.encodeUploadPart(1, 0, call.slice(start.size(), call.size())));
         assertThatThrownBy(() -> cluster.state.apply(machine, part.withClient(5)))
                 .hasMessageContaining("heartbeat");
         cluster.state.apply(machine, part);
-        assertThatThrownBy(() -> apply(Command.finishUpload(1, start, 1, Digest.ZERO)))
+        assertThatThrownBy(() -> apply(Command.encodeFinishUpload(1, start, 1, Digest.ZERO)))
                 .hasMessageContaining("different request");
-        assertThatThrownBy(() -> apply(Command.finishUpload(1, start, 2, Digest.of(call))))
+        assertThatThrownBy(() -> apply(Command.encodeFinishUpload(1, start, 2, Digest.of(call))))
                 .hasMessageContaining("part");
-        apply(Command.finishUpload(1, start, 1, Digest.of(call)));
-        assertThatThrownBy(() -> apply(Command.finishUpload(1, start, 1, Digest.of(call))))
+        apply(Command.encodeFinishUpload(1, start, 1, Digest.of(call)));
+        assertThatThrownBy(() -> apply(Command.encodeFinishUpload(1, start, 1, Digest.of(call))))
                 .hasMessageContaining("part");
         assertThat(cluster.get("k").kvs().get(0).version()).isOne();
     }
@@ -153,7 +153,7 @@ class HostileClientTest {
         cluster.put("k", "v".repeat(1_000_000));
         PutRequest copy = new PutRequest(utf8("k"), Bytes.EMPTY, 0, false, true, false);
         Bytes padded = CallCodec.pad(CallCodec.encode(txn(List.of(copy))), 32_000);
-        Operation operation = Operation.of(Command.batch(List.of(padded)));
+        Operation operation = Operation.of(Command.encodeBatch(List.of(padded)));
         for (int i = 0; i < 640; i++) {
             cluster.state.apply(machine, operation.withSeq(100 + i / 10));
         }

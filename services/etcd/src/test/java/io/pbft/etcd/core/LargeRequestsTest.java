@@ -111,7 +111,7 @@ class LargeRequestsTest {
         for (long left = 25_000; page.more(); pages++, left -= 500) {
             assertThat(page.count()).isEqualTo(left);
             page = cluster.range(
-                    RangeRequest.of(KeyRange.successor(page.kvs().get(499).key()), END, 500, revision));
+                    RangeRequest.of(KeyRange.keyPlusZeroByte(page.kvs().get(499).key()), END, 500, revision));
         }
         assertThat(pages).isEqualTo(49);
         assertThat(cluster.commands - before).isEqualTo(pages);

@@ -124,8 +124,8 @@ final class LocalCluster {
             case FAST -> state.query(counted, operation);
             case STALE -> staleState.query(counted, operation);
         };
-        entries += counter.entries + counter.scans;
-        commandEntriesMax = Math.max(commandEntriesMax, counter.entries + counter.scans);
+        entries += counter.entriesAccessed + counter.scanCount;
+        commandEntriesMax = Math.max(commandEntriesMax, counter.entriesAccessed + counter.scanCount);
         return result;
     }
 

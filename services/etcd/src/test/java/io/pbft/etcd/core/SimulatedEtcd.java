@@ -53,7 +53,7 @@ final class SimulatedEtcd implements Application {
         for (int i = 0; i < options.clients(); i++) {
             frontEnds.add(new SimulatedFrontEnd(i, history, random, requests));
         }
-        busyOperations = options.ops() / 2;
+        busyOperations = options.operationCount() / 2;
         rounds = new long[options.clients()];
     }
 
@@ -62,7 +62,7 @@ final class SimulatedEtcd implements Application {
     }
 
     @Override
-    public Call call(long number) {
+    public Call generateCall(long number) {
         // All front ends stop writing when the first one has used half of its operations.
         rounds[(int) (number % rounds.length)] = number;
         boolean busy = true;
@@ -75,7 +75,7 @@ final class SimulatedEtcd implements Application {
         }
         LocalCluster.SentCommand command = frontEnd.sent.poll();
         if (command == null) {
-            return new Call(number, "get", "-", Command.batch(List.of()).toHex(), "");
+            return new Call(number, "get", "-", Command.encodeBatch(List.of()).toHex(), "");
         }
         inFlight.put(number, command);
         return new Call(
@@ -105,7 +105,7 @@ final class SimulatedEtcd implements Application {
     }
 
     @Override
-    public StateMachine machine(String node, boolean correct) {
+    public StateMachine newMachine(String node, boolean correct) {
         return new HexMachine();
     }
 

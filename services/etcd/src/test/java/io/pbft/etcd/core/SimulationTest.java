@@ -95,7 +95,7 @@ class SimulationTest {
     private static Bytes withoutFirst(Result.Changes page) {
         WireWriter out = new WireWriter();
         ResultCodec.write(
-                out, new Result.Changes(page.changes().subList(1, page.changes().size()), page.next()));
+                out, new Result.Changes(page.changes().subList(1, page.changes().size()), page.nextPosition()));
         return out.toBytes();
     }
 }

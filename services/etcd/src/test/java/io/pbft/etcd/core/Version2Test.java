@@ -14,8 +14,8 @@ import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.codec.Result;
 import io.pbft.etcd.codec.ResultCodec;
 import io.pbft.etcd.store.EtcdMachine;
@@ -54,10 +54,10 @@ class Version2Test {
                 // Version 3 reads this padding as the skip of a scan.
                 padded = Bytes.wrap(new byte[] {12, 0, 0, 0, 4, 0, 0, 0, 9}).concat(padded);
             }
-            Operation operation = Operation.of(Command.batch(List.of(padded)));
+            Operation operation = Operation.of(Command.encodeBatch(List.of(padded)));
             Bytes result = state.apply(machine, operation.withSeq(seq).withTimeMillis(seq * 100L));
             if (ResultCodec.decode(result).get(0) instanceof Result.TxnResult executed) {
-                revision = executed.revision();
+                revision = executed.baseRevision();
             }
             digest = Digest.of(digest.toBytes().concat(result));
         }
@@ -78,8 +78,8 @@ class Version2Test {
                 random.nextInt(4) == 0 ? new Call.RevokeLease(lease) : new Call.TimeToLive(lease, true, range.from());
             case 2 -> new Call.Compact(random.nextInt(4) == 0 ? past : 0);
             case 3, 4 -> new Call.Heartbeat(1, millis);
-            case 5, 6 -> new Call.Scan(range, Position.after(past), 0, random.nextInt(3) * 20, true);
-            case 7 -> new Call.ReadChanges(range, Position.of(past, 0), revision, true);
+            case 5, 6 -> new Call.Scan(range, HistoryPosition.afterRevision(past), 0, random.nextInt(3) * 20, true);
+            case 7 -> new Call.ReadChanges(range, HistoryPosition.of(past, 0), revision, true);
             case 8 -> txn(List.of(RangeRequest.of(range.from(), range.to(), random.nextInt(3), past)));
             case 9 -> txn(List.of(new DeleteRangeRequest(range.from(), range.to(), random.nextBoolean())));
             case 10 -> txn(List.of(new DeleteRangeRequest(range.from(), Bytes.EMPTY, true)));

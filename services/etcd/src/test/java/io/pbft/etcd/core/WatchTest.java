@@ -67,7 +67,7 @@ class WatchTest {
 
     private void putThroughADifferentFrontEnd() {
         TxnRequest put = new TxnRequest(List.of(), List.of(PutRequest.of(utf8("k"), utf8("v"), 0)), List.of());
-        Bytes command = Command.batch(List.of(CallCodec.encode(new Call.Txn(put, true))));
+        Bytes command = Command.encodeBatch(List.of(CallCodec.encode(new Call.Txn(put, true))));
         cluster.execute(new LocalCluster.SentCommand(0, Effects.Mode.ORDERED, command));
     }
 

@@ -19,8 +19,8 @@ import io.pbft.etcd.api.Kv.TxnRequest;
 import io.pbft.etcd.codec.Call;
 import io.pbft.etcd.codec.CallCodec;
 import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.HistoryPosition;
 import io.pbft.etcd.codec.KeyRange;
-import io.pbft.etcd.codec.Position;
 import io.pbft.etcd.store.EtcdMachine;
 import io.pbft.replica.Operation;
 import java.util.ArrayList;
@@ -58,7 +58,7 @@ class WorkLimitTest {
     }
 
     private static Bytes command(int copies, Call call) {
-        return Command.batch(Collections.nCopies(copies, CallCodec.encode(call)));
+        return Command.encodeBatch(Collections.nCopies(copies, CallCodec.encode(call)));
     }
 
     /** Runs commands in one batch, and checks that they cost little more than one scan each, plus their size. */
@@ -66,8 +66,8 @@ class WorkLimitTest {
         for (Bytes command : commands) {
             AccessCounter counter = new AccessCounter();
             new EtcdMachine().apply(Operation.of(command).withSeq(1_000_000), counter.wrap(cluster.state));
-            assertThat(counter.entries).as("entries").isLessThan(SCAN_ENTRIES * 3 / 2 + command.size());
-            assertThat(counter.bytes).as("bytes").isLessThan(SCAN_BYTES + 64L * command.size());
+            assertThat(counter.entriesAccessed).as("entries").isLessThan(SCAN_ENTRIES * 3 / 2 + command.size());
+            assertThat(counter.bytesAccessed).as("bytes").isLessThan(SCAN_BYTES + 64L * command.size());
         }
     }
 
@@ -93,7 +93,7 @@ class WorkLimitTest {
         long revision = cluster.status().header().revision();
         assertCheap(
                 command(10, txn(List.of(allExist()), List.of())),
-                command(10, new Call.Scan(KeyRange.ALL, Position.after(revision), 0, 0, false)),
+                command(10, new Call.Scan(KeyRange.ALL, HistoryPosition.afterRevision(revision), 0, 0, false)),
                 command(10, new Call.ReadChanges(KeyRange.of(END, Bytes.EMPTY), 0, revision, false)),
                 command(10, new Call.TimeToLive(7, true, Bytes.EMPTY)),
                 command(1, new Call.RevokeLease(7)),
@@ -175,7 +175,7 @@ class WorkLimitTest {
                 .apply(
                         Operation.of(command(1, new Call.Heartbeat(9, 0))).withSeq(1_000_000),
                         counter.wrap(cluster.state));
-        assertThat(counter.scans).isZero();
+        assertThat(counter.scanCount).isZero();
         cluster.advance(59_000);
         assertThat(cluster.state.scan(utf8("s"), Bytes.EMPTY, 10)).hasSize(2);
         cluster.advance(2_000);

@@ -199,9 +199,9 @@ class EtcdServerTest {
                 revisions.add(put("slow", Bytes.wrap(new byte[valueBytes])));
                 assertThat(events(reading, 1).get(0).kv().modRevision()).isEqualTo(revisions.get(i));
                 // Each stream has its window and one further event, and base64 adds a third to the gateway's.
-                assertThat(BUFFERS.total()).isLessThan(((1 << 20) + 2 * valueBytes) * 7 / 3);
+                assertThat(BUFFERS.totalBytes()).isLessThan(((1 << 20) + 2 * valueBytes) * 7 / 3);
             }
-            assertThat(BUFFERS.total()).isGreaterThan(900_000);
+            assertThat(BUFFERS.totalBytes()).isGreaterThan(900_000);
 
             stalled.setReading(true);
             Map<Long, List<Long>> received = new TreeMap<>();
@@ -240,7 +240,7 @@ class EtcdServerTest {
         }
         assertThat(grpc.call(RANGE, RangeRequest.of(key), RangeResponse.class).count())
                 .isOne();
-        assertThat(BUFFERS.total()).isLessThan(600_000);
+        assertThat(BUFFERS.totalBytes()).isLessThan(600_000);
     }
 
     @Test
@@ -278,8 +278,8 @@ class EtcdServerTest {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         do {
             grpc.ping(1);
-        } while (BUFFERS.total() != bytes && System.nanoTime() - deadline < 0);
-        assertThat(BUFFERS.total()).isEqualTo(bytes);
+        } while (BUFFERS.totalBytes() != bytes && System.nanoTime() - deadline < 0);
+        assertThat(BUFFERS.totalBytes()).isEqualTo(bytes);
     }
 
     @Test

@@ -40,7 +40,8 @@ class ServerCallTest {
 
     private GatewayCall start(Method.Kind kind, Method.Handler handler) {
         Method method = new Method(kind, Request.class, call -> handler);
-        GatewayCall call = new GatewayCall(null, new BufferLimit(1 << 20).open(channel), method, new byte[0], () -> {});
+        GatewayCall call =
+                new GatewayCall(null, new BufferLimit(1 << 20).openAccount(channel), method, new byte[0], () -> {});
         channel.eventLoop().execute(call::advance);
         channel.runPendingTasks();
         return call;
@@ -61,7 +62,7 @@ class ServerCallTest {
 
     @Test
     void errorWhileEncodingAnEventEndsTheStream() {
-        start(Method.Kind.OPEN_ENDED, request -> completedFuture(null)).send(UNENCODABLE, () -> {});
+        start(Method.Kind.OPEN_ENDED_STREAM, request -> completedFuture(null)).send(UNENCODABLE, () -> {});
         channel.runPendingTasks();
         assertInternalError();
     }

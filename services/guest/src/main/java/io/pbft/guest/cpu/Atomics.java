@@ -41,7 +41,7 @@ final class Atomics {
             if (function == LOAD_RESERVED) {
                 reservation = address;
             } else {
-                store(memory, word, address, combine(function, result, operand));
+                store(memory, word, address, applyAmo(function, result, operand));
             }
         }
         hart.set(field(bits, 7, 5), result);
@@ -56,7 +56,7 @@ final class Atomics {
     }
 
     /** Sign extension preserves both the signed and the unsigned order, so this also works for words. */
-    private static long combine(int function, long old, long operand) {
+    private static long applyAmo(int function, long old, long operand) {
         return switch (function) {
             case SWAP -> operand;
             case 0 -> old + operand;

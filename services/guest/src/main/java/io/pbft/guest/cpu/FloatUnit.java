@@ -5,7 +5,7 @@ import static io.pbft.guest.cpu.Decoder.field;
 /** Executes the computational instructions of the F and D extensions. */
 final class FloatUnit {
     /** The upper half of a register that holds a single-precision value ("NaN boxing"). */
-    static final long BOX = 0xffff_ffff_0000_0000L;
+    static final long NAN_BOX = 0xffff_ffff_0000_0000L;
 
     // Values of the funct5 field.
     private static final int ADD = 0;
@@ -24,41 +24,41 @@ final class FloatUnit {
 
     private static final int DYNAMIC_ROUNDING = 7;
     // The ranges of int, unsigned int, long and unsigned long, in the order of their encoding.
-    private static final long[] MIN = {Integer.MIN_VALUE, 0, Long.MIN_VALUE, 0};
-    private static final long[] MAX = {Integer.MAX_VALUE, 0xffff_ffffL, Long.MAX_VALUE, -1};
+    private static final long[] INTEGER_TYPE_MIN = {Integer.MIN_VALUE, 0, Long.MIN_VALUE, 0};
+    private static final long[] INTEGER_TYPE_MAX = {Integer.MAX_VALUE, 0xffff_ffffL, Long.MAX_VALUE, -1};
 
     private final SoftFloat binary32 = new SoftFloat(8, 23);
     private final SoftFloat binary64 = new SoftFloat(11, 52);
 
     void execute(int bits, Hart hart) {
-        require(field(bits, 25, 2) <= 1);
+        requireLegal(field(bits, 25, 2) <= 1);
         SoftFloat format = field(bits, 25, 2) == 0 ? binary32 : binary64;
         int function = bits >>> 27;
         boolean fused = (bits & 0x7f) != 0x53;
         // Instructions that do not round use this field to select a variant, and never with a value above 2.
         int funct3 = field(bits, 12, 3);
         format.rounding = funct3 == DYNAMIC_ROUNDING ? hart.fcsr >>> 5 : funct3;
-        require(format.rounding <= SoftFloat.NEAREST_AWAY);
+        requireLegal(format.rounding <= SoftFloat.NEAREST_AWAY);
         format.flags = hart.fcsr;
-        long a = read(hart, format, field(bits, 15, 5));
-        long b = read(hart, format, field(bits, 20, 5));
+        long a = readOperand(hart, format, field(bits, 15, 5));
+        long b = readOperand(hart, format, field(bits, 20, 5));
         int rd = field(bits, 7, 5);
         if (!fused && (function == COMPARE || function == TO_INTEGER || function == MOVE_OR_CLASSIFY)) {
             hart.set(rd, integerResult(bits, hart, format, a, b));
         } else {
-            long result = fused ? fused(bits, hart, format, a, b) : floatResult(bits, hart, format, a, b);
-            hart.setFloatBits(rd, format == binary32 ? BOX | result : result);
+            long result = fused ? fusedMultiplyAdd(bits, hart, format, a, b) : floatResult(bits, hart, format, a, b);
+            hart.setFloatBits(rd, format == binary32 ? NAN_BOX | result : result);
         }
         hart.fcsr = format.flags;
     }
 
-    private long read(Hart hart, SoftFloat format, int register) {
+    private long readOperand(Hart hart, SoftFloat format, int register) {
         long bits = hart.getFloatBits(register);
-        return format == binary64 ? bits : (bits & BOX) == BOX ? bits & ~BOX : format.nan;
+        return format == binary64 ? bits : (bits & NAN_BOX) == NAN_BOX ? bits & ~NAN_BOX : format.nan;
     }
 
-    private long fused(int bits, Hart hart, SoftFloat format, long a, long b) {
-        long c = read(hart, format, bits >>> 27);
+    private long fusedMultiplyAdd(int bits, Hart hart, SoftFloat format, long a, long b) {
+        long c = readOperand(hart, format, bits >>> 27);
         return format.multiplyAdd((bits & 8) != 0 ? a ^ format.sign : a, b, (bits & 4) != 0 ? c ^ format.sign : c);
     }
 
@@ -70,29 +70,29 @@ final class FloatUnit {
             case ADD, MULTIPLY, DIVIDE -> arithmetic(bits >>> 27, format, a, b);
             case SUBTRACT -> arithmetic(ADD, format, a, b ^ format.sign);
             case INJECT_SIGN -> {
-                require(funct3 <= 2);
+                requireLegal(funct3 <= 2);
                 yield (a & ~format.sign) | ((funct3 == 0 ? b : funct3 == 1 ? ~b : a ^ b) & format.sign);
             }
             case MIN_MAX -> {
-                require(funct3 <= 1);
+                requireLegal(funct3 <= 1);
                 yield format.minOrMax(a, b, funct3 == 1);
             }
             case CONVERT -> {
-                require(rs2 == (format == binary32 ? 1 : 0));
+                requireLegal(rs2 == (format == binary32 ? 1 : 0));
                 SoftFloat from = format == binary32 ? binary64 : binary32;
-                yield format.convert(from, read(hart, from, rs1));
+                yield format.convert(from, readOperand(hart, from, rs1));
             }
             case SQUARE_ROOT -> {
-                require(rs2 == 0);
+                requireLegal(rs2 == 0);
                 yield format.squareRoot(a);
             }
             case FROM_INTEGER -> {
-                require(rs2 <= 3);
+                requireLegal(rs2 <= 3);
                 long value = hart.get(rs1);
-                yield format.fromInteger(rs2 == 0 ? (int) value : rs2 == 1 ? value & ~BOX : value, rs2 % 2 == 0);
+                yield format.fromInteger(rs2 == 0 ? (int) value : rs2 == 1 ? value & ~NAN_BOX : value, rs2 % 2 == 0);
             }
             case MOVE_FROM_INTEGER -> {
-                require(rs2 == 0 && funct3 == 0);
+                requireLegal(rs2 == 0 && funct3 == 0);
                 yield hart.get(rs1);
             }
             default -> throw Fault.ILLEGAL;
@@ -119,19 +119,19 @@ final class FloatUnit {
         int funct3 = field(bits, 12, 3);
         int rs2 = field(bits, 20, 5);
         if (bits >>> 27 == COMPARE) {
-            require(funct3 <= 2);
+            requireLegal(funct3 <= 2);
             return (funct3 == 2 ? format.equal(a, b) : format.less(a, b, funct3 == 0)) ? 1 : 0;
         } else if (bits >>> 27 == TO_INTEGER) {
-            require(rs2 <= 3);
-            long result = format.toInteger(a, MIN[rs2], MAX[rs2]);
+            requireLegal(rs2 <= 3);
+            long result = format.toInteger(a, INTEGER_TYPE_MIN[rs2], INTEGER_TYPE_MAX[rs2]);
             return rs2 <= 1 ? (int) result : result;
         }
-        require(rs2 == 0 && funct3 <= 1);
+        requireLegal(rs2 == 0 && funct3 <= 1);
         long raw = hart.getFloatBits(field(bits, 15, 5));
         return funct3 == 1 ? format.classify(a) : format == binary32 ? (int) raw : raw;
     }
 
-    private static void require(boolean legal) {
+    private static void requireLegal(boolean legal) {
         if (!legal) {
             throw Fault.ILLEGAL;
         }

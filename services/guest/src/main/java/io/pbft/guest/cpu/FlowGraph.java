@@ -12,9 +12,9 @@ final class FlowGraph {
     final long entry;
     final TreeMap<Long, Instruction> instructions = new TreeMap<>();
     /** The addresses that control can reach other than from the preceding instruction. */
-    final TreeSet<Long> blocks = new TreeSet<>();
+    final TreeSet<Long> blockStarts = new TreeSet<>();
 
-    private int bytecode;
+    private int estimatedBytecodeSize;
 
     /** Collects the code from an entry in constant code, and leaves out the blocks that have never been executed. */
     FlowGraph(Memory memory, long entry, LongPredicate wasExecuted) {
@@ -26,7 +26,7 @@ final class FlowGraph {
             Long following = waiting.ceiling(entry);
             long start = following != null ? following : waiting.last();
             waiting.remove(start);
-            if ((start == entry || wasExecuted.test(start)) && blocks.add(start)) {
+            if ((start == entry || wasExecuted.test(start)) && blockStarts.add(start)) {
                 addBlock(memory, start, waiting);
             }
         }
@@ -35,13 +35,13 @@ final class FlowGraph {
     private void addBlock(Memory memory, long start, TreeSet<Long> successors) {
         long pc = start;
         while (!instructions.containsKey(pc)) {
-            if (bytecode >= BYTECODE_MAX || !memory.isConstantCode(pc)) {
+            if (estimatedBytecodeSize >= BYTECODE_MAX || !memory.isConstantCode(pc)) {
                 return;
             }
             Instruction instruction = Decoder.decode(memory.fetch(pc));
             instructions.put(pc, instruction);
             Op op = instruction.op();
-            bytecode += isCall(instruction) ? 100 : op.endsBlock() ? 60 : op.accessBytes() > 0 ? 48 : 20;
+            estimatedBytecodeSize += isCall(instruction) ? 100 : op.endsBlock() ? 60 : op.accessBytes() > 0 ? 48 : 20;
             long next = pc + instruction.length();
             if (op.isBranch() || (op == Op.JAL && !isCall(instruction))) {
                 successors.add(pc + instruction.immediate());
@@ -55,7 +55,7 @@ final class FlowGraph {
             pc = next;
         }
         // This block continues in an earlier one, whose code must not be generated twice.
-        blocks.add(pc);
+        blockStarts.add(pc);
     }
 
     static boolean isCall(Instruction instruction) {

@@ -17,9 +17,9 @@ public final class Hart {
     /** The index of {@code f0} in {@link #registers}. */
     static final int F0 = 32;
     /** The index that the decoder substitutes for a destination of {@code x0}, so that {@code x0} stays zero. */
-    static final int DISCARD = 64;
+    static final int DISCARD_REGISTER = 64;
 
-    final long[] registers = new long[DISCARD + 1];
+    final long[] registers = new long[DISCARD_REGISTER + 1];
     long pc;
     int fcsr;
 
@@ -29,7 +29,7 @@ public final class Hart {
 
     /** Sets an integer register. A write to register 0 is ignored. */
     public void set(int register, long value) {
-        registers[register == 0 ? DISCARD : register] = value;
+        registers[register == 0 ? DISCARD_REGISTER : register] = value;
     }
 
     public long getFloatBits(int register) {
@@ -65,7 +65,7 @@ public final class Hart {
     /** Returns the canonical encoding of all registers. */
     public byte[] save() {
         ByteBuffer out = ByteBuffer.allocate(SAVED_BYTES).putLong(pc);
-        for (int i = 1; i < DISCARD; i++) {
+        for (int i = 1; i < DISCARD_REGISTER; i++) {
             out.putLong(registers[i]);
         }
         return out.put((byte) fcsr).array();
@@ -76,7 +76,7 @@ public final class Hart {
         ByteBuffer in = ByteBuffer.wrap(saved);
         Hart hart = new Hart();
         hart.setPc(in.getLong());
-        for (int i = 1; i < DISCARD; i++) {
+        for (int i = 1; i < DISCARD_REGISTER; i++) {
             hart.registers[i] = in.getLong();
         }
         hart.setFcsr(in.get());

@@ -7,7 +7,7 @@ package io.pbft.guest.cpu;
  */
 record Instruction(int bits, Op op, int rd, int rs1, int rs2, int immediate) {
     Instruction {
-        rd = rd == 0 ? Hart.DISCARD : rd;
+        rd = rd == 0 ? Hart.DISCARD_REGISTER : rd;
     }
 
     static boolean isCompressed(int bits) {

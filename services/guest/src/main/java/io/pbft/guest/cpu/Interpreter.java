@@ -1,11 +1,11 @@
 package io.pbft.guest.cpu;
 
 /** Interprets one basic block at a time. It defines the behavior that translated code must reproduce. */
-final class Interpreter extends Region {
-    private static final int DECODED_BITS = 14;
+final class Interpreter extends CodeRegion {
+    private static final int DECODE_CACHE_BITS = 14;
 
     /** Recently decoded instructions by their encoding. No address is involved, so entries never become stale. */
-    private final Instruction[] decoded = new Instruction[1 << DECODED_BITS];
+    private final Instruction[] decodeCache = new Instruction[1 << DECODE_CACHE_BITS];
 
     @Override
     long run(Processor cpu, long[] x, Memory memory, long start, int depth) {
@@ -18,7 +18,7 @@ final class Interpreter extends Region {
                 Instruction instruction = decode(memory.fetch(pc));
                 long next = pc + instruction.length();
                 if (!execute(cpu, x, memory, instruction, pc)) {
-                    return transfer(cpu, x, memory, instruction, pc, next);
+                    return executeControlTransfer(cpu, x, memory, instruction, pc, next);
                 }
                 cpu.budget--;
                 if (Preemption.startsPage(next)) {
@@ -31,7 +31,7 @@ final class Interpreter extends Region {
         }
     }
 
-    /** Executes the instructions of an {@link AccessRun} for translated code, which counts them itself. */
+    /** Executes the instructions of an {@link MemoryAccessGroup} for translated code, which counts them itself. */
     void runAccesses(Processor cpu, long[] x, Memory memory, long site, int count) {
         long pc = InstructionSite.pc(site);
         for (int i = 0; i < count; i++) {
@@ -39,7 +39,7 @@ final class Interpreter extends Region {
             try {
                 execute(cpu, x, memory, instruction, pc);
             } catch (Fault fault) {
-                memory.site = InstructionSite.of(pc, InstructionSite.unchargedInstructions(site) + i);
+                memory.faultSite = InstructionSite.of(pc, InstructionSite.unchargedInstructions(site) + i);
                 throw fault;
             }
             pc += instruction.length();
@@ -47,11 +47,11 @@ final class Interpreter extends Region {
     }
 
     private Instruction decode(int bits) {
-        int slot = (bits * 0x9e37_79b1) >>> -DECODED_BITS;
-        Instruction instruction = decoded[slot];
+        int slot = (bits * 0x9e37_79b1) >>> -DECODE_CACHE_BITS;
+        Instruction instruction = decodeCache[slot];
         if (instruction == null || instruction.bits() != bits) {
             instruction = Decoder.decode(bits);
-            decoded[slot] = instruction;
+            decodeCache[slot] = instruction;
         }
         return instruction;
     }
@@ -101,7 +101,7 @@ final class Interpreter extends Region {
             case LW -> x[rd] = memory.readInt(address);
             case LWU -> x[rd] = memory.readInt(address) & 0xffff_ffffL;
             case LD -> x[rd] = memory.readLong(address);
-            case FLW -> x[rd] = memory.readInt(address) | FloatUnit.BOX;
+            case FLW -> x[rd] = memory.readInt(address) | FloatUnit.NAN_BOX;
             case SB -> memory.writeByte(address, (byte) value);
             case SH -> memory.writeShort(address, (short) value);
             case SW -> memory.writeInt(address, (int) value);
@@ -114,7 +114,8 @@ final class Interpreter extends Region {
         return true;
     }
 
-    private static long transfer(Processor cpu, long[] x, Memory memory, Instruction instruction, long pc, long next) {
+    private static long executeControlTransfer(
+            Processor cpu, long[] x, Memory memory, Instruction instruction, long pc, long next) {
         if (Preemption.mayLeavePageOrLoop(instruction, pc)) {
             cpu.checkBudget(memory, 0);
         }

@@ -6,24 +6,24 @@ package io.pbft.guest.cpu;
  * @param start the first address, a multiple of the page size
  * @param end the address after the last one, a multiple of the page size
  * @param permissions a combination of {@link Memory#READ}, {@link Memory#WRITE} and {@link Memory#EXECUTE}
- * @param file the ID that {@link PageSource#readFile} receives, or {@link Memory#ANONYMOUS} for zeros
+ * @param fileId the ID that {@link PageSource#readFile} receives, or {@link Memory#ANONYMOUS} for zeros
  * @param offset the position in the file that {@code start} maps, or 0 without a file
  */
-public record Mapping(long start, long end, int permissions, long file, long offset) {
+public record Mapping(long start, long end, int permissions, long fileId, long offset) {
     /** Returns the part of this mapping that lies within the range. */
     Mapping slice(long from, long to) {
         long first = Math.max(start, from);
-        return new Mapping(first, Math.min(end, to), permissions, file, offsetOf(first));
+        return new Mapping(first, Math.min(end, to), permissions, fileId, offsetOf(first));
     }
 
     long offsetOf(long address) {
-        return file == Memory.ANONYMOUS ? 0 : offset + address - start;
+        return fileId == Memory.ANONYMOUS ? 0 : offset + address - start;
     }
 
-    boolean continuesIn(Mapping next) {
+    boolean canMergeWith(Mapping next) {
         return end == next.start
                 && permissions == next.permissions
-                && file == next.file
+                && fileId == next.fileId
                 && offsetOf(end) == next.offset;
     }
 

@@ -56,9 +56,9 @@ final class Mappings {
         clear(mapping.start(), mapping.end());
         Mapping before = at(mapping.start() - 1);
         Mapping after = at(mapping.end());
-        Mapping first = before != null && before.continuesIn(mapping) ? remove(before) : mapping;
-        Mapping last = after != null && mapping.continuesIn(after) ? remove(after) : mapping;
-        add(new Mapping(first.start(), last.end(), first.permissions(), first.file(), first.offset()));
+        Mapping first = before != null && before.canMergeWith(mapping) ? remove(before) : mapping;
+        Mapping last = after != null && mapping.canMergeWith(after) ? remove(after) : mapping;
+        add(new Mapping(first.start(), last.end(), first.permissions(), first.fileId(), first.offset()));
     }
 
     void clear(long start, long end) {
@@ -68,7 +68,7 @@ final class Mappings {
                 add(whole.slice(0, start));
             }
             if (whole.end() > end) {
-                add(whole.slice(end, Memory.SIZE));
+                add(whole.slice(end, Memory.ADDRESS_SPACE_BYTES));
             }
         }
     }

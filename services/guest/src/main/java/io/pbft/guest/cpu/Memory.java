@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Pages are loaded on first use. The memory limit counts private pages, which are the pages that were written since
  * they were mapped, whether or not they are loaded. Accesses throw {@link Fault}. Methods that change mappings require
- * page-aligned ranges within {@link #SIZE}, and change no mapping or content if they return false.
+ * page-aligned ranges within {@link #ADDRESS_SPACE_BYTES}, and change no mapping or content if they return false.
  *
  * <p>The guest is {@linkplain #takeCharge charged} for work that the host may have to do. Every access can change the
  * charge, so use the memory only from replicated operations. A page is evicted only if the guest must pay before it can
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class Memory {
     public static final int PAGE_SIZE = 4096;
     /** The size of the address space. */
-    public static final long SIZE = 1L << 38;
+    public static final long ADDRESS_SPACE_BYTES = 1L << 38;
     /** Permission to read. The three permissions have the values of Linux's {@code PROT_*} constants. */
     public static final int READ = 1;
     /** Permission to write, which implies permission to read. */
@@ -34,12 +34,12 @@ public final class Memory {
     /** The limit on the total length of executable mappings, whose pages the cache retains once they are loaded. */
     public static final long EXECUTABLE_BYTES_MAX = 16L << 20;
     /** The budget units that it costs to make a page dirty. */
-    public static final int PAGE_CHARGE = 1024;
+    public static final int DIRTY_PAGE_CHARGE = 1024;
     /** The budget units that it costs to read a clean page that was not read recently, whether or not it is loaded. */
-    public static final int READ_CHARGE = 512;
+    public static final int COLD_READ_CHARGE = 512;
 
     /** The budget units that it costs to access a page that is not in the TLB. */
-    static final int MISS_CHARGE = 16;
+    static final int TLB_MISS_CHARGE = 16;
     /** The number of clean pages that count as recently read, and that the cache must therefore retain. */
     static final int RECENT_PAGES_MAX = 2048;
 
@@ -63,11 +63,11 @@ public final class Memory {
     private final long[][] codeTlb = new long[CODE_TLB_SIZE][];
 
     /** The {@link InstructionSite} in translated code that can have caused the last fault. */
-    long site;
+    long faultSite;
 
     private long cacheLimit = Long.MAX_VALUE;
-    private long charge;
-    /** The value of {@link #charge} at which an access that would be charged preempts the hart. */
+    private long pendingCharge;
+    /** The value of {@link #pendingCharge} at which an access that would be charged preempts the hart. */
     private long chargeLimit = Long.MAX_VALUE;
     /** Replaced whenever executable memory that is not writable may have changed. */
     private Object codeVersion = new Object();
@@ -76,12 +76,12 @@ public final class Memory {
     public Memory(PageSource source, long limitBytes) {
         this.pages = new Pages(source);
         this.limitBytes = limitBytes;
-        invalidate(0, SIZE);
-        invalidateCode();
+        invalidateTlb(0, ADDRESS_SPACE_BYTES);
+        invalidateCodeTlb();
     }
 
     /** Changes the limit on private pages. */
-    public void limit(long bytes) {
+    public void setLimitBytes(long bytes) {
         limitBytes = bytes;
     }
 
@@ -92,11 +92,12 @@ public final class Memory {
 
     /** Maps a range and replaces its previous content. Returns false at a limit on mappings. */
     public boolean map(long start, long length, int permissions, long file, long offset) {
-        Mapping mapping = new Mapping(start, end(start, length), permissions, file, file == ANONYMOUS ? 0 : offset);
-        if (isTooMuchCode(start, length, permissions) || isFull(2)) {
+        Mapping mapping =
+                new Mapping(start, checkedEnd(start, length), permissions, file, file == ANONYMOUS ? 0 : offset);
+        if (exceedsExecutableLimit(start, length, permissions) || exceedsMappingLimit(2)) {
             return false;
         }
-        release(start, length);
+        releasePages(start, length);
         if (length > 0) {
             add(mapping);
         }
@@ -106,40 +107,43 @@ public final class Memory {
     /** Unmaps a range, which may have holes. Returns false if that would split a mapping at {@link #MAPPINGS_MAX}. */
     public boolean unmap(long start, long length) {
         Mapping first = mappings.at(start);
-        if (first != null && first.start() < start && first.end() > end(start, length) && isFull(1)) {
+        if (first != null
+                && first.start() < start
+                && first.end() > checkedEnd(start, length)
+                && exceedsMappingLimit(1)) {
             return false;
         }
-        release(start, length);
+        releasePages(start, length);
         mappings.clear(start, start + length);
         return true;
     }
 
     /** Changes permissions. Returns false if part of the range is not mapped, or at a limit on mappings. */
     public boolean protect(long start, long length, int permissions) {
-        List<Mapping> parts = beginChange(start, length);
-        if (!covers(parts, length) || isTooMuchCode(start, length, permissions) || isFull(2)) {
+        List<Mapping> parts = invalidateForChange(start, length);
+        if (!covers(parts, length) || exceedsExecutableLimit(start, length, permissions) || exceedsMappingLimit(2)) {
             return false;
         }
         for (Mapping part : parts) {
             if (part.executableBytes() > 0) {
                 pages.evict(part.start(), part.end());
             }
-            add(new Mapping(part.start(), part.end(), permissions, part.file(), part.offset()));
+            add(new Mapping(part.start(), part.end(), permissions, part.fileId(), part.offset()));
         }
         return true;
     }
 
     /** Releases the private pages of a range, so that it reads as zeros or as its file again ({@code MADV_DONTNEED}). */
     public void discard(long start, long length) {
-        release(start, length);
+        releasePages(start, length);
         mappings(start, length).forEach(this::chargeForCode);
     }
 
-    private void release(long start, long length) {
+    private void releasePages(long start, long length) {
         int before = pages.privateCount();
-        beginChange(start, length);
+        invalidateForChange(start, length);
         pages.discard(start, start + length);
-        charge += (long) (before - pages.privateCount()) * MISS_CHARGE;
+        pendingCharge += (long) (before - pages.privateCount()) * TLB_MISS_CHARGE;
     }
 
     /**
@@ -147,10 +151,10 @@ public final class Memory {
      * target is not free, or at a limit on mappings or page tables.
      */
     public boolean move(long start, long length, long target) {
-        List<Mapping> parts = beginChange(start, length);
-        if (!beginChange(target, length).isEmpty()
+        List<Mapping> parts = invalidateForChange(start, length);
+        if (!invalidateForChange(target, length).isEmpty()
                 || !covers(parts, length)
-                || isFull(2)
+                || exceedsMappingLimit(2)
                 || !pages.hasTablesFor(length)) {
             return false;
         }
@@ -158,18 +162,19 @@ public final class Memory {
         for (Mapping part : parts) {
             for (long page : pages.privateWithin(part.start(), part.end())) {
                 pages.move(page, part, page + shift);
-                charge += PAGE_CHARGE;
+                pendingCharge += DIRTY_PAGE_CHARGE;
             }
-            add(new Mapping(part.start() + shift, part.end() + shift, part.permissions(), part.file(), part.offset()));
+            add(new Mapping(
+                    part.start() + shift, part.end() + shift, part.permissions(), part.fileId(), part.offset()));
         }
-        release(start, length);
+        releasePages(start, length);
         mappings.clear(start, start + length);
         return true;
     }
 
     /** Returns the highest address from {@code lowest} at which {@code length} free bytes end by {@code highest}, or -1. */
     public long findFree(long length, long lowest, long highest) {
-        charge += mappings.all().size() * 4L;
+        pendingCharge += mappings.all().size() * 4L;
         return mappings.findFree(length, lowest, highest);
     }
 
@@ -180,7 +185,7 @@ public final class Memory {
     /** Returns the parts of mappings that lie within a range, in ascending order. The range is free if there are none. */
     public List<Mapping> mappings(long start, long length) {
         List<Mapping> parts = mappings.within(start, start + length);
-        charge += parts.size() * 64L;
+        pendingCharge += parts.size() * 64L;
         return parts;
     }
 
@@ -191,11 +196,11 @@ public final class Memory {
 
     /** Pays for loading every page once, because translated code fetches nothing that could be charged. */
     private void chargeForCode(Mapping mapping) {
-        charge += mapping.executableBytes() / PAGE_SIZE * READ_CHARGE;
+        pendingCharge += mapping.executableBytes() / PAGE_SIZE * COLD_READ_CHARGE;
     }
 
-    private static long end(long start, long length) {
-        if (((start | length) & OFFSET_MASK) != 0 || start < 0 || length < 0 || length > SIZE - start) {
+    private static long checkedEnd(long start, long length) {
+        if (((start | length) & OFFSET_MASK) != 0 || start < 0 || length < 0 || length > ADDRESS_SPACE_BYTES - start) {
             throw new IllegalArgumentException("Not a range of pages: " + length + " bytes at " + start);
         }
         return start + length;
@@ -205,45 +210,45 @@ public final class Memory {
         return parts.stream().mapToLong(part -> part.end() - part.start()).sum() == length;
     }
 
-    private boolean isTooMuchCode(long start, long length, int permissions) {
+    private boolean exceedsExecutableLimit(long start, long length, int permissions) {
         long replaced = mappings(start, length).stream()
                 .mapToLong(Mapping::executableBytes)
                 .sum();
         return (permissions & EXECUTE) != 0 && mappings.executableBytes() - replaced + length > EXECUTABLE_BYTES_MAX;
     }
 
-    private boolean isFull(int additionalMappings) {
+    private boolean exceedsMappingLimit(int additionalMappings) {
         return mappings.all().size() + additionalMappings > MAPPINGS_MAX;
     }
 
     /** Drops what is cached about a range, charges for the work, and returns the mappings in the range. */
-    private List<Mapping> beginChange(long start, long length) {
-        invalidate(start, end(start, length) - start);
-        charge += Math.min(length / PAGE_SIZE, TLB_SIZE);
+    private List<Mapping> invalidateForChange(long start, long length) {
+        invalidateTlb(start, checkedEnd(start, length) - start);
+        pendingCharge += Math.min(length / PAGE_SIZE, TLB_SIZE);
         List<Mapping> parts = mappings(start, length);
         for (Mapping part : parts) {
             if (part.executableBytes() > 0) {
                 codeVersion = new Object();
-                invalidateCode();
-                charge += CODE_CHANGE_CHARGE;
+                invalidateCodeTlb();
+                pendingCharge += CODE_CHANGE_CHARGE;
             }
         }
         return parts;
     }
 
-    private void invalidate(long start, long length) {
+    private void invalidateTlb(long start, long length) {
         long count = Math.min(length / PAGE_SIZE, TLB_SIZE);
         for (long i = 0; i < count; i++) {
-            int slot = slot(start + i * PAGE_SIZE);
+            int slot = tlbSlot(start + i * PAGE_SIZE);
             readTags[slot] = NO_PAGE;
             writeTags[slot] = NO_PAGE;
-            tlb[slot] = Pages.ZEROS;
+            tlb[slot] = Pages.ZERO_PAGE;
         }
     }
 
-    private void invalidateCode() {
+    private void invalidateCodeTlb() {
         Arrays.fill(codeTags, NO_PAGE);
-        Arrays.fill(codeTlb, Pages.ZEROS);
+        Arrays.fill(codeTlb, Pages.ZERO_PAGE);
     }
 
     /** Returns the size of the private pages, which counts towards the limit. */
@@ -261,8 +266,8 @@ public final class Memory {
      * from the guest's budget, so that a guest cannot cause much host work with few instructions.
      */
     public long takeCharge() {
-        long taken = charge;
-        charge = 0;
+        long taken = pendingCharge;
+        pendingCharge = 0;
         return taken;
     }
 
@@ -277,10 +282,10 @@ public final class Memory {
         int count = mappings.all().size();
         ByteBuffer out =
                 ByteBuffer.allocate(2 * Long.BYTES + Integer.BYTES + count * (4 * Long.BYTES + 1) + tables.length);
-        out.putLong(limitBytes).putLong(charge).putInt(count);
+        out.putLong(limitBytes).putLong(pendingCharge).putInt(count);
         for (Mapping mapping : mappings.all()) {
             out.putLong(mapping.start()).putLong(mapping.end()).put((byte) mapping.permissions());
-            out.putLong(mapping.file()).putLong(mapping.offset());
+            out.putLong(mapping.fileId()).putLong(mapping.offset());
         }
         return out.put(tables).array();
     }
@@ -289,7 +294,7 @@ public final class Memory {
     public static Memory restore(PageSource source, byte[] saved) {
         ByteBuffer in = ByteBuffer.wrap(saved);
         Memory memory = new Memory(source, in.getLong());
-        memory.charge = in.getLong();
+        memory.pendingCharge = in.getLong();
         for (int count = in.getInt(); count > 0; count--) {
             memory.mappings.put(new Mapping(in.getLong(), in.getLong(), in.get(), in.getLong(), in.getLong()));
         }
@@ -316,7 +321,7 @@ public final class Memory {
 
     private void resetRecentPages() {
         pages.clearRecent();
-        invalidate(0, SIZE);
+        invalidateTlb(0, ADDRESS_SPACE_BYTES);
         trimCache();
     }
 
@@ -333,16 +338,16 @@ public final class Memory {
 
     /** Injects a fault: flips the lowest bit of a byte in the loaded copy of its page, unless the page is untouched zeros. */
     public void flipBit(long address) {
-        long[] page = pages.forReading(address & -PAGE_SIZE, require(address, READ | WRITE | EXECUTE));
-        if (page != Pages.ZEROS) {
-            PageWords.set(page, offset(address), ~PageWords.get(page, offset(address)), 1);
+        long[] page = pages.forReading(address & -PAGE_SIZE, requireMapping(address, READ | WRITE | EXECUTE));
+        if (page != Pages.ZERO_PAGE) {
+            PageWords.set(page, offsetInPage(address), ~PageWords.get(page, offsetInPage(address)), 1);
         }
     }
 
     /** Evicts all clean pages that were not read recently, including executable ones. The guest cannot observe this. */
     public void evictCleanPages() {
-        pages.evict(0, SIZE);
-        invalidateCode();
+        pages.evict(0, ADDRESS_SPACE_BYTES);
+        invalidateCodeTlb();
     }
 
     /** Compares one loaded clean page, in rotation, with its source. Returns false if it was corrupt and is now repaired. */
@@ -357,9 +362,9 @@ public final class Memory {
     /** Copies guest memory into an array. */
     public void read(long address, byte[] into, int offset, int length) {
         for (int done = 0; done < length; ) {
-            int position = offset(address + done);
+            int position = offsetInPage(address + done);
             int count = Math.min(length - done, PAGE_SIZE - position);
-            PageWords.read(readable(address + done), position, into, offset + done, count);
+            PageWords.read(pageForReading(address + done), position, into, offset + done, count);
             done += count;
         }
     }
@@ -367,9 +372,9 @@ public final class Memory {
     /** Copies an array into guest memory. After a fault, the pages before the faulting one have been written. */
     public void write(long address, byte[] from, int offset, int length) {
         for (int done = 0; done < length; ) {
-            int position = offset(address + done);
+            int position = offsetInPage(address + done);
             int count = Math.min(length - done, PAGE_SIZE - position);
-            PageWords.write(writable(address + done), position, from, offset + done, count);
+            PageWords.write(pageForWriting(address + done), position, from, offset + done, count);
             done += count;
         }
     }
@@ -411,47 +416,47 @@ public final class Memory {
 
     /** Returns a value in the lowest {@code size} bytes. The other bytes are undefined. */
     long load(long address, int size, long site) {
-        int slot = slot(address);
+        int slot = tlbSlot(address);
         if (readTags[slot] == (address & (-PAGE_SIZE | (size - 1)))) {
-            return PageWords.get(tlb[slot], offset(address));
+            return PageWords.get(tlb[slot], offsetInPage(address));
         }
-        this.site = site;
-        long value = PageWords.get(readable(address), offset(address));
-        int done = Long.BYTES - (offset(address) & 7);
+        this.faultSite = site;
+        long value = PageWords.get(pageForReading(address), offsetInPage(address));
+        int done = Long.BYTES - (offsetInPage(address) & 7);
         return done >= size
                 ? value
-                : value | PageWords.get(readable(address + done), offset(address + done)) << (8 * done);
+                : value | PageWords.get(pageForReading(address + done), offsetInPage(address + done)) << (8 * done);
     }
 
     void store(long address, long value, int size, long site) {
-        int slot = slot(address);
+        int slot = tlbSlot(address);
         if (writeTags[slot] == (address & (-PAGE_SIZE | (size - 1)))) {
-            PageWords.set(tlb[slot], offset(address), value, PageWords.mask(size));
+            PageWords.set(tlb[slot], offsetInPage(address), value, PageWords.mask(size));
             return;
         }
-        this.site = site;
+        this.faultSite = site;
         // Obtain both pages first, so that a store that faults writes nothing.
-        long[] first = writable(address);
-        int done = Long.BYTES - (offset(address) & 7);
+        long[] first = pageForWriting(address);
+        int done = Long.BYTES - (offsetInPage(address) & 7);
         if (done < size) {
             PageWords.set(
-                    writable(address + done),
-                    offset(address + done),
+                    pageForWriting(address + done),
+                    offsetInPage(address + done),
                     value >>> (8 * done),
                     PageWords.mask(size - done));
         }
-        PageWords.set(first, offset(address), value, PageWords.mask(size));
+        PageWords.set(first, offsetInPage(address), value, PageWords.mask(size));
     }
 
     /**
-     * Returns the page for an {@link AccessRun}, with the effects of the run's first access. Returns null without any effect
-     * if the accesses must be made one by one.
+     * Returns the page for an {@link MemoryAccessGroup}, with the effects of the run's first access. Returns null without
+     * any effect if the accesses must be made one by one.
      */
     long @Nullable [] pageOfRun(long address, int length, int alignment, boolean storing) {
-        if (offset(address) + length > PAGE_SIZE || (offset(address) & (alignment - 1)) != 0) {
+        if (offsetInPage(address) + length > PAGE_SIZE || (offsetInPage(address) & (alignment - 1)) != 0) {
             return null;
         }
-        int slot = slot(address);
+        int slot = tlbSlot(address);
         if ((storing ? writeTags : readTags)[slot] == (address & -PAGE_SIZE)) {
             return tlb[slot];
         }
@@ -463,21 +468,21 @@ public final class Memory {
         }
     }
 
-    private long[] readable(long address) {
-        int slot = slot(address);
+    private long[] pageForReading(long address) {
+        int slot = tlbSlot(address);
         return readTags[slot] == (address & -PAGE_SIZE) ? tlb[slot] : loadForReading(address);
     }
 
-    private long[] writable(long address) {
-        int slot = slot(address);
+    private long[] pageForWriting(long address) {
+        int slot = tlbSlot(address);
         return writeTags[slot] == (address & -PAGE_SIZE) ? tlb[slot] : loadForWriting(address);
     }
 
     private long[] loadForReading(long address) {
         long page = address & -PAGE_SIZE;
-        Mapping mapping = require(address, READ | WRITE);
-        boolean first = !pages.isRecent(page) && pages.hasSource(page, mapping);
-        addCharge(first ? READ_CHARGE : MISS_CHARGE);
+        Mapping mapping = requireMapping(address, READ | WRITE);
+        boolean first = !pages.isRecentlyRead(page) && pages.isBackedBySource(page, mapping);
+        addCharge(first ? COLD_READ_CHARGE : TLB_MISS_CHARGE);
         if (first) {
             if (pages.recentCount() == RECENT_PAGES_MAX) {
                 resetRecentPages();
@@ -489,17 +494,19 @@ public final class Memory {
 
     private long[] loadForWriting(long address) {
         long page = address & -PAGE_SIZE;
-        Mapping mapping = require(address, WRITE);
+        Mapping mapping = requireMapping(address, WRITE);
         boolean dirty = pages.isDirty(page);
-        if (!dirty && !pages.isStored(page) && (privateBytes() + PAGE_SIZE > limitBytes || pages.lacksTable(page))) {
+        if (!dirty
+                && !pages.isStored(page)
+                && (privateBytes() + PAGE_SIZE > limitBytes || pages.exceedsTableLimit(page))) {
             throw new Fault(Trap.OUT_OF_MEMORY, address);
         }
-        addCharge(dirty ? MISS_CHARGE : PAGE_CHARGE);
+        addCharge(dirty ? TLB_MISS_CHARGE : DIRTY_PAGE_CHARGE);
         return addToTlb(page, pages.forWriting(page, mapping), page);
     }
 
     private long[] addToTlb(long page, long[] data, long writeTag) {
-        int slot = slot(page);
+        int slot = tlbSlot(page);
         readTags[slot] = page;
         writeTags[slot] = writeTag;
         tlb[slot] = data;
@@ -508,15 +515,15 @@ public final class Memory {
 
     /** Charges for work that is about to be done, or preempts the hart if the charge has reached its limit. */
     void addCharge(int amount) {
-        if (charge >= chargeLimit) {
+        if (pendingCharge >= chargeLimit) {
             throw Fault.PREEMPTED;
         }
-        charge += amount;
+        pendingCharge += amount;
     }
 
     /** Lets the guest's accesses add about {@code amount} to the charge, but always enough for one instruction. */
     void limitCharge(long amount) {
-        chargeLimit = charge + Math.min(Math.max(amount, 2 * PAGE_CHARGE), Long.MAX_VALUE - charge);
+        chargeLimit = pendingCharge + Math.min(Math.max(amount, 2 * DIRTY_PAGE_CHARGE), Long.MAX_VALUE - pendingCharge);
     }
 
     Object codeVersion() {
@@ -536,17 +543,17 @@ public final class Memory {
     }
 
     private int fetchHalf(long address) {
-        int slot = slot(address) & (CODE_TLB_SIZE - 1);
+        int slot = tlbSlot(address) & (CODE_TLB_SIZE - 1);
         long page = address & -PAGE_SIZE;
         if (codeTags[slot] != page) {
-            codeTlb[slot] = pages.forReading(page, require(address, EXECUTE));
+            codeTlb[slot] = pages.forReading(page, requireMapping(address, EXECUTE));
             // A write replaces the shared page of zeros, but changes any other page in place.
-            codeTags[slot] = codeTlb[slot] == Pages.ZEROS ? NO_PAGE : page;
+            codeTags[slot] = codeTlb[slot] == Pages.ZERO_PAGE ? NO_PAGE : page;
         }
-        return (int) PageWords.get(codeTlb[slot], offset(address)) & 0xffff;
+        return (int) PageWords.get(codeTlb[slot], offsetInPage(address)) & 0xffff;
     }
 
-    private Mapping require(long address, int anyOf) {
+    private Mapping requireMapping(long address, int anyOf) {
         Mapping mapping = mappings.at(address);
         if (mapping == null || (mapping.permissions() & anyOf) == 0) {
             throw new Fault(mapping == null ? Trap.UNMAPPED : Trap.FORBIDDEN, address);
@@ -554,11 +561,11 @@ public final class Memory {
         return mapping;
     }
 
-    private static int slot(long address) {
+    private static int tlbSlot(long address) {
         return (int) (address >>> PAGE_SHIFT) & (TLB_SIZE - 1);
     }
 
-    private static int offset(long address) {
+    private static int offsetInPage(long address) {
         return (int) address & OFFSET_MASK;
     }
 }

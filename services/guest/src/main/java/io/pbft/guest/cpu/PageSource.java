@@ -10,5 +10,5 @@ public interface PageSource {
     void readFile(long file, long offset, byte[] into);
 
     /** Reads the page that {@link PageSink#put} last received for this address. */
-    void readStored(long address, byte[] into);
+    void readSnapshotPage(long address, byte[] into);
 }

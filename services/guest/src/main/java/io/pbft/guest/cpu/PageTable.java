@@ -5,19 +5,19 @@ import org.jspecify.annotations.Nullable;
 
 /** Describes 64 consecutive pages. Each set of pages is a bit mask. See {@link Pages} for their meaning. */
 final class PageTable {
-    static final long BYTES = (long) Long.SIZE * Memory.PAGE_SIZE;
+    static final long COVERED_BYTES = (long) Long.SIZE * Memory.PAGE_SIZE;
 
     final long start;
 
-    long dirty;
+    long dirtyMask;
     /** Private pages that have not changed since the last snapshot. */
-    long stored;
+    long storedMask;
     /** Pages of earlier snapshots that a later one must overwrite or delete. */
-    long outdated;
+    long outdatedMask;
     /** The clean pages that the guest has been charged for reading. There are none after a snapshot. */
-    long recent;
+    long recentlyReadMask;
     /** The dirty pages, and the clean pages that are cached. Only this set can differ between replicas. */
-    long loaded;
+    long loadedMask;
 
     private long @Nullable [] @Nullable [] content;
 
@@ -25,7 +25,7 @@ final class PageTable {
         this.start = start;
     }
 
-    static long bit(long address) {
+    static long pageBit(long address) {
         return 1L << index(address);
     }
 
@@ -34,26 +34,26 @@ final class PageTable {
     }
 
     /** Returns the address of the lowest page of a set. */
-    long first(long pages) {
+    long firstPageAddress(long pages) {
         return start + (long) Long.numberOfTrailingZeros(pages) * Memory.PAGE_SIZE;
     }
 
     /** Returns the pages that lie in a range, which must overlap this table. */
-    long within(long from, long to) {
-        return (from <= start ? -1 : -bit(from)) & (to >= start + BYTES ? -1 : bit(to) - 1);
+    long maskOfRange(long from, long to) {
+        return (from <= start ? -1 : -pageBit(from)) & (to >= start + COVERED_BYTES ? -1 : pageBit(to) - 1);
     }
 
-    long clean() {
-        return loaded & ~dirty;
+    long cleanMask() {
+        return loadedMask & ~dirtyMask;
     }
 
     /** Returns whether a snapshot has to describe this table. */
     boolean isInUse() {
-        return (dirty | stored | outdated) != 0;
+        return (dirtyMask | storedMask | outdatedMask) != 0;
     }
 
     boolean isEmpty() {
-        return !isInUse() && (recent | loaded) == 0;
+        return !isInUse() && (recentlyReadMask | loadedMask) == 0;
     }
 
     long[] content(long page) {
@@ -65,15 +65,15 @@ final class PageTable {
             content = new long[Long.SIZE][];
         }
         content[index(page)] = words;
-        loaded |= bit(page);
+        loadedMask |= pageBit(page);
     }
 
     void unload(long pages) {
-        for (long left = pages & loaded; left != 0; left &= left - 1) {
+        for (long left = pages & loadedMask; left != 0; left &= left - 1) {
             Objects.requireNonNull(content)[Long.numberOfTrailingZeros(left)] = null;
         }
-        loaded &= ~pages;
-        if (loaded == 0) {
+        loadedMask &= ~pages;
+        if (loadedMask == 0) {
             content = null;
         }
     }

@@ -1,6 +1,6 @@
 package io.pbft.guest.cpu;
 
-import static io.pbft.guest.cpu.PageTable.bit;
+import static io.pbft.guest.cpu.PageTable.pageBit;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -16,7 +16,7 @@ import java.util.function.Consumer;
  * snapshot, and stored afterwards. Stored pages and file pages are clean, and their loaded copies are only a cache.
  */
 final class Pages {
-    static final long[] ZEROS = new long[PageWords.PER_PAGE];
+    static final long[] ZERO_PAGE = new long[PageWords.PER_PAGE];
     static final int DELETES_PER_SNAPSHOT = 4096;
     /** The limit on page tables that are in use. It bounds the heap that a guest can occupy with scattered pages. */
     static final int TABLES_MAX = 16_384;
@@ -27,7 +27,7 @@ final class Pages {
     private final TreeMap<Long, PageTable> tables = new TreeMap<>();
     private final byte[] buffer = new byte[Memory.PAGE_SIZE];
     /** The result of the last lookup. It is in {@link #tables} unless it is empty. */
-    private PageTable last = new PageTable(0);
+    private PageTable lastTable = new PageTable(0);
 
     private int dirtyCount;
     private int storedCount;
@@ -57,59 +57,61 @@ final class Pages {
     }
 
     boolean isDirty(long page) {
-        return (table(page).dirty & bit(page)) != 0;
+        return (table(page).dirtyMask & pageBit(page)) != 0;
     }
 
     boolean isStored(long page) {
-        return (table(page).stored & bit(page)) != 0;
+        return (table(page).storedMask & pageBit(page)) != 0;
     }
 
-    boolean isRecent(long page) {
-        return (table(page).recent & bit(page)) != 0;
+    boolean isRecentlyRead(long page) {
+        return (table(page).recentlyReadMask & pageBit(page)) != 0;
     }
 
     /** Returns whether making this page private would require more than {@link #TABLES_MAX} tables. */
-    boolean lacksTable(long page) {
+    boolean exceedsTableLimit(long page) {
         return tablesInUse >= TABLES_MAX && !table(page).isInUse();
     }
 
     /** Returns whether {@link #TABLES_MAX} allows a further range of private pages, wherever it lies. */
     boolean hasTablesFor(long length) {
-        return tablesInUse + length / PageTable.BYTES + 2 <= TABLES_MAX;
+        return tablesInUse + length / PageTable.COVERED_BYTES + 2 <= TABLES_MAX;
     }
 
     /** Returns whether the content of a page comes from the page source. */
-    boolean hasSource(long page, Mapping mapping) {
-        return isStored(page) || (mapping.file() != Memory.ANONYMOUS && !isDirty(page));
+    boolean isBackedBySource(long page, Mapping mapping) {
+        return isStored(page) || (mapping.fileId() != Memory.ANONYMOUS && !isDirty(page));
     }
 
     /** Returns the addresses of the private pages in the range. */
     List<Long> privateWithin(long start, long end) {
         List<Long> pages = new ArrayList<>();
         for (PageTable table : tables(start, end)) {
-            for (long left = (table.dirty | table.stored) & table.within(start, end); left != 0; left &= left - 1) {
-                pages.add(table.first(left));
+            for (long left = (table.dirtyMask | table.storedMask) & table.maskOfRange(start, end);
+                    left != 0;
+                    left &= left - 1) {
+                pages.add(table.firstPageAddress(left));
             }
         }
         return pages;
     }
 
     void markRecent(long page) {
-        change(table(page), table -> table.recent |= bit(page));
+        updateTable(table(page), table -> table.recentlyReadMask |= pageBit(page));
     }
 
     void clearRecent() {
-        tables(0, Memory.SIZE).forEach(each -> change(each, table -> table.recent = 0));
+        tables(0, Memory.ADDRESS_SPACE_BYTES).forEach(each -> updateTable(each, table -> table.recentlyReadMask = 0));
     }
 
     /** Returns the content of a page, which the caller must not modify. */
     long[] forReading(long page, Mapping mapping) {
-        if ((table(page).loaded & bit(page)) == 0) {
-            if (!hasSource(page, mapping)) {
-                return ZEROS;
+        if ((table(page).loadedMask & pageBit(page)) == 0) {
+            if (!isBackedBySource(page, mapping)) {
+                return ZERO_PAGE;
             }
             long[] words = load(page, mapping);
-            change(table(page), table -> table.load(page, words));
+            updateTable(table(page), table -> table.load(page, words));
         }
         return table(page).content(page);
     }
@@ -118,26 +120,26 @@ final class Pages {
     long[] forWriting(long page, Mapping mapping) {
         long[] words = forReading(page, mapping);
         if (!isDirty(page)) {
-            makeDirty(page, words == ZEROS ? new long[PageWords.PER_PAGE] : words);
+            makeDirty(page, words == ZERO_PAGE ? new long[PageWords.PER_PAGE] : words);
         }
         return table(page).content(page);
     }
 
     private void makeDirty(long page, long[] words) {
-        change(table(page), table -> {
+        updateTable(table(page), table -> {
             table.load(page, words);
-            table.outdated |= table.stored & bit(page);
-            table.stored &= ~bit(page);
-            table.dirty |= bit(page);
+            table.outdatedMask |= table.storedMask & pageBit(page);
+            table.storedMask &= ~pageBit(page);
+            table.dirtyMask |= pageBit(page);
         });
     }
 
     private long[] load(long page, Mapping mapping) {
         Arrays.fill(buffer, (byte) 0);
         if (isStored(page)) {
-            source.readStored(page, buffer);
+            source.readSnapshotPage(page, buffer);
         } else {
-            source.readFile(mapping.file(), mapping.offsetOf(page), buffer);
+            source.readFile(mapping.fileId(), mapping.offsetOf(page), buffer);
         }
         long[] words = new long[PageWords.PER_PAGE];
         PageWords.write(words, 0, buffer, 0, buffer.length);
@@ -152,12 +154,12 @@ final class Pages {
 
     void discard(long start, long end) {
         for (PageTable each : tables(start, end)) {
-            long range = each.within(start, end);
-            change(each, table -> {
-                table.outdated |= table.stored & range;
-                table.stored &= ~range;
-                table.dirty &= ~range;
-                table.recent &= ~range;
+            long range = each.maskOfRange(start, end);
+            updateTable(each, table -> {
+                table.outdatedMask |= table.storedMask & range;
+                table.storedMask &= ~range;
+                table.dirtyMask &= ~range;
+                table.recentlyReadMask &= ~range;
                 table.unload(range);
             });
         }
@@ -166,26 +168,28 @@ final class Pages {
     /** Retains the recently read pages, which are the only clean pages that the data TLB can refer to. */
     void evict(long start, long end) {
         for (PageTable each : tables(start, end)) {
-            change(each, table -> table.unload(table.clean() & ~table.recent & table.within(start, end)));
+            updateTable(
+                    each,
+                    table -> table.unload(table.cleanMask() & ~table.recentlyReadMask & table.maskOfRange(start, end)));
         }
     }
 
     /** Compares the next loaded clean page with its source. Returns false if it differed and was repaired. */
     boolean verifyNext(Mappings mappings) {
         for (int i = 0; i < TABLES_PER_VERIFICATION && cleanCount > 0; i++) {
-            Map.Entry<Long, PageTable> entry = tables.ceilingEntry(nextToVerify & -PageTable.BYTES);
+            Map.Entry<Long, PageTable> entry = tables.ceilingEntry(nextToVerify & -PageTable.COVERED_BYTES);
             if (entry == null) {
                 nextToVerify = 0;
                 continue;
             }
             PageTable table = entry.getValue();
-            long left = table.clean() & table.within(nextToVerify, Memory.SIZE);
+            long left = table.cleanMask() & table.maskOfRange(nextToVerify, Memory.ADDRESS_SPACE_BYTES);
             if (left != 0) {
-                long page = table.first(left);
+                long page = table.firstPageAddress(left);
                 nextToVerify = page + Memory.PAGE_SIZE;
                 return verify(table, page, Objects.requireNonNull(mappings.at(page)));
             }
-            nextToVerify = table.start + PageTable.BYTES;
+            nextToVerify = table.start + PageTable.COVERED_BYTES;
         }
         return true;
     }
@@ -200,21 +204,21 @@ final class Pages {
     /** Deletes more outdated pages than it writes, so that they cannot accumulate, and leaves the rest for later. */
     void flush(PageSink sink) {
         int deletes = DELETES_PER_SNAPSHOT + dirtyCount;
-        for (PageTable each : tables(0, Memory.SIZE)) {
-            long outdated = each.outdated & ~each.dirty;
+        for (PageTable each : tables(0, Memory.ADDRESS_SPACE_BYTES)) {
+            long outdated = each.outdatedMask & ~each.dirtyMask;
             for (; outdated != 0 && deletes > 0; outdated &= outdated - 1, deletes--) {
-                sink.delete(each.first(outdated));
+                sink.delete(each.firstPageAddress(outdated));
             }
-            for (long left = each.dirty; left != 0; left &= left - 1) {
+            for (long left = each.dirtyMask; left != 0; left &= left - 1) {
                 byte[] bytes = new byte[Memory.PAGE_SIZE];
-                PageWords.read(each.content(each.first(left)), 0, bytes, 0, bytes.length);
-                sink.put(each.first(left), bytes);
+                PageWords.read(each.content(each.firstPageAddress(left)), 0, bytes, 0, bytes.length);
+                sink.put(each.firstPageAddress(left), bytes);
             }
             long remaining = outdated;
-            change(each, table -> {
-                table.outdated = remaining;
-                table.stored |= table.dirty;
-                table.dirty = 0;
+            updateTable(each, table -> {
+                table.outdatedMask = remaining;
+                table.storedMask |= table.dirtyMask;
+                table.dirtyMask = 0;
             });
         }
     }
@@ -224,7 +228,7 @@ final class Pages {
         ByteBuffer out = ByteBuffer.allocate(tablesInUse * 3 * Long.BYTES);
         for (PageTable table : tables.values()) {
             if (table.isInUse()) {
-                out.putLong(table.start).putLong(table.stored).putLong(table.outdated);
+                out.putLong(table.start).putLong(table.storedMask).putLong(table.outdatedMask);
             }
         }
         return out.array();
@@ -232,35 +236,36 @@ final class Pages {
 
     void restoreTables(ByteBuffer in) {
         while (in.hasRemaining()) {
-            change(table(in.getLong()), table -> {
-                table.stored = in.getLong();
-                table.outdated = in.getLong();
+            updateTable(table(in.getLong()), table -> {
+                table.storedMask = in.getLong();
+                table.outdatedMask = in.getLong();
             });
         }
     }
 
     private PageTable table(long page) {
-        long start = page & -PageTable.BYTES;
-        if (last.start != start) {
+        long start = page & -PageTable.COVERED_BYTES;
+        if (lastTable.start != start) {
             PageTable found = tables.get(start);
-            last = found != null ? found : new PageTable(start);
+            lastTable = found != null ? found : new PageTable(start);
         }
-        return last;
+        return lastTable;
     }
 
     /** Returns a copy of the list of tables that overlap a range. */
     private List<PageTable> tables(long start, long end) {
         return start == end
                 ? List.of()
-                : new ArrayList<>(tables.subMap(start & -PageTable.BYTES, end).values());
+                : new ArrayList<>(
+                        tables.subMap(start & -PageTable.COVERED_BYTES, end).values());
     }
 
     /** Every change of a table passes through this method, which maintains the counts and stores only nonempty tables. */
-    private void change(PageTable table, Consumer<PageTable> change) {
+    private void updateTable(PageTable table, Consumer<PageTable> change) {
         boolean wasEmpty = table.isEmpty();
-        count(table, -1);
+        adjustCounts(table, -1);
         change.accept(table);
-        count(table, 1);
+        adjustCounts(table, 1);
         if (wasEmpty && !table.isEmpty()) {
             tables.put(table.start, table);
         } else if (!wasEmpty && table.isEmpty()) {
@@ -268,11 +273,11 @@ final class Pages {
         }
     }
 
-    private void count(PageTable table, int sign) {
-        dirtyCount += sign * Long.bitCount(table.dirty);
-        storedCount += sign * Long.bitCount(table.stored);
-        recentCount += sign * Long.bitCount(table.recent);
-        cleanCount += sign * Long.bitCount(table.clean());
+    private void adjustCounts(PageTable table, int sign) {
+        dirtyCount += sign * Long.bitCount(table.dirtyMask);
+        storedCount += sign * Long.bitCount(table.storedMask);
+        recentCount += sign * Long.bitCount(table.recentlyReadMask);
+        cleanCount += sign * Long.bitCount(table.cleanMask());
         tablesInUse += table.isInUse() ? sign : 0;
     }
 }

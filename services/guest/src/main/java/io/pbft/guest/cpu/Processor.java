@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Processor {
     /** The limit on guest calls that are nested on the Java stack. */
-    private static final int DEPTH_MAX = 48;
+    private static final int CALL_DEPTH_MAX = 48;
 
     /** The additional cost of a floating-point computation, which may have to be done with integers. */
     static final int FLOAT_CHARGE = 8;
@@ -22,8 +22,8 @@ public final class Processor {
     private static final int CYCLE = 0xc00;
     private static final int INSTRET = 0xc02;
 
-    /** Takes the place of a callee that would exceed {@link #DEPTH_MAX}. */
-    private static final Region UNWINDING = new Region() {
+    /** Takes the place of a callee that would exceed {@link #CALL_DEPTH_MAX}. */
+    private static final CodeRegion UNWINDING_REGION = new CodeRegion() {
         @Override
         long run(Processor cpu, long[] x, Memory memory, long pc, int depth) {
             return cpu.unwind(pc);
@@ -34,12 +34,12 @@ public final class Processor {
     long budget;
 
     private final Interpreter interpreter = new Interpreter();
-    private final TranslationCache regions;
+    private final TranslationCache translationCache;
     private final FloatUnit floatUnit = new FloatUnit();
     private final Atomics atomics = new Atomics();
 
     private Hart hart = new Hart();
-    private long granted;
+    private long grantedBudget;
     private long startNanos;
     private @Nullable Trap trap;
     private long trapAddress;
@@ -58,8 +58,8 @@ public final class Processor {
         this(threshold, Translator::translate);
     }
 
-    Processor(int threshold, Function<FlowGraph, Region> translator) {
-        regions = new TranslationCache(interpreter, threshold, translator);
+    Processor(int threshold, Function<FlowGraph, CodeRegion> translator) {
+        translationCache = new TranslationCache(interpreter, threshold, translator);
     }
 
     /**
@@ -72,30 +72,30 @@ public final class Processor {
     public Trap run(Hart hart, Memory memory, long budget, long nanos) {
         this.hart = hart;
         this.budget = budget;
-        granted = budget;
+        grantedBudget = budget;
         startNanos = nanos;
         trap = null;
         atomics.clearReservation();
-        regions.prepareRun(memory);
+        translationCache.prepareRun(memory);
         memory.limitCharge(budget);
         try {
             while (trap == null) {
-                runUntil(hart.pc, Region.STOPPED, memory, 0);
+                runUntil(hart.pc, CodeRegion.STOPPED, memory, 0);
             }
             return trap;
         } catch (Fault fault) {
-            this.budget -= InstructionSite.unchargedInstructions(memory.site);
-            stop(fault, InstructionSite.pc(memory.site));
+            this.budget -= InstructionSite.unchargedInstructions(memory.faultSite);
+            stop(fault, InstructionSite.pc(memory.faultSite));
             return fault.trap();
         } finally {
             memory.limitCharge(Long.MAX_VALUE);
-            regions.addCredit(executed());
+            translationCache.addCredit(executedInstructions());
         }
     }
 
     /** Returns the number of instructions that the last run completed. */
-    public long executed() {
-        return granted - budget;
+    public long executedInstructions() {
+        return grantedBudget - budget;
     }
 
     /** Returns the address that caused the last trap: the address of a failed access, or else the program counter. */
@@ -104,13 +104,13 @@ public final class Processor {
     }
 
     /** Returns how many regions of code this CPU has translated. The number differs between replicas. */
-    public long translations() {
-        return regions.translations();
+    public long translationCount() {
+        return translationCache.translationCount();
     }
 
     /** Returns how often a translation failed, so that the code was interpreted instead. */
     long translationFailures() {
-        return regions.failures();
+        return translationCache.failureCount();
     }
 
     // The interpreter and translated code call the remaining methods.
@@ -119,8 +119,8 @@ public final class Processor {
      * Returns the region for the target of a call. Each call site invokes the result itself, so that the JIT compiler sees a
      * single receiver there.
      */
-    Region callee(long target, Memory memory, int depth) {
-        return depth >= DEPTH_MAX ? UNWINDING : regions.find(target, memory);
+    CodeRegion callee(long target, Memory memory, int depth) {
+        return depth >= CALL_DEPTH_MAX ? UNWINDING_REGION : translationCache.find(target, memory);
     }
 
     /** Continues a call whose first region has returned {@code pc}. Returns false if the guest stopped. */
@@ -131,10 +131,10 @@ public final class Processor {
     /** Runs until the guest reaches {@code end}. Returns false if it stopped instead. */
     private boolean runUntil(long start, long end, Memory memory, int depth) {
         long pc = start;
-        while (pc != end && pc != Region.STOPPED) {
-            pc = regions.find(pc, memory).run(this, hart.registers, memory, pc, depth);
+        while (pc != end && pc != CodeRegion.STOPPED) {
+            pc = translationCache.find(pc, memory).run(this, hart.registers, memory, pc, depth);
         }
-        return pc != Region.STOPPED;
+        return pc != CodeRegion.STOPPED;
     }
 
     void runAccesses(Memory memory, long site, int count) {
@@ -144,7 +144,7 @@ public final class Processor {
     /** Preempts the hart if its budget is used up. */
     void checkBudget(Memory memory, long site) {
         if (budget <= InstructionSite.unchargedInstructions(site)) {
-            memory.site = site;
+            memory.faultSite = site;
             throw Fault.PREEMPTED;
         }
     }
@@ -165,7 +165,7 @@ public final class Processor {
     /** Leaves all translated code. Unless there is a trap, the run continues at {@code pc} with an empty Java stack. */
     private long unwind(long pc) {
         hart.pc = pc;
-        return Region.STOPPED;
+        return CodeRegion.STOPPED;
     }
 
     /** Executes an instruction that is not worth translating. */
@@ -181,7 +181,7 @@ public final class Processor {
             }
         } finally {
             // The accesses of an atomic instruction overwrite the site.
-            memory.site = site;
+            memory.faultSite = site;
         }
     }
 
@@ -191,7 +191,7 @@ public final class Processor {
         int source = field(bits, 15, 5);
         boolean writes = function == 1 || source != 0;
         if (csr >= CYCLE && csr <= INSTRET && !writes) {
-            hart.set(field(bits, 7, 5), startNanos + executed() + uncounted);
+            hart.set(field(bits, 7, 5), startNanos + executedInstructions() + uncounted);
             return;
         } else if (csr < FFLAGS || csr > FCSR) {
             throw Fault.ILLEGAL;

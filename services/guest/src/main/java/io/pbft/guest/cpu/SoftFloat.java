@@ -220,15 +220,15 @@ final class SoftFloat {
         if (shift > 63) {
             return roundOff(negative, 1, 63);
         }
-        long kept = magnitude >>> shift;
-        long lost = magnitude - (kept << shift);
+        long truncated = magnitude >>> shift;
+        long lost = magnitude - (truncated << shift);
         long half = 1L << (shift - 1);
         boolean up = switch (rounding) {
-            case NEAREST_EVEN -> lost > half || (lost == half && (kept & 1) != 0);
+            case NEAREST_EVEN -> lost > half || (lost == half && (truncated & 1) != 0);
             case NEAREST_AWAY -> lost >= half;
             default -> lost != 0 && rounding == (negative ? DOWN : UP);
         };
-        return up ? kept + 1 : kept;
+        return up ? truncated + 1 : truncated;
     }
 
     private static boolean losesBits(long magnitude, int shift) {

@@ -2,15 +2,15 @@ package io.pbft.guest.cpu;
 
 /** A translated region, with a compact copy of the instructions that it was generated from. */
 final class Translation {
-    final Region region;
-    final long[] blocks;
+    final CodeRegion region;
+    final long[] blockStarts;
 
     private final long[] addresses;
     private final int[] encodings;
 
-    Translation(FlowGraph graph, Region region) {
+    Translation(FlowGraph graph, CodeRegion region) {
         this.region = region;
-        blocks = graph.blocks.stream().mapToLong(Long::longValue).toArray();
+        blockStarts = graph.blockStarts.stream().mapToLong(Long::longValue).toArray();
         addresses =
                 graph.instructions.keySet().stream().mapToLong(Long::longValue).toArray();
         encodings =

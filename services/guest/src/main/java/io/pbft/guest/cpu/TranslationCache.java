@@ -13,76 +13,77 @@ import org.jspecify.annotations.Nullable;
  */
 final class TranslationCache {
     /** The limit on translated instructions, at which all translations are dropped. */
-    static final int SIZE_MAX = 150_000;
+    static final int INSTRUCTIONS_MAX = 150_000;
     /** The number of instructions that the guest must execute to pay for one translation. */
     static final int INSTRUCTIONS_PER_TRANSLATION = 50_000;
     /** The number of translations that the guest can save up for. */
     static final int TRANSLATION_BURST_MAX = 128;
 
-    private static final int CLASS_SIZE = 32;
+    private static final int CLASS_OVERHEAD_INSTRUCTIONS = 32;
     private static final int SLOTS = 1 << 16;
 
     private final int threshold;
-    private final Function<FlowGraph, Region> translator;
-    private final Region interpreter;
+    private final Function<FlowGraph, CodeRegion> translator;
+    private final CodeRegion interpreter;
     /** The regions that match the current memory. Each is in the slot of its entry or in the neighboring slot. */
-    private final Region[] active = new Region[SLOTS];
+    private final CodeRegion[] activeRegions = new CodeRegion[SLOTS];
     /** How often blocks were interpreted. Blocks may share a slot, which only affects what is translated. */
-    private final int[] counts = new int[SLOTS];
+    private final int[] executionCounts = new int[SLOTS];
     /** All translations, which are reused after a change of the memory if their instructions are still the same. */
     private final Map<Long, Translation> translationsByAddress = new TreeMap<>();
 
     private @Nullable Object codeVersion;
-    private int size;
-    private long credit = (long) TRANSLATION_BURST_MAX * INSTRUCTIONS_PER_TRANSLATION;
-    private long translations;
-    private long failures;
+    private int instructionCount;
+    private long translationCredit = (long) TRANSLATION_BURST_MAX * INSTRUCTIONS_PER_TRANSLATION;
+    private long translationCount;
+    private long failureCount;
 
-    TranslationCache(Region interpreter, int threshold, Function<FlowGraph, Region> translator) {
+    TranslationCache(CodeRegion interpreter, int threshold, Function<FlowGraph, CodeRegion> translator) {
         this.interpreter = interpreter;
         this.threshold = threshold;
         this.translator = translator;
     }
 
-    long failures() {
-        return failures;
+    long failureCount() {
+        return failureCount;
     }
 
-    long translations() {
-        return translations;
+    long translationCount() {
+        return translationCount;
     }
 
     /** Prepares for a run. Mappings cannot change during a run, and writable code is never translated. */
     void prepareRun(Memory memory) {
         if (codeVersion != memory.codeVersion()) {
             codeVersion = memory.codeVersion();
-            Arrays.fill(active, interpreter);
+            Arrays.fill(activeRegions, interpreter);
         }
     }
 
     void addCredit(long instructions) {
-        credit = Math.min(credit + instructions, (long) TRANSLATION_BURST_MAX * INSTRUCTIONS_PER_TRANSLATION);
+        translationCredit =
+                Math.min(translationCredit + instructions, (long) TRANSLATION_BURST_MAX * INSTRUCTIONS_PER_TRANSLATION);
     }
 
-    Region find(long pc, Memory memory) {
-        Region region = active[slot(pc)];
-        return region.entry == pc ? region : findSlowly(pc, memory);
+    CodeRegion find(long pc, Memory memory) {
+        CodeRegion region = activeRegions[slot(pc)];
+        return region.entryPc == pc ? region : findSlowly(pc, memory);
     }
 
-    private Region findSlowly(long pc, Memory memory) {
+    private CodeRegion findSlowly(long pc, Memory memory) {
         int slot = slot(pc);
-        if (active[slot ^ 1].entry == pc) {
-            return active[slot ^ 1];
-        } else if (threshold == 0 || ++counts[slot] < threshold) {
+        if (activeRegions[slot ^ 1].entryPc == pc) {
+            return activeRegions[slot ^ 1];
+        } else if (threshold == 0 || ++executionCounts[slot] < threshold) {
             return interpreter;
         }
-        counts[slot] = 1;
-        int free = active[slot] == interpreter ? slot : slot ^ 1;
-        if (active[free] != interpreter) {
+        executionCounts[slot] = 1;
+        int free = activeRegions[slot] == interpreter ? slot : slot ^ 1;
+        if (activeRegions[free] != interpreter) {
             return interpreter;
         }
-        Region region = translateOrInterpret(pc, memory);
-        active[free] = region;
+        CodeRegion region = translateOrInterpret(pc, memory);
+        activeRegions[free] = region;
         return region;
     }
 
@@ -90,38 +91,38 @@ final class TranslationCache {
      * Replicas translate different code, so a failed translation must not affect the guest. Translation changes no
      * replicated state, and a failed attempt costs as much credit as a successful one.
      */
-    private Region translateOrInterpret(long pc, Memory memory) {
+    private CodeRegion translateOrInterpret(long pc, Memory memory) {
         try {
             return translate(pc, memory);
         } catch (StorageFailure e) {
             throw e;
         } catch (RuntimeException | LinkageError e) {
-            failures++;
+            failureCount++;
             return interpreter;
         }
     }
 
-    private Region translate(long pc, Memory memory) {
+    private CodeRegion translate(long pc, Memory memory) {
         Translation translation = translationsByAddress.get(pc);
         if (translation == null || !translation.matches(memory)) {
-            if (credit < INSTRUCTIONS_PER_TRANSLATION || !memory.isConstantCode(pc)) {
+            if (translationCredit < INSTRUCTIONS_PER_TRANSLATION || !memory.isConstantCode(pc)) {
                 return interpreter;
             }
-            credit -= INSTRUCTIONS_PER_TRANSLATION;
-            FlowGraph graph = new FlowGraph(memory, pc, block -> counts[slot(block)] > 0);
-            if (size > SIZE_MAX) {
+            translationCredit -= INSTRUCTIONS_PER_TRANSLATION;
+            FlowGraph graph = new FlowGraph(memory, pc, block -> executionCounts[slot(block)] > 0);
+            if (instructionCount > INSTRUCTIONS_MAX) {
                 translationsByAddress.clear();
-                Arrays.fill(active, interpreter);
-                size = 0;
+                Arrays.fill(activeRegions, interpreter);
+                instructionCount = 0;
             }
             translation = new Translation(graph, translator.apply(graph));
             translationsByAddress.put(pc, translation);
-            size += graph.instructions.size() + CLASS_SIZE;
-            translations++;
+            instructionCount += graph.instructions.size() + CLASS_OVERHEAD_INSTRUCTIONS;
+            translationCount++;
         }
         // The other blocks are about to reach the threshold too, but need no regions of their own.
-        for (long block : translation.blocks) {
-            counts[slot(block)] = Math.min(counts[slot(block)], 1);
+        for (long block : translation.blockStarts) {
+            executionCounts[slot(block)] = Math.min(executionCounts[slot(block)], 1);
         }
         return translation.region;
     }

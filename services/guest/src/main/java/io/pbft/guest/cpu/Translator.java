@@ -61,49 +61,49 @@ import org.objectweb.asm.MethodVisitor;
 import org.objectweb.asm.Type;
 
 /**
- * Translates a {@link FlowGraph} to a hidden subclass of {@link Region}, which the JVM unloads when it is unreachable.
+ * Translates a {@link FlowGraph} to a hidden subclass of {@link CodeRegion}, which the JVM unloads when it is unreachable.
  *
  * <p>Registers stay in their array, so they are correct wherever a fault occurs. The budget is updated once per block. A
  * guest call becomes a Java call, so that the caller can continue in the same region.
  */
 final class Translator {
-    private static final String REGION = Type.getInternalName(Region.class);
-    private static final String PROCESSOR = Type.getInternalName(Processor.class);
-    private static final String MEMORY = Type.getInternalName(Memory.class);
-    private static final String FAULT = Type.getInternalName(Fault.class);
-    private static final String ALU = Type.getInternalName(Alu.class);
-    private static final String WORDS = Type.getInternalName(PageWords.class);
-    private static final String RUN = "(L" + PROCESSOR + ";[JL" + MEMORY + ";JI)J";
+    private static final String REGION_CLASS = Type.getInternalName(CodeRegion.class);
+    private static final String PROCESSOR_CLASS = Type.getInternalName(Processor.class);
+    private static final String MEMORY_CLASS = Type.getInternalName(Memory.class);
+    private static final String FAULT_CLASS = Type.getInternalName(Fault.class);
+    private static final String ALU_CLASS = Type.getInternalName(Alu.class);
+    private static final String PAGE_WORDS_CLASS = Type.getInternalName(PageWords.class);
+    private static final String RUN_DESCRIPTOR = "(L" + PROCESSOR_CLASS + ";[JL" + MEMORY_CLASS + ";JI)J";
 
     // The local variables of Region.run.
-    private static final int CPU = 1;
-    private static final int X = 2;
-    private static final int MEM = 3;
-    private static final int PC = 4;
-    private static final int DEPTH = 6;
+    private static final int CPU_LOCAL = 1;
+    private static final int REGISTERS_LOCAL = 2;
+    private static final int MEMORY_LOCAL = 3;
+    private static final int PC_LOCAL = 4;
+    private static final int DEPTH_LOCAL = 6;
 
     // The page of the current AccessRun, and the offset in it at which the run's range starts.
-    private static final int PAGE = 7;
-    private static final int OFFSET = 8;
+    private static final int PAGE_LOCAL = 7;
+    private static final int OFFSET_LOCAL = 8;
 
     private final FlowGraph graph;
     private final MethodVisitor code;
     private final Map<Long, Label> labels = new TreeMap<>();
     /** The number of completed instructions that have not been subtracted from the budget at this point of the code. */
-    private int uncounted;
+    private int unchargedInstructions;
 
     private Translator(FlowGraph graph, MethodVisitor code) {
         this.graph = graph;
         this.code = code;
     }
 
-    static Region translate(FlowGraph graph) {
+    static CodeRegion translate(FlowGraph graph) {
         try {
             Class<?> type = MethodHandles.lookup()
                     .defineHiddenClass(generate(graph), true)
                     .lookupClass();
-            Region region = (Region) type.getDeclaredConstructor().newInstance();
-            region.entry = graph.entry;
+            CodeRegion region = (CodeRegion) type.getDeclaredConstructor().newInstance();
+            region.entryPc = graph.entry;
             return region;
         } catch (ReflectiveOperationException e) {
             throw new LinkageError("Cannot load the translation of guest address " + graph.entry, e);
@@ -112,31 +112,37 @@ final class Translator {
 
     static byte[] generate(FlowGraph graph) {
         ClassWriter writer = new ClassWriter(ClassWriter.COMPUTE_FRAMES);
-        writer.visit(V17, ACC_FINAL | ACC_SUPER, REGION + "_" + Long.toHexString(graph.entry), null, REGION, null);
+        writer.visit(
+                V17,
+                ACC_FINAL | ACC_SUPER,
+                REGION_CLASS + "_" + Long.toHexString(graph.entry),
+                null,
+                REGION_CLASS,
+                null);
         MethodVisitor constructor = writer.visitMethod(0, "<init>", "()V", null, null);
         constructor.visitVarInsn(ALOAD, 0);
-        constructor.visitMethodInsn(INVOKESPECIAL, REGION, "<init>", "()V", false);
+        constructor.visitMethodInsn(INVOKESPECIAL, REGION_CLASS, "<init>", "()V", false);
         constructor.visitInsn(RETURN);
         constructor.visitMaxs(0, 0);
-        new Translator(graph, writer.visitMethod(0, "run", RUN, null, null)).method();
+        new Translator(graph, writer.visitMethod(0, "run", RUN_DESCRIPTOR, null, null)).emitRunMethod();
         return writer.toByteArray();
     }
 
-    private void method() {
-        for (long block : graph.blocks) {
+    private void emitRunMethod() {
+        for (long block : graph.blockStarts) {
             if (graph.instructions.containsKey(block)) {
                 labels.put(block, new Label());
             }
         }
         // One access to the last register lets the JIT compiler remove all other bounds checks.
-        element(Hart.DISCARD);
+        pushRegisterSlot(Hart.DISCARD_REGISTER);
         emit(LALOAD, POP2);
-        jump(graph.entry);
-        labels.forEach(this::block);
+        emitJump(graph.entry);
+        labels.forEach(this::emitBlock);
         code.visitMaxs(0, 0);
     }
 
-    private void block(long start, Label label) {
+    private void emitBlock(long start, Label label) {
         code.visitLabel(label);
         long pc = start;
         do {
@@ -145,95 +151,95 @@ final class Translator {
                 break;
             }
             if (Preemption.startsPage(pc) || Preemption.mayLeavePageOrLoop(instruction, pc)) {
-                code.visitVarInsn(ALOAD, CPU);
-                site(pc);
-                invoke(PROCESSOR, "checkBudget", "(L" + MEMORY + ";J)V");
+                code.visitVarInsn(ALOAD, CPU_LOCAL);
+                pushMemoryAndSite(pc);
+                invoke(PROCESSOR_CLASS, "checkBudget", "(L" + MEMORY_CLASS + ";J)V");
             }
             if (instruction.op().endsBlock()) {
-                transfer(instruction, pc, pc + instruction.length());
+                emitControlTransfer(instruction, pc, pc + instruction.length());
                 return;
             }
-            AccessRun run = AccessRun.at(pc, instruction, this::continuation);
-            pc = run == null ? instruction(instruction, pc, null) : accessRun(run, pc);
+            MemoryAccessGroup run = MemoryAccessGroup.at(pc, instruction, this::groupableInstructionAt);
+            pc = run == null ? emitInstruction(instruction, pc, null) : emitAccessGroup(run, pc);
         } while (!labels.containsKey(pc));
-        count();
-        jump(pc);
+        emitBudgetCharge();
+        emitJump(pc);
     }
 
     /** Returns the instruction at an address, unless a block starts there or the budget is checked there. */
-    private @Nullable Instruction continuation(long pc) {
+    private @Nullable Instruction groupableInstructionAt(long pc) {
         return labels.containsKey(pc) || Preemption.startsPage(pc) ? null : graph.instructions.get(pc);
     }
 
     /** Generates a run, which the interpreter executes if there is no single page for it. Returns the next address. */
-    private long accessRun(AccessRun run, long start) {
+    private long emitAccessGroup(MemoryAccessGroup run, long start) {
         Instruction first = run.instructions().get(0);
-        long site = InstructionSite.of(start, uncounted);
-        code.visitVarInsn(ALOAD, MEM);
-        address(first.rs1(), run.start());
+        long site = InstructionSite.of(start, unchargedInstructions);
+        code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+        pushAddress(first.rs1(), run.start());
         emit(DUP2, L2I);
-        integer(Memory.PAGE_SIZE - 1);
+        pushInt(Memory.PAGE_SIZE - 1);
         code.visitInsn(IAND);
-        code.visitVarInsn(ISTORE, OFFSET);
-        integer(run.length());
-        integer(run.alignment());
-        integer(first.op().isStore() ? 1 : 0);
-        invoke(MEMORY, "pageOfRun", "(JIIZ)[J");
+        code.visitVarInsn(ISTORE, OFFSET_LOCAL);
+        pushInt(run.length());
+        pushInt(run.alignment());
+        pushInt(first.op().isStore() ? 1 : 0);
+        invoke(MEMORY_CLASS, "pageOfRun", "(JIIZ)[J");
         code.visitInsn(DUP);
-        code.visitVarInsn(ASTORE, PAGE);
+        code.visitVarInsn(ASTORE, PAGE_LOCAL);
         Label interpreted = new Label();
         code.visitJumpInsn(IFNULL, interpreted);
         long pc = start;
         for (Instruction instruction : run.instructions()) {
-            pc = instruction(instruction, pc, run);
+            pc = emitInstruction(instruction, pc, run);
         }
         Label end = new Label();
         code.visitJumpInsn(GOTO, end);
         code.visitLabel(interpreted);
-        code.visitVarInsn(ALOAD, CPU);
-        code.visitVarInsn(ALOAD, MEM);
-        constant(site);
-        integer(run.instructions().size());
-        invoke(PROCESSOR, "runAccesses", "(L" + MEMORY + ";JI)V");
+        code.visitVarInsn(ALOAD, CPU_LOCAL);
+        code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+        pushLong(site);
+        pushInt(run.instructions().size());
+        invoke(PROCESSOR_CLASS, "runAccesses", "(L" + MEMORY_CLASS + ";JI)V");
         code.visitLabel(end);
         return pc;
     }
 
     /** Generates an instruction that does not end its block, and returns the next address. */
-    private long instruction(Instruction instruction, long pc, @Nullable AccessRun run) {
+    private long emitInstruction(Instruction instruction, long pc, @Nullable MemoryAccessGroup run) {
         switch (instruction.op()) {
-            case LB -> load(instruction, pc, run, L2I, I2B, I2L);
-            case LH -> load(instruction, pc, run, L2I, I2S, I2L);
-            case LW -> load(instruction, pc, run, L2I, I2L);
-            case LD, LBU, LHU, LWU, FLW -> load(instruction, pc, run);
-            case SB, SH, SW, SD -> store(instruction, pc, run);
+            case LB -> emitLoad(instruction, pc, run, L2I, I2B, I2L);
+            case LH -> emitLoad(instruction, pc, run, L2I, I2S, I2L);
+            case LW -> emitLoad(instruction, pc, run, L2I, I2L);
+            case LD, LBU, LHU, LWU, FLW -> emitLoad(instruction, pc, run);
+            case SB, SH, SW, SD -> emitStore(instruction, pc, run);
             case FLOAT, ATOMIC, CSR -> {
-                code.visitVarInsn(ALOAD, CPU);
-                integer(instruction.bits());
-                site(pc);
-                invoke(PROCESSOR, "execute", "(IL" + MEMORY + ";J)V");
+                code.visitVarInsn(ALOAD, CPU_LOCAL);
+                pushInt(instruction.bits());
+                pushMemoryAndSite(pc);
+                invoke(PROCESSOR_CLASS, "execute", "(IL" + MEMORY_CLASS + ";J)V");
             }
-            case AUIPC -> assign(instruction.rd(), pc + instruction.immediate());
+            case AUIPC -> emitSetRegister(instruction.rd(), pc + instruction.immediate());
             default -> {
-                element(instruction.rd());
-                arithmetic(instruction);
+                pushRegisterSlot(instruction.rd());
+                emitArithmetic(instruction);
                 code.visitInsn(LASTORE);
             }
         }
-        uncounted++;
+        unchargedInstructions++;
         return pc + instruction.length();
     }
 
-    private void arithmetic(Instruction instruction) {
+    private void emitArithmetic(Instruction instruction) {
         Op op = instruction.op();
-        register(instruction.rs1());
+        pushRegister(instruction.rs1());
         if (op == Op.SLLW || op == Op.SRLW || op == Op.SRAW) {
             code.visitInsn(L2I);
         }
         if (instruction.rs2() == 0) {
-            constant(instruction.immediate());
+            pushLong(instruction.immediate());
         } else {
-            register(instruction.rs2());
+            pushRegister(instruction.rs2());
         }
         switch (op) {
             case ADD -> emit(LADD);
@@ -251,123 +257,125 @@ final class Translator {
             case SLLW -> emit(L2I, ISHL, I2L);
             case SRLW -> emit(L2I, IUSHR, I2L);
             case SRAW -> emit(L2I, ISHR, I2L);
-            default -> code.visitMethodInsn(INVOKESTATIC, ALU, op.name().toLowerCase(Locale.ROOT), "(JJ)J", false);
+            default ->
+                code.visitMethodInsn(INVOKESTATIC, ALU_CLASS, op.name().toLowerCase(Locale.ROOT), "(JJ)J", false);
         }
     }
 
-    private void load(Instruction instruction, long pc, @Nullable AccessRun run, int... signExtension) {
+    private void emitLoad(Instruction instruction, long pc, @Nullable MemoryAccessGroup run, int... signExtension) {
         Op op = instruction.op();
         int size = op.accessBytes();
-        element(instruction.rd());
+        pushRegisterSlot(instruction.rd());
         if (run == null) {
-            code.visitVarInsn(ALOAD, MEM);
-            address(instruction.rs1(), instruction.immediate());
-            integer(size);
-            constant(InstructionSite.of(pc, uncounted));
-            invoke(MEMORY, "load", "(JIJ)J");
+            code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+            pushAddress(instruction.rs1(), instruction.immediate());
+            pushInt(size);
+            pushLong(InstructionSite.of(pc, unchargedInstructions));
+            invoke(MEMORY_CLASS, "load", "(JIJ)J");
         } else if (size == Long.BYTES) {
-            wordOfRun(instruction, run);
+            pushPageAndWordIndex(instruction, run);
             code.visitInsn(LALOAD);
         } else {
-            offsetInRun(instruction, run);
-            code.visitMethodInsn(INVOKESTATIC, WORDS, "get", "([JI)J", false);
+            pushPageAndOffset(instruction, run);
+            code.visitMethodInsn(INVOKESTATIC, PAGE_WORDS_CLASS, "get", "([JI)J", false);
         }
         emit(signExtension);
         if (op == Op.LBU || op == Op.LHU || op == Op.LWU) {
-            constant(PageWords.mask(size));
+            pushLong(PageWords.mask(size));
             code.visitInsn(LAND);
         } else if (op == Op.FLW) {
-            constant(FloatUnit.BOX);
+            pushLong(FloatUnit.NAN_BOX);
             code.visitInsn(LOR);
         }
         code.visitInsn(LASTORE);
     }
 
-    private void store(Instruction instruction, long pc, @Nullable AccessRun run) {
+    private void emitStore(Instruction instruction, long pc, @Nullable MemoryAccessGroup run) {
         int size = instruction.op().accessBytes();
         if (run == null) {
-            code.visitVarInsn(ALOAD, MEM);
-            address(instruction.rs1(), instruction.immediate());
-            register(instruction.rs2());
-            integer(size);
-            constant(InstructionSite.of(pc, uncounted));
-            invoke(MEMORY, "store", "(JJIJ)V");
+            code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+            pushAddress(instruction.rs1(), instruction.immediate());
+            pushRegister(instruction.rs2());
+            pushInt(size);
+            pushLong(InstructionSite.of(pc, unchargedInstructions));
+            invoke(MEMORY_CLASS, "store", "(JJIJ)V");
         } else if (size == Long.BYTES) {
-            wordOfRun(instruction, run);
-            register(instruction.rs2());
+            pushPageAndWordIndex(instruction, run);
+            pushRegister(instruction.rs2());
             code.visitInsn(LASTORE);
         } else {
-            offsetInRun(instruction, run);
-            register(instruction.rs2());
-            constant(PageWords.mask(size));
-            code.visitMethodInsn(INVOKESTATIC, WORDS, "set", "([JIJJ)V", false);
+            pushPageAndOffset(instruction, run);
+            pushRegister(instruction.rs2());
+            pushLong(PageWords.mask(size));
+            code.visitMethodInsn(INVOKESTATIC, PAGE_WORDS_CLASS, "set", "([JIJJ)V", false);
         }
     }
 
     /** Pushes the page and an index. The index ends with a constant, so that the JIT compiler merges the bounds checks. */
-    private void wordOfRun(Instruction access, AccessRun run) {
-        code.visitVarInsn(ALOAD, PAGE);
-        code.visitVarInsn(ILOAD, OFFSET);
-        integer(3);
+    private void pushPageAndWordIndex(Instruction access, MemoryAccessGroup run) {
+        code.visitVarInsn(ALOAD, PAGE_LOCAL);
+        code.visitVarInsn(ILOAD, OFFSET_LOCAL);
+        pushInt(3);
         code.visitInsn(IUSHR);
-        integer((access.immediate() - run.start()) / Long.BYTES);
+        pushInt((access.immediate() - run.start()) / Long.BYTES);
         code.visitInsn(IADD);
     }
 
-    private void offsetInRun(Instruction access, AccessRun run) {
-        code.visitVarInsn(ALOAD, PAGE);
-        code.visitVarInsn(ILOAD, OFFSET);
-        integer(access.immediate() - run.start());
+    private void pushPageAndOffset(Instruction access, MemoryAccessGroup run) {
+        code.visitVarInsn(ALOAD, PAGE_LOCAL);
+        code.visitVarInsn(ILOAD, OFFSET_LOCAL);
+        pushInt(access.immediate() - run.start());
         code.visitInsn(IADD);
     }
 
-    private void transfer(Instruction instruction, long pc, long next) {
+    private void emitControlTransfer(Instruction instruction, long pc, long next) {
         Op op = instruction.op();
         if (op == Op.EBREAK || op == Op.ILLEGAL) {
-            count();
-            code.visitVarInsn(ALOAD, CPU);
-            code.visitFieldInsn(GETSTATIC, FAULT, op == Op.EBREAK ? "BREAKPOINT" : "ILLEGAL", "L" + FAULT + ";");
-            constant(pc);
-            invoke(PROCESSOR, "stop", "(L" + FAULT + ";J)J");
+            emitBudgetCharge();
+            code.visitVarInsn(ALOAD, CPU_LOCAL);
+            code.visitFieldInsn(
+                    GETSTATIC, FAULT_CLASS, op == Op.EBREAK ? "BREAKPOINT" : "ILLEGAL", "L" + FAULT_CLASS + ";");
+            pushLong(pc);
+            invoke(PROCESSOR_CLASS, "stop", "(L" + FAULT_CLASS + ";J)J");
             code.visitInsn(LRETURN);
             return;
         }
-        uncounted++;
-        count();
+        unchargedInstructions++;
+        emitBudgetCharge();
         long target = pc + instruction.immediate();
         if (op == Op.ECALL) {
-            code.visitVarInsn(ALOAD, CPU);
-            constant(next);
-            invoke(PROCESSOR, "systemCall", "(J)J");
+            code.visitVarInsn(ALOAD, CPU_LOCAL);
+            pushLong(next);
+            invoke(PROCESSOR_CLASS, "systemCall", "(J)J");
             code.visitInsn(LRETURN);
         } else if (op.isBranch()) {
-            branch(instruction, target, next);
+            emitBranch(instruction, target, next);
         } else if (op == Op.JAL && !FlowGraph.isCall(instruction)) {
-            assign(instruction.rd(), next);
-            jump(target);
+            emitSetRegister(instruction.rd(), next);
+            emitJump(target);
         } else {
             if (op == Op.JAL) {
-                constant(target);
+                pushLong(target);
             } else {
-                address(instruction.rs1(), instruction.immediate());
-                constant(~1L);
+                pushAddress(instruction.rs1(), instruction.immediate());
+                pushLong(~1L);
                 code.visitInsn(LAND);
             }
-            assign(instruction.rd(), next);
+            emitSetRegister(instruction.rd(), next);
             if (FlowGraph.isCall(instruction)) {
-                call(next);
+                emitCall(next);
             } else {
                 code.visitInsn(LRETURN);
             }
         }
     }
 
-    private void branch(Instruction instruction, long target, long next) {
+    private void emitBranch(Instruction instruction, long target, long next) {
         Op op = instruction.op();
         for (int operand : new int[] {instruction.rs1(), instruction.rs2()}) {
-            register(operand);
+            pushRegister(operand);
             if (op == Op.BLTU || op == Op.BGEU) {
-                constant(Long.MIN_VALUE);
+                pushLong(Long.MIN_VALUE);
                 code.visitInsn(LADD);
             }
         }
@@ -375,101 +383,101 @@ final class Translator {
         Label notTaken = new Label();
         code.visitJumpInsn(
                 op == Op.BEQ ? IFNE : op == Op.BNE ? IFEQ : op == Op.BLT || op == Op.BLTU ? IFGE : IFLT, notTaken);
-        jump(target);
+        emitJump(target);
         code.visitLabel(notTaken);
-        jump(next);
+        emitJump(next);
     }
 
     /** Runs the function whose address is on the stack, and continues at {@code next} when the guest returns there. */
-    private void call(long next) {
-        code.visitVarInsn(LSTORE, PC);
+    private void emitCall(long next) {
+        code.visitVarInsn(LSTORE, PC_LOCAL);
         // cpu.finishCall(cpu.callee(pc, memory, depth).run(cpu, x, memory, pc, depth + 1), next, memory, depth + 1)
-        code.visitVarInsn(ALOAD, CPU);
-        code.visitVarInsn(ALOAD, CPU);
-        code.visitVarInsn(LLOAD, PC);
-        code.visitVarInsn(ALOAD, MEM);
-        code.visitVarInsn(ILOAD, DEPTH);
-        invoke(PROCESSOR, "callee", "(JL" + MEMORY + ";I)L" + REGION + ";");
-        code.visitVarInsn(ALOAD, CPU);
-        code.visitVarInsn(ALOAD, X);
-        code.visitVarInsn(ALOAD, MEM);
-        code.visitVarInsn(LLOAD, PC);
-        calleeDepth();
-        invoke(REGION, "run", RUN);
-        constant(next);
-        code.visitVarInsn(ALOAD, MEM);
-        calleeDepth();
-        invoke(PROCESSOR, "finishCall", "(JJL" + MEMORY + ";I)Z");
+        code.visitVarInsn(ALOAD, CPU_LOCAL);
+        code.visitVarInsn(ALOAD, CPU_LOCAL);
+        code.visitVarInsn(LLOAD, PC_LOCAL);
+        code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+        code.visitVarInsn(ILOAD, DEPTH_LOCAL);
+        invoke(PROCESSOR_CLASS, "callee", "(JL" + MEMORY_CLASS + ";I)L" + REGION_CLASS + ";");
+        code.visitVarInsn(ALOAD, CPU_LOCAL);
+        code.visitVarInsn(ALOAD, REGISTERS_LOCAL);
+        code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+        code.visitVarInsn(LLOAD, PC_LOCAL);
+        pushCalleeDepth();
+        invoke(REGION_CLASS, "run", RUN_DESCRIPTOR);
+        pushLong(next);
+        code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+        pushCalleeDepth();
+        invoke(PROCESSOR_CLASS, "finishCall", "(JJL" + MEMORY_CLASS + ";I)Z");
         Label stopped = new Label();
         code.visitJumpInsn(IFEQ, stopped);
-        jump(next);
+        emitJump(next);
         code.visitLabel(stopped);
-        constant(Region.STOPPED);
+        pushLong(CodeRegion.STOPPED);
         code.visitInsn(LRETURN);
     }
 
-    private void calleeDepth() {
-        code.visitVarInsn(ILOAD, DEPTH);
-        integer(1);
+    private void pushCalleeDepth() {
+        code.visitVarInsn(ILOAD, DEPTH_LOCAL);
+        pushInt(1);
         code.visitInsn(IADD);
     }
 
-    private void jump(long target) {
+    private void emitJump(long target) {
         Label label = labels.get(target);
         if (label != null) {
             code.visitJumpInsn(GOTO, label);
         } else {
-            constant(target);
+            pushLong(target);
             code.visitInsn(LRETURN);
         }
     }
 
-    private void count() {
-        code.visitVarInsn(ALOAD, CPU);
+    private void emitBudgetCharge() {
+        code.visitVarInsn(ALOAD, CPU_LOCAL);
         code.visitInsn(DUP);
-        code.visitFieldInsn(GETFIELD, PROCESSOR, "budget", "J");
-        constant(uncounted);
+        code.visitFieldInsn(GETFIELD, PROCESSOR_CLASS, "budget", "J");
+        pushLong(unchargedInstructions);
         code.visitInsn(LSUB);
-        code.visitFieldInsn(PUTFIELD, PROCESSOR, "budget", "J");
-        uncounted = 0;
+        code.visitFieldInsn(PUTFIELD, PROCESSOR_CLASS, "budget", "J");
+        unchargedInstructions = 0;
     }
 
-    private void site(long pc) {
-        code.visitVarInsn(ALOAD, MEM);
-        constant(InstructionSite.of(pc, uncounted));
+    private void pushMemoryAndSite(long pc) {
+        code.visitVarInsn(ALOAD, MEMORY_LOCAL);
+        pushLong(InstructionSite.of(pc, unchargedInstructions));
     }
 
-    private void address(int base, int offset) {
-        register(base);
+    private void pushAddress(int base, int offset) {
+        pushRegister(base);
         if (offset != 0) {
-            constant(offset);
+            pushLong(offset);
             code.visitInsn(LADD);
         }
     }
 
-    private void assign(int register, long value) {
-        if (register != Hart.DISCARD) {
-            element(register);
-            constant(value);
+    private void emitSetRegister(int register, long value) {
+        if (register != Hart.DISCARD_REGISTER) {
+            pushRegisterSlot(register);
+            pushLong(value);
             code.visitInsn(LASTORE);
         }
     }
 
-    private void register(int register) {
+    private void pushRegister(int register) {
         if (register == 0) {
-            constant(0);
+            pushLong(0);
         } else {
-            element(register);
+            pushRegisterSlot(register);
             code.visitInsn(LALOAD);
         }
     }
 
-    private void element(int register) {
-        code.visitVarInsn(ALOAD, X);
-        integer(register);
+    private void pushRegisterSlot(int register) {
+        code.visitVarInsn(ALOAD, REGISTERS_LOCAL);
+        pushInt(register);
     }
 
-    private void integer(int value) {
+    private void pushInt(int value) {
         if (value == (short) value) {
             code.visitIntInsn(value == (byte) value ? BIPUSH : SIPUSH, value);
         } else {
@@ -477,7 +485,7 @@ final class Translator {
         }
     }
 
-    private void constant(long value) {
+    private void pushLong(long value) {
         code.visitLdcInsn(value);
     }
 

@@ -11,25 +11,25 @@ import java.util.function.LongSupplier;
 /** A client's socket, with its backpressure and graceful close. Confined to the channel's event loop. */
 final class ClientSocket {
     /** The unwritten output above which no more is fetched from the guest. */
-    private static final int BLOCKED_BYTES = 256 << 10;
+    private static final int UNSENT_BYTES_MAX = 256 << 10;
 
     /** How long a closed connection waits for its client to read more output or to close its side. */
     private static final long LINGER_MILLIS = 30_000;
 
-    final int number;
+    final int connectionId;
     private final SocketChannel channel;
     private final LongSupplier clockMillis;
     private final Runnable onOutputEnded;
-    private boolean outputEnds;
+    private boolean outputEndRequested;
     private boolean outputEnded;
     private boolean inputEnded;
     private boolean closing;
-    private long progressMillis;
+    private long lastProgressMillis;
 
-    private final ChannelProgressiveFutureListener progress = new ChannelProgressiveFutureListener() {
+    private final ChannelProgressiveFutureListener writeProgressListener = new ChannelProgressiveFutureListener() {
         @Override
         public void operationProgressed(ChannelProgressiveFuture write, long written, long total) {
-            progressMillis = clockMillis.getAsLong();
+            lastProgressMillis = clockMillis.getAsLong();
         }
 
         @Override
@@ -41,18 +41,18 @@ final class ClientSocket {
         }
     };
 
-    ClientSocket(int number, SocketChannel channel, LongSupplier clockMillis, Runnable onOutputEnded) {
-        this.number = number;
+    ClientSocket(int connectionId, SocketChannel channel, LongSupplier clockMillis, Runnable onOutputEnded) {
+        this.connectionId = connectionId;
         this.channel = channel;
         this.clockMillis = clockMillis;
         this.onOutputEnded = onOutputEnded;
         channel.config()
                 .setTcpNoDelay(true)
                 .setAllowHalfClosure(true)
-                .setWriteBufferWaterMark(new WriteBufferWaterMark(BLOCKED_BYTES, BLOCKED_BYTES));
+                .setWriteBufferWaterMark(new WriteBufferWaterMark(UNSENT_BYTES_MAX, UNSENT_BYTES_MAX));
     }
 
-    void inputEnded() {
+    void onInputEnded() {
         inputEnded = true;
     }
 
@@ -62,7 +62,7 @@ final class ClientSocket {
 
     void send(ByteBuffer data) {
         channel.write(
-                Unpooled.wrappedBuffer(data), channel.newProgressivePromise().addListener(progress));
+                Unpooled.wrappedBuffer(data), channel.newProgressivePromise().addListener(writeProgressListener));
     }
 
     void flush() {
@@ -71,8 +71,8 @@ final class ClientSocket {
 
     /** Ends the output after all data is written. An immediate shutdown would discard the unwritten data. */
     void endOutput() {
-        if (!outputEnds) {
-            outputEnds = true;
+        if (!outputEndRequested) {
+            outputEndRequested = true;
             channel.write(Unpooled.EMPTY_BUFFER).addListener(written -> {
                 if (written.isSuccess()) {
                     outputEnded = true;
@@ -87,7 +87,7 @@ final class ClientSocket {
     void beginClose() {
         endOutput();
         closing = true;
-        progressMillis = clockMillis.getAsLong();
+        lastProgressMillis = clockMillis.getAsLong();
     }
 
     boolean isBlocked() {
@@ -96,7 +96,7 @@ final class ClientSocket {
 
     /** Returns whether a graceful close has completed or timed out. */
     boolean isFinished() {
-        return closing && ((outputEnded && inputEnded) || clockMillis.getAsLong() - progressMillis > LINGER_MILLIS);
+        return closing && ((outputEnded && inputEnded) || clockMillis.getAsLong() - lastProgressMillis > LINGER_MILLIS);
     }
 
     /** Closes the socket, with a reset unless the client has been sent the complete output. */

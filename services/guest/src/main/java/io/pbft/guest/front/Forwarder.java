@@ -73,8 +73,8 @@ public final class Forwarder implements AutoCloseable {
     private final Set<ClientSocket> socketsToFlush = new LinkedHashSet<>();
 
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
-    private @Nullable Future<?> timer;
-    private int lastNumber;
+    private @Nullable Future<?> pollTimer;
+    private int lastConnectionId;
     private boolean pollQueued;
     private boolean finished;
 
@@ -132,7 +132,7 @@ public final class Forwarder implements AutoCloseable {
         }
         Forwarder forwarder = new Forwarder(config, guest, port, listen);
         forwarder.loop.scheduleWithFixedDelay(
-                () -> forwarder.run(forwarder::housekeeping), 0, HOUSEKEEPING_MILLIS, TimeUnit.MILLISECONDS);
+                () -> forwarder.runOrStop(forwarder::housekeeping), 0, HOUSEKEEPING_MILLIS, TimeUnit.MILLISECONDS);
         forwarder.subscribe();
         return forwarder;
     }
@@ -149,30 +149,34 @@ public final class Forwarder implements AutoCloseable {
 
     /** Subscribes to the notifications of output that the steps of other forwarders produce. */
     private void subscribe() {
-        var unused = client.follow(GuestClient.PREFIX.concat(GuestRequest.GRANT), Place.NOW, new Follower<Emitted>() {
-            @Override
-            public void onEvents(List<Emitted> events) {
-                for (Emitted event : events) {
-                    Bytes key = event.key()
-                            .slice(GuestClient.PREFIX.size(), event.key().size());
-                    enqueue(() -> core.notified(key));
-                }
-            }
+        var unused = client.follow(
+                GuestClient.PREFIX.concat(GuestRequest.PERMISSION_PREFIX), Place.NOW, new Follower<Emitted>() {
+                    @Override
+                    public void onEvents(List<Emitted> events) {
+                        for (Emitted event : events) {
+                            Bytes key = event.key()
+                                    .slice(
+                                            GuestClient.PREFIX.size(),
+                                            event.key().size());
+                            enqueue(() -> core.onEvent(key));
+                        }
+                    }
 
-            @Override
-            public void onEnd(PbftException cause) {
-                // Without a subscription, the heartbeat fetches such output.
-                if (cause instanceof EventsEndedException end && end.reason() == EventsEndedException.Reason.GONE) {
-                    subscribe();
-                }
-            }
-        });
+                    @Override
+                    public void onEnd(PbftException cause) {
+                        // Without a subscription, the heartbeat fetches such output.
+                        if (cause instanceof EventsEndedException end
+                                && end.reason() == EventsEndedException.Reason.GONE) {
+                            subscribe();
+                        }
+                    }
+                });
     }
 
     private void enqueue(Runnable task) {
         try {
             loop.execute(() -> {
-                run(task);
+                runOrStop(task);
                 requestPoll();
             });
         } catch (RejectedExecutionException e) {
@@ -181,13 +185,13 @@ public final class Forwarder implements AutoCloseable {
     }
 
     /** Runs a task on the event loop. Netty would only log an exception, and the core would continue in an unknown state. */
-    private void run(Runnable task) {
+    private void runOrStop(Runnable task) {
         try {
             if (!finished) {
                 task.run();
             }
         } catch (RuntimeException | Error e) {
-            finish(e);
+            shutDown(e);
         }
     }
 
@@ -199,7 +203,7 @@ public final class Forwarder implements AutoCloseable {
     private void requestPoll() {
         if (!pollQueued && !finished) {
             pollQueued = true;
-            loop.execute(() -> run(this::poll));
+            loop.execute(() -> runOrStop(this::poll));
         }
     }
 
@@ -209,14 +213,14 @@ public final class Forwarder implements AutoCloseable {
         socketsToFlush.clear();
         changed.forEach(this::flush);
         if (core.isStopped()) {
-            finish(null);
+            shutDown(null);
             return;
         }
-        if (timer != null) {
-            timer.cancel(false);
+        if (pollTimer != null) {
+            pollTimer.cancel(false);
         }
         long dueMillis = core.poll(now());
-        timer = dueMillis == Long.MAX_VALUE
+        pollTimer = dueMillis == Long.MAX_VALUE
                 ? null
                 : loop.schedule(this::requestPoll, Math.max(1, dueMillis - now()), TimeUnit.MILLISECONDS);
     }
@@ -227,7 +231,7 @@ public final class Forwarder implements AutoCloseable {
         requestPoll();
     }
 
-    private void finish(@Nullable Throwable failure) {
+    private void shutDown(@Nullable Throwable failure) {
         if (finished) {
             return;
         }
@@ -237,7 +241,7 @@ public final class Forwarder implements AutoCloseable {
         }
         // An event loop that shuts down from one of its tasks leaves its channels open.
         listener.close();
-        List.copyOf(sockets.values()).forEach(this::drop);
+        List.copyOf(sockets.values()).forEach(this::closeSocket);
         group.shutdownGracefully(0, 0, TimeUnit.SECONDS).addListener(terminated -> {
             if (failure == null) {
                 ended.complete(null);
@@ -249,11 +253,11 @@ public final class Forwarder implements AutoCloseable {
 
     private void register(SocketChannel channel) {
         do {
-            lastNumber = (lastNumber + 1) & Integer.MAX_VALUE;
-        } while (sockets.containsKey(lastNumber) || !core.isConnectionIdFree(lastNumber));
-        int number = lastNumber;
+            lastConnectionId = (lastConnectionId + 1) & Integer.MAX_VALUE;
+        } while (sockets.containsKey(lastConnectionId) || !core.isConnectionIdFree(lastConnectionId));
+        int number = lastConnectionId;
         ClientSocket socket = new ClientSocket(number, channel, Forwarder::now, () -> markForFlush(number));
-        if (!core.connected(number)) {
+        if (!core.onConnected(number)) {
             LOG.warn("Rejected a connection because the limit of {} is reached.", GuestLimits.CONNECTIONS_MAX);
             channel.close();
             return;
@@ -265,38 +269,38 @@ public final class Forwarder implements AutoCloseable {
 
     private void flush(ClientSocket socket) {
         socket.flush();
-        core.setBlocked(socket.number, socket.isBlocked());
-        socket.setReading(core.wantsInput(socket.number));
+        core.setBlocked(socket.connectionId, socket.isBlocked());
+        socket.setReading(core.wantsInput(socket.connectionId));
         if (socket.isFinished()) {
-            drop(socket);
+            closeSocket(socket);
         }
     }
 
-    private void drop(ClientSocket socket) {
-        sockets.remove(socket.number);
+    private void closeSocket(ClientSocket socket) {
+        sockets.remove(socket.connectionId);
         socketsToFlush.remove(socket);
         socket.close();
     }
 
     /** @param overdue whether the step's deadline has already passed */
-    private void await(CompletableFuture<Reply> outcome, boolean overdue) {
+    private void handleWhenDone(CompletableFuture<Reply> outcome, boolean overdue) {
         var unused = outcome.whenComplete((reply, failure) -> enqueue(() -> complete(reply, failure, overdue)));
     }
 
     private void complete(@Nullable Reply reply, @Nullable Throwable failure, boolean overdue) {
         if (reply != null) {
             StepResult result = StepResult.decode(reply.result());
-            core.completed(result, now());
+            core.onStepCompleted(result, now());
             // The guest has accepted input, so these sockets may be read again.
             result.outputs().forEach(output -> markForFlush(output.connection()));
         } else if (failure instanceof OperationFailedException rejected) {
-            core.rejected(String.valueOf(rejected.getMessage()), now());
+            core.onStepRejected(String.valueOf(rejected.getMessage()), now());
         } else if (failure instanceof OutcomeUnknownException unknown && !overdue) {
             LOG.warn("The cluster is not responding. Connections stay open. See: pbft status");
-            await(unknown.later(), true);
+            handleWhenDone(unknown.later(), true);
         } else {
             LOG.warn("Sending a step again: {}", failure == null ? "" : failure.getMessage());
-            core.retry(now());
+            core.scheduleRetry(now());
         }
     }
 
@@ -319,7 +323,7 @@ public final class Forwarder implements AutoCloseable {
     public void close() {
         enqueue(() -> {
             core.stop();
-            loop.schedule(() -> finish(null), CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+            loop.schedule(() -> shutDown(null), CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         });
         ended.exceptionally(reported -> null).join();
         client.close(Duration.ZERO);
@@ -344,25 +348,25 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, ByteBuf data) {
-            markForFlush(socket.number, same -> {
-                core.received(socket.number, Bytes.wrap(ByteBufUtil.getBytes(data)));
-                socket.setReading(core.wantsInput(socket.number));
+            markForFlush(socket.connectionId, same -> {
+                core.onReceived(socket.connectionId, Bytes.wrap(ByteBufUtil.getBytes(data)));
+                socket.setReading(core.wantsInput(socket.connectionId));
             });
         }
 
         @Override
         public void userEventTriggered(ChannelHandlerContext context, Object event) {
             if (event instanceof ChannelInputShutdownEvent) {
-                markForFlush(socket.number, same -> {
-                    socket.inputEnded();
-                    core.inputEnded(socket.number);
+                markForFlush(socket.connectionId, same -> {
+                    socket.onInputEnded();
+                    core.onInputEnded(socket.connectionId);
                 });
             }
         }
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
-            markForFlush(socket.number);
+            markForFlush(socket.connectionId);
         }
 
         @Override
@@ -373,17 +377,17 @@ public final class Forwarder implements AutoCloseable {
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             if (cause instanceof IOException) {
-                LOG.debug("Closing connection {}: {}", socket.number, cause.getMessage());
+                LOG.debug("Closing connection {}: {}", socket.connectionId, cause.getMessage());
                 disconnect();
             } else {
-                finish(cause);
+                shutDown(cause);
             }
         }
 
         private void disconnect() {
-            markForFlush(socket.number, same -> {
-                drop(socket);
-                core.disconnected(socket.number);
+            markForFlush(socket.connectionId, same -> {
+                closeSocket(socket);
+                core.onDisconnected(socket.connectionId);
             });
         }
     }
@@ -393,7 +397,7 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         public void submit(GuestRequest.Step step) {
-            await(client.submit(GuestClient.PREFIX.concat(step.encode())), false);
+            handleWhenDone(client.submit(GuestClient.PREFIX.concat(step.encode())), false);
         }
 
         @Override
@@ -413,7 +417,7 @@ public final class Forwarder implements AutoCloseable {
 
         @Override
         public void abort(int connection) {
-            markForFlush(connection, Forwarder.this::drop);
+            markForFlush(connection, Forwarder.this::closeSocket);
         }
 
         @Override

@@ -28,9 +28,9 @@ import java.util.function.Predicate;
 public final class GuestClient {
     static final Bytes PREFIX = Service.prefix(GuestRequest.SERVICE);
 
-    private static final int UPLOADS_OUTSTANDING = 16;
+    private static final int UPLOADS_IN_FLIGHT_MAX = 16;
     private static final int LAUNCH_ATTEMPTS_MAX = 2_000;
-    private static final long IDLE_MILLIS = 50;
+    private static final long IDLE_POLL_MILLIS = 50;
 
     private final PbftClient client;
 
@@ -53,16 +53,17 @@ public final class GuestClient {
     public Digest upload(RootFileSystem files) {
         List<Bytes> chunks = files.pack();
         Digest image = Digest.of(FieldCodec.encode(out -> chunks.forEach(chunk -> out.digest(Digest.of(chunk)))));
-        if (flag(new GuestRequest.Prepare(image, chunks.size()))) {
+        if (callForBoolean(new GuestRequest.AnnounceImage(image, chunks.size()))) {
             return image;
         }
-        collect();
+        collectGarbage();
         Deque<CompletableFuture<Reply>> outstanding = new ArrayDeque<>();
         for (int i = 0; i < chunks.size(); i++) {
-            if (outstanding.size() == UPLOADS_OUTSTANDING) {
+            if (outstanding.size() == UPLOADS_IN_FLIGHT_MAX) {
                 PbftClient.await(outstanding.remove());
             }
-            outstanding.add(client.submit(PREFIX.concat(new GuestRequest.Upload(image, i, chunks.get(i)).encode())));
+            outstanding.add(
+                    client.submit(PREFIX.concat(new GuestRequest.UploadChunk(image, i, chunks.get(i)).encode())));
         }
         outstanding.forEach(PbftClient::await);
         return image;
@@ -92,14 +93,14 @@ public final class GuestClient {
             throws InterruptedException {
         long start = System.nanoTime();
         while (true) {
-            boolean busy = StepResult.decode(call(GuestRequest.Step.idle(name))).busy();
+            boolean busy = StepResult.decode(call(GuestRequest.Step.idle(name))).hasMoreWork();
             boolean late = System.nanoTime() - start > timeout.toNanos();
             if (!busy || late) {
                 GuestStatus status = status(name);
                 if (late || done.test(status)) {
                     return status;
                 }
-                Thread.sleep(IDLE_MILLIS);
+                Thread.sleep(IDLE_POLL_MILLIS);
             }
         }
     }
@@ -107,32 +108,32 @@ public final class GuestClient {
     /** Replaces a guest's process immediately. Its memory is lost, and its writable files are retained. */
     public void restart(String name, LaunchSpec changes) {
         launch(new GuestRequest.Restart(name, changes));
-        collect();
+        collectGarbage();
     }
 
     /** Deletes a guest with its memory and files. */
     public void remove(String name) {
         call(new GuestRequest.Remove(name));
-        collect();
+        collectGarbage();
     }
 
     /** The rate limit counts batches, so each attempt shortens the wait. */
     private void launch(GuestRequest request) {
-        for (int attempt = 1; !flag(request); attempt++) {
+        for (int attempt = 1; !callForBoolean(request); attempt++) {
             if (attempt == LAUNCH_ATTEMPTS_MAX) {
                 throw new ThrottledException();
             }
         }
     }
 
-    private void collect() {
+    private void collectGarbage() {
         for (boolean more = true; more; ) {
-            more = flag(new GuestRequest.Collect());
+            more = callForBoolean(new GuestRequest.CollectGarbage());
         }
     }
 
-    public List<String> names() {
-        return FieldCodec.decode(call(new GuestRequest.Names()), in -> FieldCodec.words(in, "names"));
+    public List<String> guestNames() {
+        return FieldCodec.decode(call(new GuestRequest.ListGuests()), in -> FieldCodec.readStrings(in, "names"));
     }
 
     public GuestStatus status(String name) {
@@ -140,8 +141,8 @@ public final class GuestClient {
     }
 
     /** Returns the last 64 KiB of a guest's standard output and standard error. */
-    public Bytes log(String name) {
-        return call(new GuestRequest.Log(name));
+    public Bytes readLog(String name) {
+        return call(new GuestRequest.ReadLog(name));
     }
 
     /**
@@ -162,7 +163,7 @@ public final class GuestClient {
         }
     }
 
-    private boolean flag(GuestRequest request) {
+    private boolean callForBoolean(GuestRequest request) {
         return FieldCodec.decode(call(request), in -> in.bool("result"));
     }
 

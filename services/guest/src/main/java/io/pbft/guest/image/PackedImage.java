@@ -35,12 +35,12 @@ public final class PackedImage implements Image {
     /** The paths in order, and the position of each one's contents. They need much less heap than a second map. */
     private final String[] paths;
 
-    private final long[] positions;
+    private final long[] contentOffsets;
 
     /** The most recently used block, because neighboring pages are often loaded one after another. */
-    private Bytes recent = Bytes.EMPTY;
+    private Bytes cachedBlock = Bytes.EMPTY;
 
-    private int recentIndex = -1;
+    private int cachedBlockIndex = -1;
 
     /**
      * Reads and validates the index.
@@ -60,9 +60,9 @@ public final class PackedImage implements Image {
         copy(Integer.BYTES, index, 0, indexBytes);
         long contents = (long) Integer.BYTES + indexBytes;
         WireReader in = new WireReader(index);
-        positions = new long[in.count("entries", ENTRIES_MAX, 1)];
-        for (int i = 0; i < positions.length; i++) {
-            positions[i] = contents + readEntry(in, size - contents);
+        contentOffsets = new long[in.elementCount("entries", ENTRIES_MAX, 1)];
+        for (int i = 0; i < contentOffsets.length; i++) {
+            contentOffsets[i] = contents + readEntry(in, size - contents);
         }
         in.requireEnd();
         paths = entries.keySet().toArray(String[]::new);
@@ -94,13 +94,13 @@ public final class PackedImage implements Image {
 
     /** Adds the next entry, and returns the offset of its contents. */
     private long readEntry(WireReader in, long contentBytes) {
-        String path = path(in);
+        String path = readPath(in);
         Type type = switch (in.u8("type", 2)) {
             case 0 -> Type.FILE;
             case 1 -> Type.DIRECTORY;
             default -> Type.SYMLINK;
         };
-        Entry entry = new Entry(type, in.u32("mode", MODE_MAX), in.i64("size"), path(in));
+        Entry entry = new Entry(type, in.u32("mode", MODE_MAX), in.i64("size"), readPath(in));
         long offset = in.i64("offset");
         require(offset <= contentBytes && entry.size() <= contentBytes - offset, "a file lies outside of it");
         require(type == Type.FILE || entry.size() == 0, "a directory or link has contents");
@@ -115,9 +115,9 @@ public final class PackedImage implements Image {
         return offset;
     }
 
-    private static String path(WireReader in) {
+    private static String readPath(WireReader in) {
         String path =
-                new String(in.bytes("path", GuestLimits.WORD_BYTES_MAX).toByteArray(), StandardCharsets.ISO_8859_1);
+                new String(in.bytes("path", GuestLimits.STRING_BYTES_MAX).toByteArray(), StandardCharsets.ISO_8859_1);
         require(path.indexOf('\0') < 0, "a path contains a NUL character");
         // Most targets are empty, and share one string.
         return path.isEmpty() ? "" : path;
@@ -136,7 +136,7 @@ public final class PackedImage implements Image {
 
     @Override
     public void read(String path, long position, byte[] target, int offset, int length) {
-        copy(positions[Arrays.binarySearch(paths, path)] + position, target, offset, length);
+        copy(contentOffsets[Arrays.binarySearch(paths, path)] + position, target, offset, length);
     }
 
     private void copy(long position, byte[] target, int offset, int length) {
@@ -144,11 +144,11 @@ public final class PackedImage implements Image {
             int index = (int) ((position + done) / BLOCK_BYTES);
             int from = (int) ((position + done) % BLOCK_BYTES);
             int count = Math.min(length - done, BLOCK_BYTES - from);
-            if (index != recentIndex) {
-                recent = blocks.apply(index);
-                recentIndex = index;
+            if (index != cachedBlockIndex) {
+                cachedBlock = blocks.apply(index);
+                cachedBlockIndex = index;
             }
-            recent.view(from, from + count).copyTo(target, offset + done);
+            cachedBlock.view(from, from + count).copyTo(target, offset + done);
             done += count;
         }
     }

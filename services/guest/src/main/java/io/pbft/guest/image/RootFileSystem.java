@@ -21,12 +21,12 @@ import org.jspecify.annotations.Nullable;
  * the host. A later entry replaces an earlier one with the same path. Not thread-safe.
  */
 public final class RootFileSystem {
-    private static final int LINKS_MAX = 40;
+    private static final int SYMLINK_HOPS_MAX = 40;
     private static final int DIRECTORY_MODE = 0755;
-    private static final Bytes ELF = Bytes.fromHex("7f454c46");
-    private static final int ELF_CLASS = 4;
-    private static final int ELF_MACHINE = 18;
-    private static final int RISCV = 243;
+    private static final Bytes ELF_MAGIC = Bytes.fromHex("7f454c46");
+    private static final int ELF_CLASS_OFFSET = 4;
+    private static final int ELF_MACHINE_OFFSET = 18;
+    private static final int EM_RISCV = 243;
 
     private record Node(Image.Entry entry, Bytes content) {}
 
@@ -65,16 +65,16 @@ public final class RootFileSystem {
         }
     }
 
-    private RootFileSystem add(String given, Node node) {
+    private RootFileSystem add(String rawPath, Node node) {
         boolean directory = node.entry().type() == Image.Type.DIRECTORY;
         // As in dpkg, a directory does not replace a link to a directory, such as /lib.
-        String path = resolve(given, directory);
+        String path = resolve(rawPath, directory);
         for (int slash = path.indexOf('/', 1); slash > 0; slash = path.indexOf('/', slash + 1)) {
             Node parent = nodes.computeIfAbsent(
                     path.substring(0, slash),
                     missing -> new Node(new Image.Entry(Image.Type.DIRECTORY, DIRECTORY_MODE, 0, ""), Bytes.EMPTY));
             if (parent.entry().type() != Image.Type.DIRECTORY) {
-                throw new IllegalArgumentException(given + " lies inside a file that is not a directory");
+                throw new IllegalArgumentException(rawPath + " lies inside a file that is not a directory");
             }
         }
         if (!directory) {
@@ -98,8 +98,8 @@ public final class RootFileSystem {
 
     /** Returns the canonical form of a path, which is empty for the root. */
     private String resolve(String path, boolean followLast) {
-        if (path.length() > GuestLimits.WORD_BYTES_MAX) {
-            throw new IllegalArgumentException("a path is longer than " + GuestLimits.WORD_BYTES_MAX + " bytes");
+        if (path.length() > GuestLimits.STRING_BYTES_MAX) {
+            throw new IllegalArgumentException("a path is longer than " + GuestLimits.STRING_BYTES_MAX + " bytes");
         }
         Deque<String> names = new ArrayDeque<>(List.of(path.split("/", -1)));
         String current = "";
@@ -113,7 +113,7 @@ public final class RootFileSystem {
                     current = current + "/" + name;
                     continue;
                 }
-                if (++links > LINKS_MAX) {
+                if (++links > SYMLINK_HOPS_MAX) {
                     throw new IllegalArgumentException(path + " leads into a loop of symbolic links");
                 }
                 String[] target = node.entry().target().split("/", -1);
@@ -126,7 +126,7 @@ public final class RootFileSystem {
         return current;
     }
 
-    private @Nullable Bytes file(String path) {
+    private @Nullable Bytes fileContent(String path) {
         Node node = nodes.get(
                 resolve(new String(path.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1), true));
         return node == null || node.entry().type() != Image.Type.FILE ? null : node.content();
@@ -134,23 +134,23 @@ public final class RootFileSystem {
 
     /** @throws IllegalArgumentException unless {@code path} is a riscv64 executable */
     public void requireExecutable(String path) {
-        Bytes content = path.startsWith("/") ? file(path) : null;
+        Bytes content = path.startsWith("/") ? fileContent(path) : null;
         if (content == null) {
             String name = path.substring(path.lastIndexOf('/') + 1);
             String hint = List.of("/usr/bin/", "/usr/sbin/").stream()
-                    .filter(directory -> file(directory + name) != null)
+                    .filter(directory -> fileContent(directory + name) != null)
                     .map(directory -> ", such as " + directory + name)
                     .findFirst()
                     .orElse("");
             throw new IllegalArgumentException(
                     "the image has no file " + path + ". Give the absolute path of the program" + hint);
         }
-        if (!content.startsWith(ELF) || content.size() < ELF_MACHINE + Short.BYTES) {
+        if (!content.startsWith(ELF_MAGIC) || content.size() < ELF_MACHINE_OFFSET + Short.BYTES) {
             throw new IllegalArgumentException(path + " is not an ELF executable. A guest cannot run a script, so start"
                     + " the program that the script would start");
         }
-        int machine = (content.get(ELF_MACHINE) & 0xFF) | (content.get(ELF_MACHINE + 1) & 0xFF) << 8;
-        if (machine != RISCV || content.get(ELF_CLASS) != 2) {
+        int machine = (content.get(ELF_MACHINE_OFFSET) & 0xFF) | (content.get(ELF_MACHINE_OFFSET + 1) & 0xFF) << 8;
+        if (machine != EM_RISCV || content.get(ELF_CLASS_OFFSET) != 2) {
             throw new IllegalArgumentException(path + " was built for a different CPU. A guest needs riscv64 binaries,"
                     + " whatever CPU the replicas have. To fetch them from Debian, run: pbft guest image PACKAGE");
         }

@@ -54,8 +54,8 @@ public final class TarReader {
     }
 
     private static void add(TarArchiveEntry entry, StrictStream tar, RootFileSystem files) throws IOException {
-        String path = tar.toBytes(entry.getName(), tar.header.getName());
-        String link = tar.toBytes(entry.getLinkName(), tar.header.getLinkName());
+        String path = tar.toByteString(entry.getName(), tar.header.getName());
+        String link = tar.toByteString(entry.getLinkName(), tar.header.getLinkName());
         if (entry.isSparse()) {
             throw new IllegalArgumentException(path + " is a sparse file. Create the tar file without --sparse");
         }
@@ -83,8 +83,8 @@ public final class TarReader {
         TarArchiveEntry header = new TarArchiveEntry("");
 
         boolean inContent;
-        private int headers;
-        private boolean pax;
+        private int headerCount;
+        private boolean hasPaxHeader;
 
         StrictStream(InputStream in) {
             super(in, TarConstants.DEFAULT_RCDSIZE, TarConstants.DEFAULT_RCDSIZE, ISO_8859_1.name(), true);
@@ -92,8 +92,8 @@ public final class TarReader {
 
         @Nullable
         TarArchiveEntry next() throws IOException {
-            headers = 0;
-            pax = false;
+            headerCount = 0;
+            hasPaxHeader = false;
             inContent = false;
             TarArchiveEntry entry = getNextEntry();
             inContent = true;
@@ -108,13 +108,13 @@ public final class TarReader {
             }
             if (!isAtEOF() && !isEOFRecord(record)) {
                 header = new TarArchiveEntry(record, ZipEncodingHelper.getZipEncoding(ISO_8859_1.name()), true);
-                pax |= header.isPaxHeader();
+                hasPaxHeader |= header.isPaxHeader();
                 boolean extension = header.isPaxHeader()
                         || header.isGlobalPaxHeader()
                         || header.isGNULongNameEntry()
                         || header.isGNULongLinkEntry();
                 if (!header.isCheckSumOK()
-                        || ++headers > HEADERS_PER_ENTRY_MAX
+                        || ++headerCount > HEADERS_PER_ENTRY_MAX
                         || (extension && header.getSize() > EXTENSION_BYTES_MAX)) {
                     throw new IllegalArgumentException(CORRUPT);
                 }
@@ -123,8 +123,8 @@ public final class TarReader {
         }
 
         /** Returns a name with one character per byte. The library decodes the names of pax headers as UTF-8. */
-        String toBytes(String name, String nameInHeader) {
-            if (!pax || name.equals(nameInHeader)) {
+        String toByteString(String name, String nameInHeader) {
+            if (!hasPaxHeader || name.equals(nameInHeader)) {
                 return name;
             }
             if (name.indexOf('\uFFFD') >= 0) {

@@ -21,14 +21,14 @@ import java.util.Objects;
 /** Implements the memory calls, copies arguments and results of system calls, and stores pages in snapshots. */
 final class AddressSpace implements PageSource {
     /** The page with the code that a signal handler returns to. The main thread's stack ends here. */
-    static final long SIGNAL_RETURN = Memory.SIZE - PAGE_SIZE;
+    static final long SIGNAL_TRAMPOLINE = Memory.ADDRESS_SPACE_BYTES - PAGE_SIZE;
 
     static final long STACK_BYTES = 8 << 20;
-    static final long LOWEST = 0x10000;
-    static final long MAP_END = Memory.SIZE - (128 << 20);
+    static final long MAP_START = 0x10000;
+    static final long MAP_END = Memory.ADDRESS_SPACE_BYTES - (128 << 20);
     static final int READ_WRITE = Memory.READ | Memory.WRITE;
     /** The most memory that one call copies or moves, which bounds its duration and the pages that it changes. */
-    static final int COPY_MAX = 1 << 20;
+    static final int COPY_BYTES_MAX = 1 << 20;
 
     private static final int MAP_PRIVATE = 2;
     private static final int MAP_FIXED = 0x10;
@@ -44,41 +44,41 @@ final class AddressSpace implements PageSource {
     long heapEnd;
 
     private final Kernel kernel;
-    private final Store store;
+    private final SnapshotStorage store;
 
-    AddressSpace(Kernel kernel, Store store) {
+    AddressSpace(Kernel kernel, SnapshotStorage store) {
         this.kernel = kernel;
         this.store = store;
     }
 
     void unmapAll() {
-        memory.unmap(0, Memory.SIZE);
+        memory.unmap(0, Memory.ADDRESS_SPACE_BYTES);
     }
 
-    void limit(long bytes) {
+    void setLimitBytes(long bytes) {
         limitBytes = bytes;
-        memory.limit(bytes);
+        memory.setLimitBytes(bytes);
     }
 
-    static long roundUp(long length) {
+    static long roundUpToPage(long length) {
         return (length + PAGE_SIZE - 1) & -PAGE_SIZE;
     }
 
     /** Validates a range, and returns its length in whole pages. */
-    private static long range(long address, long length, int outside) {
+    private static long checkedPageLength(long address, long length, int outside) {
         require(address % PAGE_SIZE == 0, EINVAL);
-        require(address >= 0 && length >= 0 && length <= Memory.SIZE - address, outside);
-        return roundUp(length);
+        require(address >= 0 && length >= 0 && length <= Memory.ADDRESS_SPACE_BYTES - address, outside);
+        return roundUpToPage(length);
     }
 
     long findFree(long length) {
-        long address = memory.findFree(length, LOWEST, MAP_END);
+        long address = memory.findFree(length, MAP_START, MAP_END);
         require(address >= 0, ENOMEM);
         return address;
     }
 
     private boolean isFree(long address, long length) {
-        if (address < LOWEST || length > Memory.SIZE - address) {
+        if (address < MAP_START || length > Memory.ADDRESS_SPACE_BYTES - address) {
             return false;
         }
         int overlapping = memory.mappings(address, length).size();
@@ -88,12 +88,12 @@ final class AddressSpace implements PageSource {
 
     long mmap(long hint, long requested, int protection, int flags, int fd, long offset) {
         require(requested != 0 && (flags & 3) != 0 && offset % PAGE_SIZE == 0 && offset >>> 48 == 0, EINVAL);
-        long length = range(0, requested, ENOMEM);
+        long length = checkedPageLength(0, requested, ENOMEM);
         OpenFile file = (flags & MAP_ANONYMOUS) != 0 ? null : kernel.descriptors.get(fd);
         long address = hint & -PAGE_SIZE;
         if ((flags & (MAP_FIXED | MAP_FIXED_NOREPLACE)) != 0) {
-            range(hint, length, ENOMEM);
-            require(hint >= LOWEST, Errno.EPERM);
+            checkedPageLength(hint, length, ENOMEM);
+            require(hint >= MAP_START, Errno.EPERM);
             require((flags & MAP_FIXED_NOREPLACE) == 0 || isFree(hint, length), EEXIST);
         } else if (!isFree(address, length)) {
             address = findFree(length);
@@ -101,7 +101,7 @@ final class AddressSpace implements PageSource {
         if (file == null) {
             // With a single process, shared anonymous memory behaves like private memory.
             require(memory.map(address, length, protection & 7), ENOMEM);
-        } else if (file instanceof OpenFile.Named named && named.node.type == Node.FileType.FILE) {
+        } else if (file instanceof OpenFile.NamedFile named && named.node.type == Node.FileType.FILE) {
             require(file.readable(), EACCES);
             require((flags & 3) == MAP_PRIVATE || (named.node.inImage() && (protection & Memory.WRITE) == 0), ENODEV);
             mapFile(address, length, protection & 7, named.node, offset);
@@ -117,23 +117,25 @@ final class AddressSpace implements PageSource {
             require(memory.map(address, length, protection, node.id, offset), ENOMEM);
             return;
         }
-        require(Math.min(length, node.size - offset) <= COPY_MAX && memory.map(address, length, READ_WRITE), ENOMEM);
-        write(address, kernel.files.read(node, offset, (int) Math.min(length, COPY_MAX)));
+        require(
+                Math.min(length, node.size - offset) <= COPY_BYTES_MAX && memory.map(address, length, READ_WRITE),
+                ENOMEM);
+        write(address, kernel.fileSystem.read(node, offset, (int) Math.min(length, COPY_BYTES_MAX)));
         require(memory.protect(address, length, protection), ENOMEM);
     }
 
     long munmap(long address, long length) {
         require(length != 0, EINVAL);
-        return memory.unmap(address, range(address, length, EINVAL)) ? 0 : -ENOMEM;
+        return memory.unmap(address, checkedPageLength(address, length, EINVAL)) ? 0 : -ENOMEM;
     }
 
     long mprotect(long address, long length, int protection) {
         require((protection & ~7) == 0, EINVAL);
-        return memory.protect(address, range(address, length, ENOMEM), protection) ? 0 : -ENOMEM;
+        return memory.protect(address, checkedPageLength(address, length, ENOMEM), protection) ? 0 : -ENOMEM;
     }
 
     long madvise(long address, long length, int advice) {
-        long rounded = range(address, length, EINVAL);
+        long rounded = checkedPageLength(address, length, EINVAL);
         // Rejecting MADV_FREE makes allocators use MADV_DONTNEED, which lowers the memory use immediately.
         require(advice != MADV_FREE, EINVAL);
         if (advice == MADV_DONTNEED) {
@@ -143,8 +145,8 @@ final class AddressSpace implements PageSource {
     }
 
     long mremap(long address, long oldLength, long newLength, int flags) {
-        long before = range(address, oldLength, EINVAL);
-        long after = range(0, newLength, ENOMEM);
+        long before = checkedPageLength(address, oldLength, EINVAL);
+        long after = checkedPageLength(0, newLength, ENOMEM);
         require(before != 0 && after != 0 && (flags & ~MREMAP_MAYMOVE) == 0, EINVAL);
         Mapping mapping = memory.mappingAt(address);
         if (mapping == null || (after > before && mapping.end() < address + before)) {
@@ -156,11 +158,11 @@ final class AddressSpace implements PageSource {
         long target = address;
         if (!isFree(address + before, after - before)) {
             // If this fails, the C library copies the memory itself, which can be preempted.
-            require(flags == MREMAP_MAYMOVE && before <= COPY_MAX, ENOMEM);
+            require(flags == MREMAP_MAYMOVE && before <= COPY_BYTES_MAX, ENOMEM);
             target = findFree(after);
         }
         long offset = mapping.offset() + address + before - mapping.start();
-        require(memory.map(target + before, after - before, mapping.permissions(), mapping.file(), offset), ENOMEM);
+        require(memory.map(target + before, after - before, mapping.permissions(), mapping.fileId(), offset), ENOMEM);
         if (target != address && !memory.move(address, before, target)) {
             memory.unmap(target + before, after - before);
             return -ENOMEM;
@@ -170,8 +172,8 @@ final class AddressSpace implements PageSource {
 
     long brk(long end) {
         if (end >= heapStart && end <= MAP_END) {
-            long before = roundUp(heapEnd);
-            long after = roundUp(end);
+            long before = roundUpToPage(heapEnd);
+            long after = roundUpToPage(end);
             if (after <= before
                     ? memory.unmap(after, before - after)
                     : isFree(before, after - before) && memory.map(before, after - before, READ_WRITE)) {
@@ -181,7 +183,7 @@ final class AddressSpace implements PageSource {
         return heapEnd;
     }
 
-    static ByteBuffer struct(int length) {
+    static ByteBuffer allocateStruct(int length) {
         return ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
     }
 
@@ -211,7 +213,7 @@ final class AddressSpace implements PageSource {
         return 0;
     }
 
-    /** Writes the whole capacity of a buffer from {@link #struct} or {@link #readStruct}. */
+    /** Writes the whole capacity of a buffer from {@link #allocateStruct} or {@link #readStruct}. */
     @SuppressWarnings("ByteBufferBackingArray")
     long write(long address, ByteBuffer struct) {
         return write(address, struct.array());
@@ -248,7 +250,7 @@ final class AddressSpace implements PageSource {
     }
 
     long readTimeout(long address) {
-        return address == 0 ? Task.NEVER : readTimespec(address);
+        return address == 0 ? Task.NO_DEADLINE : readTimespec(address);
     }
 
     long writeTime(long address, long nanos, int unitNanos) {
@@ -257,17 +259,17 @@ final class AddressSpace implements PageSource {
 
     @Override
     public void readFile(long file, long offset, byte[] into) {
-        kernel.files.readImagePage(file, offset, into);
+        kernel.fileSystem.readImagePage(file, offset, into);
     }
 
     @Override
-    public void readStored(long address, byte[] into) {
-        byte[] page = Objects.requireNonNull(store.get(key(address)), "The snapshot lacks a memory page");
+    public void readSnapshotPage(long address, byte[] into) {
+        byte[] page = Objects.requireNonNull(store.get(pageKey(address)), "The snapshot lacks a memory page");
         System.arraycopy(page, 0, into, 0, PAGE_SIZE);
     }
 
     /** The second byte identifies the address space, of which there is only one so far. */
-    private static byte[] key(long address) {
+    private static byte[] pageKey(long address) {
         return ByteBuffer.allocate(10)
                 .put((byte) 'm')
                 .put((byte) 0)
@@ -275,10 +277,10 @@ final class AddressSpace implements PageSource {
                 .array();
     }
 
-    void code(StateCodec coder) {
-        limitBytes = coder.number(limitBytes);
-        heapStart = coder.number(heapStart);
-        heapEnd = coder.number(heapEnd);
+    void encodeOrDecode(StateCodec coder) {
+        limitBytes = coder.int64(limitBytes);
+        heapStart = coder.int64(heapStart);
+        heapEnd = coder.int64(heapEnd);
         if (coder.decoding) {
             memory = Memory.restore(this, coder.bytes(new byte[0]));
             return;
@@ -286,12 +288,12 @@ final class AddressSpace implements PageSource {
         coder.bytes(memory.snapshot(new PageSink() {
             @Override
             public void put(long address, byte[] page) {
-                store.put(key(address), page);
+                store.put(pageKey(address), page);
             }
 
             @Override
             public void delete(long address) {
-                store.delete(key(address));
+                store.delete(pageKey(address));
             }
         }));
     }

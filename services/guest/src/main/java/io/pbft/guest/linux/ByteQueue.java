@@ -4,7 +4,7 @@ import java.util.Arrays;
 
 /** A FIFO queue of bytes. Operations take amortized linear time, and a large queue wastes at most a fifth of its array. */
 final class ByteQueue {
-    private static final int RETAINED = 1024;
+    private static final int RETAINED_CAPACITY = 1024;
 
     private byte[] data = new byte[0];
     private int start;
@@ -28,7 +28,7 @@ final class ByteQueue {
 
     void remove(int count) {
         start += count;
-        if (data.length > RETAINED && data.length > size() + size() / 4) {
+        if (data.length > RETAINED_CAPACITY && data.length > size() + size() / 4) {
             resize(size() + size() / 8);
         } else if (start == end) {
             start = 0;
@@ -42,7 +42,7 @@ final class ByteQueue {
         start = 0;
     }
 
-    void code(StateCodec coder) {
+    void encodeOrDecode(StateCodec coder) {
         byte[] bytes = coder.bytes(peek(size()));
         if (coder.decoding) {
             add(bytes, bytes.length);

@@ -8,7 +8,7 @@ import static io.pbft.guest.linux.OpenFile.O_CLOEXEC;
 import static io.pbft.guest.linux.OpenFile.O_NONBLOCK;
 
 import io.pbft.guest.linux.OpenFile.Kind;
-import io.pbft.guest.linux.OpenFile.Named;
+import io.pbft.guest.linux.OpenFile.NamedFile;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.List;
@@ -18,22 +18,22 @@ import org.jspecify.annotations.Nullable;
 
 /** The descriptor table, and the calls that work on any descriptor. */
 final class Descriptors {
-    static final int MAX = 4096;
+    static final int DESCRIPTORS_MAX = 4096;
     /** The most bytes that a call copies before other threads may run. A larger transfer then continues. */
-    static final int TRANSFER_MAX = 256 << 10;
+    static final int TRANSFER_BYTES_MAX = 256 << 10;
 
-    private static final int VECTOR_MAX = 1024;
+    private static final int IOV_MAX = 1024;
     private static final int MSG_PEEK = 2;
     private static final int MSG_DONTWAIT = 0x40;
     private static final int MSG_WAITALL = 0x100;
     private static final int MSG_NOSIGNAL = 0x4000;
 
     /** The number of registrations in all epoll instances. */
-    int epollItems;
+    int epollItemCount;
 
     private final Kernel kernel;
-    private final @Nullable OpenFile[] table = new OpenFile[MAX];
-    private BitSet used = new BitSet();
+    private final @Nullable OpenFile[] table = new OpenFile[DESCRIPTORS_MAX];
+    private BitSet usedDescriptors = new BitSet();
     private BitSet closeOnExec = new BitSet();
     /** All open files by ID, including sockets without a descriptor. */
     private final TreeMap<Long, OpenFile> files = new TreeMap<>();
@@ -46,13 +46,13 @@ final class Descriptors {
 
     void openStandardStreams() {
         for (String device : List.of("null", "stdout", "stderr")) {
-            install(used.length(), register(new Named(kernel, kernel.files.device(device))), 0);
+            install(usedDescriptors.length(), register(new NamedFile(kernel, kernel.fileSystem.device(device))), 0);
         }
     }
 
     @Nullable
     OpenFile find(int fd) {
-        return fd >= 0 && fd < MAX ? table[fd] : null;
+        return fd >= 0 && fd < DESCRIPTORS_MAX ? table[fd] : null;
     }
 
     OpenFile get(int fd) {
@@ -63,16 +63,16 @@ final class Descriptors {
         return file;
     }
 
-    Named named(int fd, int otherwise) {
-        if (get(fd) instanceof Named named) {
+    NamedFile namedFile(int fd, int otherwise) {
+        if (get(fd) instanceof NamedFile named) {
             return named;
         }
         throw new Errno(otherwise);
     }
 
     int lowestFree(int from) {
-        int fd = used.nextClearBit(from);
-        require(fd < kernel.process.descriptorLimit(), Errno.EMFILE);
+        int fd = usedDescriptors.nextClearBit(from);
+        require(fd < kernel.processCalls.descriptorLimit(), Errno.EMFILE);
         return fd;
     }
 
@@ -87,16 +87,16 @@ final class Descriptors {
     /** Fills a free descriptor, and applies the flags {@code O_NONBLOCK} and {@code O_CLOEXEC}. */
     int install(int fd, OpenFile file, int flags) {
         table[fd] = file;
-        used.set(fd);
+        usedDescriptors.set(fd);
         closeOnExec.set(fd, (flags & O_CLOEXEC) != 0);
         file.flags |= flags & O_NONBLOCK;
-        file.references++;
+        file.referenceCount++;
         return fd;
     }
 
     void release(OpenFile file) {
         kernel.charge(200);
-        List.copyOf(file.watchers.values()).forEach(Epoll.Item::remove);
+        List.copyOf(file.epollItems.values()).forEach(Epoll.Item::remove);
         files.remove(file.id);
         file.release();
     }
@@ -104,30 +104,30 @@ final class Descriptors {
     long close(int fd) {
         OpenFile file = get(fd);
         table[fd] = null;
-        used.clear(fd);
-        if (--file.references == 0) {
+        usedDescriptors.clear(fd);
+        if (--file.referenceCount == 0) {
             release(file);
         }
         return 0;
     }
 
     void closeAll() {
-        while (!used.isEmpty()) {
-            close(used.length() - 1);
+        while (!usedDescriptors.isEmpty()) {
+            close(usedDescriptors.length() - 1);
         }
     }
 
     long dup(int fd, int from, int flags) {
         OpenFile file = get(fd);
-        require(from >= 0 && from < kernel.process.descriptorLimit(), EINVAL);
+        require(from >= 0 && from < kernel.processCalls.descriptorLimit(), EINVAL);
         return install(lowestFree(from), file, flags);
     }
 
     long dup3(int fd, int target, int flags) {
         require(fd != target && (flags & ~O_CLOEXEC) == 0, EINVAL);
         OpenFile file = get(fd);
-        require(target >= 0 && target < kernel.process.descriptorLimit(), EBADF);
-        if (used.get(target)) {
+        require(target >= 0 && target < kernel.processCalls.descriptorLimit(), EBADF);
+        if (usedDescriptors.get(target)) {
             close(target);
         }
         return install(target, file, flags);
@@ -161,7 +161,7 @@ final class Descriptors {
         OpenFile file = get(fd);
         return switch (request) {
             case 0x541b -> { // FIONREAD
-                kernel.addressSpace.memory.writeInt(argument, file.available());
+                kernel.addressSpace.memory.writeInt(argument, file.unreadBytes());
                 yield 0;
             }
             case 0x5421 ->
@@ -182,13 +182,13 @@ final class Descriptors {
     }
 
     /** Returns a vector with one buffer. A vector holds the address and the length of each buffer. */
-    static long[] buffer(long address, long length) {
+    static long[] singleIovec(long address, long length) {
         require(length >= 0, Errno.EFAULT);
         return new long[] {address, length};
     }
 
-    long[] vector(long address, long count) {
-        require(count >= 0 && count <= VECTOR_MAX, EINVAL);
+    long[] readIovecs(long address, long count) {
+        require(count >= 0 && count <= IOV_MAX, EINVAL);
         kernel.charge(10 * count);
         ByteBuffer entries = kernel.addressSpace.readStruct(address, 16 * (int) count);
         long[] vector = new long[2 * (int) count];
@@ -197,18 +197,18 @@ final class Descriptors {
     }
 
     /** Returns the number of bytes that the current call has yet to transfer. */
-    private static long remaining(Task task, long[] vector) {
+    private static long remainingBytes(Task task, long[] vector) {
         long total = 0;
         for (int i = 1; i < vector.length; i += 2) {
             require(vector[i] >= 0, EINVAL);
             total += Math.min(vector[i], Integer.MAX_VALUE);
         }
-        return Math.max(0, Math.min(total, Integer.MAX_VALUE) - task.progress);
+        return Math.max(0, Math.min(total, Integer.MAX_VALUE) - task.transferredBytes);
     }
 
     /** Copies between an array and the buffers of a vector, after the bytes that the current call has transferred. */
     private void copy(Task task, long[] vector, byte[] bytes, boolean toGuest) {
-        long skip = task.progress;
+        long skip = task.transferredBytes;
         int done = 0;
         for (int i = 0; done < bytes.length; i += 2) {
             long offset = Math.min(skip, vector[i + 1]);
@@ -224,20 +224,20 @@ final class Descriptors {
     }
 
     /** Returns the file for pread and pwrite, at the position that the current call has reached. */
-    OpenFile positioned(Task task, int fd, long position) {
+    OpenFile fileAtPosition(Task task, int fd, long position) {
         require(position >= 0, EINVAL);
-        return named(fd, Errno.ESPIPE).at(Math.min(position, 1L << 62) + task.progress);
+        return namedFile(fd, Errno.ESPIPE).viewAt(Math.min(position, 1L << 62) + task.transferredBytes);
     }
 
     long read(Task task, OpenFile file, long[] vector, int flags) {
         require(file.readable(), EBADF);
-        long wanted = remaining(task, vector);
+        long wanted = remainingBytes(task, vector);
         if (wanted == 0) {
-            return task.progress;
+            return task.transferredBytes;
         }
-        byte[] bytes = file.peek((int) Math.min(wanted, TRANSFER_MAX));
+        byte[] bytes = file.peek((int) Math.min(wanted, TRANSFER_BYTES_MAX));
         if (bytes == null) {
-            return await(task, file, false, flags);
+            return blockOnFile(task, file, false, flags);
         }
         kernel.charge(bytes.length / 16);
         copy(task, vector, bytes, true);
@@ -245,32 +245,34 @@ final class Descriptors {
             return bytes.length;
         }
         file.consume(bytes.length);
-        task.progress += bytes.length;
-        boolean more = file.kind == Kind.NAMED ? bytes.length == TRANSFER_MAX : (flags & MSG_WAITALL) != 0;
-        return more && bytes.length > 0 && bytes.length < wanted ? task.block(Task.Wait.NONE, 0, true) : task.progress;
+        task.transferredBytes += bytes.length;
+        boolean more = file.kind == Kind.NAMED ? bytes.length == TRANSFER_BYTES_MAX : (flags & MSG_WAITALL) != 0;
+        return more && bytes.length > 0 && bytes.length < wanted
+                ? task.block(Task.Wait.NONE, 0, true)
+                : task.transferredBytes;
     }
 
     long write(Task task, OpenFile file, long[] vector, int flags) {
         require(file.writable(), EBADF);
-        long wanted = remaining(task, vector);
+        long wanted = remainingBytes(task, vector);
         if (wanted == 0) {
-            return task.progress;
+            return task.transferredBytes;
         }
-        byte[] bytes = new byte[capacity(task, file, wanted, flags)];
+        byte[] bytes = new byte[writeCapacity(task, file, wanted, flags)];
         if (bytes.length == 0) {
-            return await(task, file, true, flags);
+            return blockOnFile(task, file, true, flags);
         }
         kernel.charge(bytes.length / 16);
         copy(task, vector, bytes, false);
         file.write(bytes);
-        task.progress += bytes.length;
+        task.transferredBytes += bytes.length;
         boolean more = bytes.length < wanted && file.kind != Kind.EVENT_COUNTER;
-        return more ? task.block(Task.Wait.NONE, 0, true) : task.progress;
+        return more ? task.block(Task.Wait.NONE, 0, true) : task.transferredBytes;
     }
 
-    private int capacity(Task task, OpenFile file, long wanted, int flags) {
+    private int writeCapacity(Task task, OpenFile file, long wanted, int flags) {
         try {
-            return file.capacity((int) Math.min(wanted, TRANSFER_MAX));
+            return file.writeCapacity((int) Math.min(wanted, TRANSFER_BYTES_MAX));
         } catch (Errno e) {
             if (e.number == Errno.EPIPE && (flags & MSG_NOSIGNAL) == 0) {
                 kernel.signals.sendToThread(task, Signals.SIGPIPE);
@@ -280,37 +282,38 @@ final class Descriptors {
     }
 
     /** Blocks until the file changes, unless the call is non-blocking or has timed out. */
-    long await(Task task, OpenFile file, boolean writing, int flags) {
+    long blockOnFile(Task task, OpenFile file, boolean writing, int flags) {
         long timeout = file.timeout(writing);
         if ((file.flags & O_NONBLOCK) != 0 || (flags & MSG_DONTWAIT) != 0) {
-            return task.progress > 0 ? task.progress : -Errno.EAGAIN;
+            return task.transferredBytes > 0 ? task.transferredBytes : -Errno.EAGAIN;
         }
-        if (task.deadline == Task.NEVER && timeout != Task.NEVER) {
-            task.deadline = kernel.now + timeout;
-        } else if (task.deadline <= kernel.now) {
-            return task.progress > 0 ? task.progress : -Errno.EAGAIN;
+        if (task.deadline == Task.NO_DEADLINE && timeout != Task.NO_DEADLINE) {
+            task.deadline = kernel.nowNanos + timeout;
+        } else if (task.deadline <= kernel.nowNanos) {
+            return task.transferredBytes > 0 ? task.transferredBytes : -Errno.EAGAIN;
         }
-        return task.block(Task.Wait.FILE, file.id, timeout == Task.NEVER);
+        return task.block(Task.Wait.FILE, file.id, timeout == Task.NO_DEADLINE);
     }
 
     long sendfile(Task task, int targetFd, int sourceFd, long offset, long count) {
         OpenFile target = get(targetFd);
-        Named file = named(sourceFd, EINVAL);
+        NamedFile file = namedFile(sourceFd, EINVAL);
         require(target.writable() && file.readable(), EBADF);
-        Named source = offset == 0 ? file : file.at(kernel.addressSpace.memory.readLong(offset));
+        NamedFile source = offset == 0 ? file : file.viewAt(kernel.addressSpace.memory.readLong(offset));
         require(count >= 0 && source.position >= 0, EINVAL);
         require(file.node.type == Node.FileType.FILE && target.kind != Kind.EVENT_COUNTER, EINVAL);
-        long wanted = Math.min(Math.min(count, Integer.MAX_VALUE) - task.progress, file.node.size - source.position);
+        long wanted =
+                Math.min(Math.min(count, Integer.MAX_VALUE) - task.transferredBytes, file.node.size - source.position);
         if (wanted <= 0) {
-            return task.progress;
+            return task.transferredBytes;
         }
-        byte[] bytes = source.peek(capacity(task, target, wanted, 0));
+        byte[] bytes = source.peek(writeCapacity(task, target, wanted, 0));
         if (bytes.length == 0) {
-            return await(task, target, true, 0);
+            return blockOnFile(task, target, true, 0);
         }
         target.write(bytes);
         source.consume(bytes.length);
-        task.progress += bytes.length;
+        task.transferredBytes += bytes.length;
         if (offset != 0) {
             kernel.addressSpace.writeLongs(offset, source.position);
         }
@@ -318,29 +321,29 @@ final class Descriptors {
     }
 
     /** Codes a reference to an open file. */
-    OpenFile code(StateCodec coder, OpenFile file) {
-        return Objects.requireNonNull(files.get(coder.number(file.id)));
+    OpenFile encodeOrDecode(StateCodec coder, OpenFile file) {
+        return Objects.requireNonNull(files.get(coder.int64(file.id)));
     }
 
-    void code(StateCodec coder) {
-        lastId = coder.number(lastId);
-        epollItems = coder.integer(epollItems);
+    void encodeOrDecode(StateCodec coder) {
+        lastId = coder.int64(lastId);
+        epollItemCount = coder.int32(epollItemCount);
         OpenFile blank = new Epoll(kernel);
         // Files refer to each other, so a decoder creates all of them before it fills them.
-        coder.map(files, 0L, coder::number, blank, file -> {
-            Kind kind = coder.constant(file.kind);
-            return coder.decoding ? blank(kind) : file;
+        coder.map(files, 0L, coder::int64, blank, file -> {
+            Kind kind = coder.enumValue(file.kind);
+            return coder.decoding ? newEmptyFile(kind) : file;
         });
         files.forEach((id, file) -> file.id = id);
-        files.values().forEach(file -> file.code(coder));
-        used = coder.bits(used);
+        files.values().forEach(file -> file.encodeOrDecode(coder));
+        usedDescriptors = coder.bits(usedDescriptors);
         closeOnExec = coder.bits(closeOnExec);
-        used.stream().forEach(fd -> table[fd] = code(coder, coder.decoding ? blank : get(fd)));
+        usedDescriptors.stream().forEach(fd -> table[fd] = encodeOrDecode(coder, coder.decoding ? blank : get(fd)));
     }
 
-    private OpenFile blank(Kind kind) {
+    private OpenFile newEmptyFile(Kind kind) {
         return switch (kind) {
-            case NAMED -> new Named(kernel, kernel.files.device("null"));
+            case NAMED -> new NamedFile(kernel, kernel.fileSystem.device("null"));
             case SOCKET -> new Socket(kernel, Socket.PIPE);
             case EVENT_COUNTER -> new OpenFile.EventCounter(kernel);
             case EPOLL -> new Epoll(kernel);

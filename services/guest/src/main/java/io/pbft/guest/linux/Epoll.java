@@ -15,7 +15,7 @@ final class Epoll extends OpenFile {
     private static final int ONE_SHOT = 1 << 30;
     private static final int EDGE_TRIGGERED = 1 << 31;
     private static final int EVENT_BYTES = 16;
-    private static final int ITEMS_MAX = 2 * Descriptors.MAX;
+    private static final int ITEMS_MAX = 2 * Descriptors.DESCRIPTORS_MAX;
     private static final int WATCHERS_MAX = Scheduler.THREADS_MAX;
 
     /** The registration of one descriptor. */
@@ -26,54 +26,54 @@ final class Epoll extends OpenFile {
         private int interest;
 
         private long data;
-        /** The key in {@link #candidates}, or 0. */
-        private long ticket;
+        /** The key in {@link #maybeReadyItems}, or 0. */
+        private long readyOrder;
 
         private Item(int fd, OpenFile file) {
             this.fd = fd;
             this.file = file;
         }
 
-        void notice(int events) {
+        void onEvents(int events) {
             kernel.charge(20);
-            if ((interest & events) != 0 && ticket == 0) {
+            if ((interest & events) != 0 && readyOrder == 0) {
                 enqueue();
-                changed(IN);
+                notifyWatchers(IN);
             }
         }
 
         private void enqueue() {
-            ticket = ++lastTicket;
-            candidates.put(ticket, this);
+            readyOrder = ++lastReadyOrder;
+            maybeReadyItems.put(readyOrder, this);
         }
 
         private void dequeue() {
-            candidates.remove(ticket);
-            ticket = 0;
+            maybeReadyItems.remove(readyOrder);
+            readyOrder = 0;
         }
 
         private long watcherKey() {
-            return id * Descriptors.MAX + fd;
+            return id * Descriptors.DESCRIPTORS_MAX + fd;
         }
 
         void remove() {
             kernel.charge(100);
-            file.watchers.remove(watcherKey());
+            file.epollItems.remove(watcherKey());
             items.remove(fd);
             dequeue();
-            kernel.descriptors.epollItems--;
+            kernel.descriptors.epollItemCount--;
         }
 
-        private Item code(StateCodec coder) {
-            fd = coder.integer(fd);
-            file = kernel.descriptors.code(coder, file);
-            interest = coder.integer(interest);
-            data = coder.number(data);
-            ticket = coder.number(ticket);
+        private Item encodeOrDecode(StateCodec coder) {
+            fd = coder.int32(fd);
+            file = kernel.descriptors.encodeOrDecode(coder, file);
+            interest = coder.int32(interest);
+            data = coder.int64(data);
+            readyOrder = coder.int64(readyOrder);
             if (coder.decoding) {
-                file.watchers.put(watcherKey(), this);
-                if (ticket != 0) {
-                    candidates.put(ticket, this);
+                file.epollItems.put(watcherKey(), this);
+                if (readyOrder != 0) {
+                    maybeReadyItems.put(readyOrder, this);
                 }
             }
             return this;
@@ -82,9 +82,9 @@ final class Epoll extends OpenFile {
 
     private final TreeMap<Integer, Item> items = new TreeMap<>();
     /** The registrations that may be ready, by ticket. As in Linux, a wait reports them in the order of their events. */
-    private final TreeMap<Long, Item> candidates = new TreeMap<>();
+    private final TreeMap<Long, Item> maybeReadyItems = new TreeMap<>();
 
-    private long lastTicket;
+    private long lastReadyOrder;
 
     Epoll(Kernel kernel) {
         super(kernel, Kind.EPOLL);
@@ -94,7 +94,7 @@ final class Epoll extends OpenFile {
         OpenFile file = kernel.descriptors.get(fd);
         require(file.kind != Kind.NAMED, Errno.EPERM);
         require(file.kind != Kind.EPOLL && operation >= ADD && operation <= MODIFY, EINVAL);
-        ByteBuffer given = operation == DELETE ? null : kernel.addressSpace.readStruct(event, EVENT_BYTES);
+        ByteBuffer eventStruct = operation == DELETE ? null : kernel.addressSpace.readStruct(event, EVENT_BYTES);
         Item item = items.get(fd);
         if (item != null && item.file.id != file.id) {
             // The descriptor was closed and reused while a duplicate kept its previous file open.
@@ -103,20 +103,22 @@ final class Epoll extends OpenFile {
         }
         if (item == null) {
             require(operation == ADD, Errno.ENOENT);
-            require(kernel.descriptors.epollItems < ITEMS_MAX && file.watchers.size() < WATCHERS_MAX, Errno.ENOSPC);
+            require(
+                    kernel.descriptors.epollItemCount < ITEMS_MAX && file.epollItems.size() < WATCHERS_MAX,
+                    Errno.ENOSPC);
             item = new Item(fd, file);
             items.put(fd, item);
-            file.watchers.put(item.watcherKey(), item);
-            kernel.descriptors.epollItems++;
+            file.epollItems.put(item.watcherKey(), item);
+            kernel.descriptors.epollItemCount++;
         } else {
             require(operation != ADD, Errno.EEXIST);
         }
-        if (given == null) {
+        if (eventStruct == null) {
             item.remove();
         } else {
-            item.interest = given.getInt(0) | ERR | HUP;
-            item.data = given.getLong(8);
-            item.notice(file.events());
+            item.interest = eventStruct.getInt(0) | ERR | HUP;
+            item.data = eventStruct.getLong(8);
+            item.onEvents(file.readyEvents());
         }
         return 0;
     }
@@ -124,10 +126,10 @@ final class Epoll extends OpenFile {
     long await(Task task, long events, int max, long timeout) {
         require(max > 0, EINVAL);
         int count = 0;
-        for (int remaining = candidates.size(); remaining > 0 && count < max; remaining--) {
+        for (int remaining = maybeReadyItems.size(); remaining > 0 && count < max; remaining--) {
             kernel.charge(40);
-            Item item = candidates.firstEntry().getValue();
-            int ready = item.file.events() & item.interest;
+            Item item = maybeReadyItems.firstEntry().getValue();
+            int ready = item.file.readyEvents() & item.interest;
             if (ready != 0) {
                 kernel.addressSpace.writeLongs(events + (long) EVENT_BYTES * count++, ready, item.data);
                 item.interest = (item.interest & ONE_SHOT) != 0 ? 0 : item.interest;
@@ -138,16 +140,18 @@ final class Epoll extends OpenFile {
             }
         }
 
-        return count > 0 || task.timesOut(kernel.now, timeout) ? count : task.block(Task.Wait.FILE, id, false);
+        return count > 0 || task.armAndCheckDeadline(kernel.nowNanos, timeout)
+                ? count
+                : task.block(Task.Wait.FILE, id, false);
     }
 
     @Override
-    int events() {
+    int readyEvents() {
         // Dropping stale candidates keeps repeated calls cheap.
-        while (!candidates.isEmpty()) {
+        while (!maybeReadyItems.isEmpty()) {
             kernel.charge(40);
-            Item item = candidates.firstEntry().getValue();
-            if ((item.file.events() & item.interest) != 0) {
+            Item item = maybeReadyItems.firstEntry().getValue();
+            if ((item.file.readyEvents() & item.interest) != 0) {
                 return IN;
             }
             item.dequeue();
@@ -161,14 +165,14 @@ final class Epoll extends OpenFile {
     }
 
     @Override
-    void code(StateCodec coder) {
-        super.code(coder);
+    void encodeOrDecode(StateCodec coder) {
+        super.encodeOrDecode(coder);
         coder.map(
                 items,
                 0,
-                coder::integer,
+                coder::int32,
                 new Item(0, this),
-                item -> (coder.decoding ? new Item(0, this) : item).code(coder));
-        lastTicket = coder.number(lastTicket);
+                item -> (coder.decoding ? new Item(0, this) : item).encodeOrDecode(coder));
+        lastReadyOrder = coder.int64(lastReadyOrder);
     }
 }

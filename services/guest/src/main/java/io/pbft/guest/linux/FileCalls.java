@@ -8,7 +8,7 @@ import static io.pbft.guest.linux.Errno.ENOTEMPTY;
 import static io.pbft.guest.linux.Errno.require;
 
 import io.pbft.guest.linux.Node.FileType;
-import io.pbft.guest.linux.OpenFile.Named;
+import io.pbft.guest.linux.OpenFile.NamedFile;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
@@ -46,25 +46,25 @@ final class FileCalls {
         umask = 022;
     }
 
-    private Named directory(int fd) {
-        Named file = kernel.descriptors.named(fd, ENOTDIR);
+    private NamedFile directoryOf(int fd) {
+        NamedFile file = kernel.descriptors.namedFile(fd, ENOTDIR);
         require(file.node.type == FileType.DIRECTORY, ENOTDIR);
         return file;
     }
 
     private String resolve(int fd, long address, boolean follow) {
         String path = kernel.addressSpace.readPath(address);
-        return kernel.files.resolve(
-                fd == AT_FDCWD || path.startsWith("/") ? workingDirectory : directory(fd).path, path, follow);
+        return kernel.fileSystem.resolve(
+                fd == AT_FDCWD || path.startsWith("/") ? workingDirectory : directoryOf(fd).path, path, follow);
     }
 
     private Node lookup(int fd, long address, int flags) {
-        return kernel.files.existing(resolve(fd, address, (flags & AT_SYMLINK_NOFOLLOW) == 0));
+        return kernel.fileSystem.requireNode(resolve(fd, address, (flags & AT_SYMLINK_NOFOLLOW) == 0));
     }
 
-    private String newPath(int fd, long address) {
+    private String resolveUnusedPath(int fd, long address) {
         String path = resolve(fd, address, false);
-        require(kernel.files.find(path) == null, EEXIST);
+        require(kernel.fileSystem.find(path) == null, EEXIST);
         return path;
     }
 
@@ -76,72 +76,73 @@ final class FileCalls {
         boolean modify = truncate || (flags & OpenFile.O_ACCMODE) != 0;
         int fd = kernel.descriptors.lowestFree(0);
         String path = resolve(directory, address, !exclusive && (flags & O_NOFOLLOW) == 0);
-        Node node = kernel.files.find(path);
+        Node node = kernel.fileSystem.find(path);
         if (node == null) {
             require(create, Errno.ENOENT);
             require((flags & O_DIRECTORY) == 0, EINVAL);
-            node = kernel.files.create(path, FileType.FILE, mode & ~umask, "", kernel.now);
+            node = kernel.fileSystem.create(path, FileType.FILE, mode & ~umask, "", kernel.nowNanos);
         } else {
             require(!exclusive, EEXIST);
             require(node.type == FileType.DIRECTORY || (flags & O_DIRECTORY) == 0, ENOTDIR);
             require(node.type != FileType.SYMLINK, Errno.ELOOP);
             require(node.type != FileType.DIRECTORY || !(modify || create), EISDIR);
             require(
-                    node.type != FileType.DIRECTORY || kernel.files.openDirectories < OPEN_DIRECTORIES_MAX,
+                    node.type != FileType.DIRECTORY || kernel.fileSystem.openDirectoryCount < OPEN_DIRECTORIES_MAX,
                     Errno.EMFILE);
-            node = modify ? kernel.files.writable(path, !truncate) : node;
+            node = modify ? kernel.fileSystem.copyUp(path, !truncate) : node;
             if (truncate && node.type == FileType.FILE) {
                 resize(node, 0);
             }
         }
-        Named file = kernel.descriptors.register(new Named(kernel, node));
+        NamedFile file = kernel.descriptors.register(new NamedFile(kernel, node));
         file.path = node.type == FileType.DIRECTORY ? path : "";
         file.flags = flags & (OpenFile.O_ACCMODE | OpenFile.O_APPEND);
-        kernel.files.countOpen(node, 1);
+        kernel.fileSystem.adjustOpenCount(node, 1);
         return kernel.descriptors.install(fd, file, flags);
     }
 
     long mkdirat(int fd, long address, int mode) {
-        kernel.files.create(newPath(fd, address), FileType.DIRECTORY, mode & 01777 & ~umask, "", kernel.now);
+        kernel.fileSystem.create(
+                resolveUnusedPath(fd, address), FileType.DIRECTORY, mode & 01777 & ~umask, "", kernel.nowNanos);
         return 0;
     }
 
     long symlinkat(long target, int fd, long address) {
         String text = kernel.addressSpace.readPath(target);
         require(!text.isEmpty(), Errno.ENOENT);
-        kernel.files.create(newPath(fd, address), FileType.SYMLINK, 0777, text, kernel.now);
+        kernel.fileSystem.create(resolveUnusedPath(fd, address), FileType.SYMLINK, 0777, text, kernel.nowNanos);
         return 0;
     }
 
     long linkat(int fromFd, long from, int toFd, long to, int flags) {
         String source = resolve(fromFd, from, (flags & AT_SYMLINK_FOLLOW) != 0);
-        FileType type = kernel.files.existing(source).type;
-        String path = newPath(toFd, to);
+        FileType type = kernel.fileSystem.requireNode(source).type;
+        String path = resolveUnusedPath(toFd, to);
         require(type == FileType.FILE || type == FileType.SYMLINK, Errno.EPERM);
-        kernel.files.link(path, kernel.files.writable(source, true));
+        kernel.fileSystem.link(path, kernel.fileSystem.copyUp(source, true));
         return 0;
     }
 
     long unlinkat(int fd, long address, int flags) {
         String path = resolve(fd, address, false);
         requireRemovable(path, (flags & AT_REMOVEDIR) != 0);
-        kernel.files.unlink(path);
+        kernel.fileSystem.unlink(path);
         return 0;
     }
 
     private void requireRemovable(String path, boolean asDirectory) {
-        boolean isDirectory = kernel.files.existing(path).type == FileType.DIRECTORY;
+        boolean isDirectory = kernel.fileSystem.requireNode(path).type == FileType.DIRECTORY;
         require(isDirectory == asDirectory, asDirectory ? ENOTDIR : EISDIR);
         require(!path.equals("/"), Errno.EBUSY);
-        require(!isDirectory || kernel.files.nextName(path, "") == null, ENOTEMPTY);
+        require(!isDirectory || kernel.fileSystem.nextEntryName(path, "") == null, ENOTEMPTY);
     }
 
     long renameat(int fromFd, long fromAddress, int toFd, long toAddress, int flags) {
         require((flags & ~RENAME_NOREPLACE) == 0, EINVAL);
         String from = resolve(fromFd, fromAddress, false);
         String to = resolve(toFd, toAddress, false);
-        Node node = kernel.files.existing(from);
-        Node replaced = kernel.files.find(to);
+        Node node = kernel.fileSystem.requireNode(from);
+        Node replaced = kernel.fileSystem.find(to);
         require(replaced == null || flags == 0, EEXIST);
         require(!to.startsWith(FileSystem.child(from, "")), EINVAL);
         require(!from.startsWith(FileSystem.child(to, "")), ENOTEMPTY);
@@ -152,15 +153,15 @@ final class FileCalls {
             }
             requireRemovable(to, node.type == FileType.DIRECTORY);
         }
-        kernel.files.rename(from, to);
+        kernel.fileSystem.rename(from, to);
         return 0;
     }
 
     long readlinkat(int fd, long address, long buffer, int size) {
         Node node = lookup(fd, address, AT_SYMLINK_NOFOLLOW);
         require(node.type == FileType.SYMLINK && size > 0, EINVAL);
-        int length = Math.min(size, node.text.length());
-        kernel.addressSpace.write(buffer, node.text.getBytes(StandardCharsets.ISO_8859_1), 0, length);
+        int length = Math.min(size, node.targetOrPath.length());
+        kernel.addressSpace.write(buffer, node.targetOrPath.getBytes(StandardCharsets.ISO_8859_1), 0, length);
         return length;
     }
 
@@ -171,14 +172,14 @@ final class FileCalls {
 
     long fstatat(int fd, long address, long result, int flags) {
         if ((flags & AT_EMPTY_PATH) != 0 && kernel.addressSpace.memory.readByte(address) == 0) {
-            return fd == AT_FDCWD ? stat(kernel.files.existing(workingDirectory), result) : fstat(fd, result);
+            return fd == AT_FDCWD ? stat(kernel.fileSystem.requireNode(workingDirectory), result) : fstat(fd, result);
         }
         return stat(lookup(fd, address, flags), result);
     }
 
     long fstat(int fd, long result) {
         OpenFile file = kernel.descriptors.get(fd);
-        if (file instanceof Named named) {
+        if (file instanceof NamedFile named) {
             return stat(named.node, result);
         }
         int type = file instanceof Socket socket ? (socket.family == Socket.PIPE ? 0010000 : 0140000) : 0;
@@ -186,22 +187,23 @@ final class FileCalls {
     }
 
     private static ByteBuffer stat(long device, long inode, int mode, int links) {
-        ByteBuffer out = AddressSpace.struct(128)
+        ByteBuffer out = AddressSpace.allocateStruct(128)
                 .putLong(device)
                 .putLong(inode)
                 .putInt(mode)
                 .putInt(links);
-        return out.putInt(Kernel.USER_ID).putInt(Kernel.USER_ID).putInt(56, FileSystem.BLOCK);
+        return out.putInt(Kernel.USER_ID).putInt(Kernel.USER_ID).putInt(56, FileSystem.BLOCK_BYTES);
     }
 
     private long stat(Node node, long result) {
-        ByteBuffer out = stat(1, node.id, node.type.code << 12 | node.mode, node.links);
+        ByteBuffer out = stat(1, node.id, node.type.code << 12 | node.mode, node.linkCount);
         out.putLong(48, node.size)
-                .putLong(64, AddressSpace.roundUp(node.size) / 512)
+                .putLong(64, AddressSpace.roundUpToPage(node.size) / 512)
                 .position(72);
         // The access, modification and change times are the same.
         for (int i = 0; i < 3; i++) {
-            out.putLong(node.modified / Kernel.NANOS_PER_SECOND).putLong(node.modified % Kernel.NANOS_PER_SECOND);
+            out.putLong(node.modifiedNanos / Kernel.NANOS_PER_SECOND)
+                    .putLong(node.modifiedNanos % Kernel.NANOS_PER_SECOND);
         }
         return kernel.addressSpace.write(result, out);
     }
@@ -217,23 +219,23 @@ final class FileCalls {
     }
 
     private long writeStatfs(long result) {
-        long block = FileSystem.BLOCK;
-        long total = kernel.files.limitBytes / block;
-        long free = Math.max(0, kernel.files.limitBytes - kernel.files.usedBytes) / block;
+        long block = FileSystem.BLOCK_BYTES;
+        long total = kernel.fileSystem.limitBytes / block;
+        long free = Math.max(0, kernel.fileSystem.limitBytes - kernel.fileSystem.usedBytes) / block;
         long tmpfs = 0x01021994;
         return kernel.addressSpace.writeLongs(
                 result, tmpfs, block, total, free, free, 0, 0, 0, 255, block, 0, 0, 0, 0, 0);
     }
 
     long lseek(int fd, long offset, int whence) {
-        Named file = kernel.descriptors.named(fd, Errno.ESPIPE);
+        NamedFile file = kernel.descriptors.namedFile(fd, Errno.ESPIPE);
         require(whence >= 0 && whence <= 2, EINVAL);
         long position = offset + (whence == 0 ? 0 : whence == 1 ? file.position : file.node.size);
         require(position >= 0, EINVAL);
         if (file.node.type == FileType.DIRECTORY && position != file.position) {
             // A directory can only be rewound.
             require(position == 0, EINVAL);
-            file.listed = "";
+            file.lastListedName = "";
         }
         file.position = file.node.type == FileType.DEVICE ? 0 : position;
         return file.position;
@@ -242,18 +244,18 @@ final class FileCalls {
     long truncate(long address, long size) {
         require(size >= 0, EINVAL);
         String path = resolve(AT_FDCWD, address, true);
-        require(kernel.files.existing(path).type != FileType.DIRECTORY, EISDIR);
-        return resize(kernel.files.writable(path, size > 0), size);
+        require(kernel.fileSystem.requireNode(path).type != FileType.DIRECTORY, EISDIR);
+        return resize(kernel.fileSystem.copyUp(path, size > 0), size);
     }
 
     long ftruncate(int fd, long size) {
-        Named file = kernel.descriptors.named(fd, EINVAL);
+        NamedFile file = kernel.descriptors.namedFile(fd, EINVAL);
         require(file.writable() && size >= 0, EINVAL);
         return resize(file.node, size);
     }
 
     long fallocate(int fd, int mode, long offset, long length) {
-        Named file = kernel.descriptors.named(fd, Errno.ESPIPE);
+        NamedFile file = kernel.descriptors.namedFile(fd, Errno.ESPIPE);
         require(offset >= 0 && length > 0 && offset + length > 0, EINVAL);
         require(mode == 0, Errno.EOPNOTSUPP);
         require(file.writable(), Errno.EBADF);
@@ -262,22 +264,22 @@ final class FileCalls {
 
     private long resize(Node node, long size) {
         require(node.type == FileType.FILE, EINVAL);
-        kernel.files.truncate(node, size);
-        node.modified = kernel.now;
+        kernel.fileSystem.truncate(node, size);
+        node.modifiedNanos = kernel.nowNanos;
         return 0;
     }
 
     /** Returns the node whose metadata a call changes. A null path selects the descriptor itself. */
-    private Node modifiable(int fd, long address, int flags) {
+    private Node writableNode(int fd, long address, int flags) {
         Node node = address == 0
-                ? kernel.descriptors.named(fd, EINVAL).node
-                : kernel.files.writable(resolve(fd, address, (flags & AT_SYMLINK_NOFOLLOW) == 0), true);
+                ? kernel.descriptors.namedFile(fd, EINVAL).node
+                : kernel.fileSystem.copyUp(resolve(fd, address, (flags & AT_SYMLINK_NOFOLLOW) == 0), true);
         require(!node.inImage(), Errno.EROFS);
         return node;
     }
 
     long chmod(int fd, long address, int mode) {
-        modifiable(fd, address, 0).mode = mode & 07777;
+        writableNode(fd, address, 0).mode = mode & 07777;
         return 0;
     }
 
@@ -292,21 +294,21 @@ final class FileCalls {
     }
 
     long utimensat(int fd, long address, long times, int flags) {
-        Node node = modifiable(fd, address, flags);
+        Node node = writableNode(fd, address, flags);
         long nanos = times == 0 ? UTIME_NOW : kernel.addressSpace.memory.readLong(times + 24);
         if (nanos != UTIME_OMIT) {
-            node.modified = nanos == UTIME_NOW ? kernel.now : kernel.addressSpace.readTimespec(times + 16);
+            node.modifiedNanos = nanos == UTIME_NOW ? kernel.nowNanos : kernel.addressSpace.readTimespec(times + 16);
         }
         return 0;
     }
 
     long getdents(int fd, long buffer, int size) {
-        Named directory = directory(fd);
+        NamedFile directory = directoryOf(fd);
         int written = 0;
-        while (written == 0 || kernel.files.charge() < LISTING_CHARGE_MAX) {
+        while (written == 0 || kernel.fileSystem.pendingCharge() < LISTING_CHARGE_MAX) {
             String name = directory.position < 2
                     ? ".".repeat((int) directory.position + 1)
-                    : kernel.files.nextName(directory.path, directory.listed);
+                    : kernel.fileSystem.nextEntryName(directory.path, directory.lastListedName);
             if (name == null) {
                 break;
             }
@@ -314,25 +316,26 @@ final class FileCalls {
             if (length > size - written) {
                 return written > 0 ? written : -EINVAL;
             }
-            Node node = kernel.files.existing(kernel.files.resolve(directory.path, name, false));
-            ByteBuffer entry = AddressSpace.struct(length).putLong(node.id).putLong(directory.position + 1);
+            Node node = kernel.fileSystem.requireNode(kernel.fileSystem.resolve(directory.path, name, false));
+            ByteBuffer entry =
+                    AddressSpace.allocateStruct(length).putLong(node.id).putLong(directory.position + 1);
             entry.putShort((short) length).put((byte) node.type.code).put(name.getBytes(StandardCharsets.ISO_8859_1));
             kernel.addressSpace.write(buffer + written, entry);
             written += length;
-            directory.listed = directory.position++ < 2 ? "" : name;
+            directory.lastListedName = directory.position++ < 2 ? "" : name;
         }
         return written;
     }
 
     long chdir(long address) {
         String path = resolve(AT_FDCWD, address, true);
-        require(kernel.files.existing(path).type == FileType.DIRECTORY, ENOTDIR);
+        require(kernel.fileSystem.requireNode(path).type == FileType.DIRECTORY, ENOTDIR);
         workingDirectory = path;
         return 0;
     }
 
     long fchdir(int fd) {
-        workingDirectory = directory(fd).path;
+        workingDirectory = directoryOf(fd).path;
         return 0;
     }
 
@@ -350,13 +353,13 @@ final class FileCalls {
     }
 
     /** Implements the calls that only need a valid descriptor. For example, fsync has nothing to write. */
-    long validate(int fd) {
+    long requireDescriptor(int fd) {
         kernel.descriptors.get(fd);
         return 0;
     }
 
-    void code(StateCodec coder) {
+    void encodeOrDecode(StateCodec coder) {
         workingDirectory = coder.text(workingDirectory);
-        umask = coder.integer(umask);
+        umask = coder.int32(umask);
     }
 }

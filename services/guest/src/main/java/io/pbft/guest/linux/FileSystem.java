@@ -28,9 +28,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class FileSystem {
     static final int PATH_MAX = 4095;
-    static final int BLOCK = 4096;
+    static final int BLOCK_BYTES = 4096;
     /** The limit for the names and nodes of the writable layer, which every snapshot encodes. */
-    private static final int METADATA_MAX = 1 << 20;
+    private static final int METADATA_BYTES_MAX = 1 << 20;
 
     private static final int ENTRY_BYTES = 96;
     private static final int DELETES_PER_SNAPSHOT = 4_096;
@@ -39,32 +39,32 @@ final class FileSystem {
 
     long limitBytes;
     long usedBytes;
-    int openDirectories;
+    int openDirectoryCount;
 
-    private final Store store;
+    private final SnapshotStorage store;
     private Image image;
-    private final TreeMap<String, Node> lower = new TreeMap<>();
-    private final List<Node> lowerById = new ArrayList<>();
-    private final TreeMap<String, Node> upper = new TreeMap<>();
+    private final TreeMap<String, Node> imageLayer = new TreeMap<>();
+    private final List<Node> imageNodesById = new ArrayList<>();
+    private final TreeMap<String, Node> writableLayer = new TreeMap<>();
     /** The writable nodes that have a name or are open. */
-    private final TreeMap<Long, Node> nodes = new TreeMap<>();
+    private final TreeMap<Long, Node> writableNodes = new TreeMap<>();
     /** Blocks in the store that no file uses, by node. Each snapshot deletes a limited number. */
-    private final TreeMap<Long, BitSet> garbage = new TreeMap<>();
+    private final TreeMap<Long, BitSet> unusedBlocksByNode = new TreeMap<>();
 
     private KernelVersion version;
-    private long nextId = Node.FIRST_WRITABLE;
+    private long nextId = Node.FIRST_WRITABLE_ID;
     private long metadataBytes;
-    private long dirtyBlocks;
-    private long charge;
+    private long dirtyBlockCount;
+    private long pendingCharge;
 
-    FileSystem(Image image, Store store, KernelVersion version) {
+    FileSystem(Image image, SnapshotStorage store, KernelVersion version) {
         this.version = version;
         this.store = store;
         this.image = image;
         indexImage();
     }
 
-    static String toBytes(String text) {
+    static String toByteString(String text) {
         return new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
     }
 
@@ -81,7 +81,7 @@ final class FileSystem {
     }
 
     private void indexImage() {
-        lower.clear();
+        imageLayer.clear();
         image.entries().forEach((path, entry) -> {
             Node node = switch (entry.type()) {
                 case FILE -> new Node(0, FileType.FILE, entry.mode(), path);
@@ -89,25 +89,25 @@ final class FileSystem {
                 case SYMLINK -> new Node(0, FileType.SYMLINK, 0777, entry.target());
             };
             node.size += entry.size();
-            lower.put(path, node);
+            imageLayer.put(path, node);
         });
         for (String path : List.of("/", "/dev", "/etc", "/run", "/tmp")) {
-            lower.putIfAbsent(path, new Node(0, FileType.DIRECTORY, 0755, ""));
+            imageLayer.putIfAbsent(path, new Node(0, FileType.DIRECTORY, 0755, ""));
         }
         for (String name : List.of("null", "zero", "random", "urandom", "stdout", "stderr")) {
-            lower.put("/dev/" + name, new Node(0, FileType.DEVICE, 0666, name));
+            imageLayer.put("/dev/" + name, new Node(0, FileType.DEVICE, 0666, name));
         }
         for (String path : List.of("/etc/passwd", "/etc/group", "/etc/hosts")) {
             Node node = new Node(0, FileType.FILE, 0644, path);
             node.size = defaultContent(path).length();
-            lower.putIfAbsent(path, node);
+            imageLayer.putIfAbsent(path, node);
         }
-        lowerById.clear();
-        lowerById.add(WHITEOUT);
-        for (Node node : lower.values()) {
-            node.id = lowerById.size();
-            node.links = 1;
-            lowerById.add(node);
+        imageNodesById.clear();
+        imageNodesById.add(WHITEOUT);
+        for (Node node : imageLayer.values()) {
+            node.id = imageNodesById.size();
+            node.linkCount = 1;
+            imageNodesById.add(node);
         }
     }
 
@@ -118,7 +118,7 @@ final class FileSystem {
     boolean mount(Image next, KernelVersion nextVersion, long limit) {
         limitBytes = limit;
         // The cost must not depend on whether this replica happens to have indexed the image already.
-        charge += 200L * next.entries().size();
+        pendingCharge += 200L * next.entries().size();
         if (next != image || nextVersion != version) {
             version = nextVersion;
             image = next;
@@ -126,7 +126,7 @@ final class FileSystem {
         }
         TreeSet<String> missing = new TreeSet<>();
         long growth = 0;
-        for (String path : upper.keySet()) {
+        for (String path : writableLayer.keySet()) {
             if (find(path) == null) {
                 continue;
             }
@@ -137,7 +137,7 @@ final class FileSystem {
                 growth += ENTRY_BYTES + above.length();
             }
         }
-        missing.forEach(path -> bind(path, newNode(FileType.DIRECTORY, 0755, "")));
+        missing.forEach(path -> setEntry(path, newNode(FileType.DIRECTORY, 0755, "")));
         return true;
     }
 
@@ -148,26 +148,26 @@ final class FileSystem {
 
     /** Drops the whiteouts that hide nothing in the current image. */
     void dropUnusedWhiteouts() {
-        for (String path : new ArrayList<>(upper.keySet())) {
-            if (find(path) == null && !lower.containsKey(path)) {
-                bind(path, null);
+        for (String path : new ArrayList<>(writableLayer.keySet())) {
+            if (find(path) == null && !imageLayer.containsKey(path)) {
+                setEntry(path, null);
             }
         }
     }
 
     long takeCharge() {
-        long taken = charge;
-        charge = 0;
+        long taken = pendingCharge;
+        pendingCharge = 0;
         return taken;
     }
 
     /** Returns the cost of the current system call so far. */
-    long charge() {
-        return charge;
+    long pendingCharge() {
+        return pendingCharge;
     }
 
     long dirtyBytes() {
-        return dirtyBlocks * BLOCK;
+        return dirtyBlockCount * BLOCK_BYTES;
     }
 
     static String parent(String path) {
@@ -179,22 +179,24 @@ final class FileSystem {
     }
 
     Node byId(long id) {
-        return id < Node.FIRST_WRITABLE ? lowerById.get((int) id) : Objects.requireNonNull(nodes.get(id));
+        return id < Node.FIRST_WRITABLE_ID
+                ? imageNodesById.get((int) id)
+                : Objects.requireNonNull(writableNodes.get(id));
     }
 
     Node device(String name) {
-        return Objects.requireNonNull(lower.get("/dev/" + name));
+        return Objects.requireNonNull(imageLayer.get("/dev/" + name));
     }
 
     @Nullable
     Node find(String path) {
-        charge += 100 + path.length();
-        Node node = upper.get(path);
-        node = node != null ? node : lower.get(path);
+        pendingCharge += 100 + path.length();
+        Node node = writableLayer.get(path);
+        node = node != null ? node : imageLayer.get(path);
         return node == null || node.type == FileType.WHITEOUT ? null : node;
     }
 
-    Node existing(String path) {
+    Node requireNode(String path) {
         Node node = find(path);
         if (node == null) {
             throw new Errno(ENOENT);
@@ -210,22 +212,22 @@ final class FileSystem {
         int links = 0;
         for (int steps = 0; !rest.isEmpty(); steps++) {
             require(steps < RESOLVE_STEPS_MAX && links <= 40, ELOOP);
-            charge += rest.length() / 8;
+            pendingCharge += rest.length() / 8;
             int slash = rest.indexOf('/');
             String name = slash < 0 ? rest : rest.substring(0, slash);
             rest = slash < 0 ? "" : rest.substring(slash + 1);
             if (name.isEmpty()) {
                 continue;
             }
-            require(existing(resolved).type == FileType.DIRECTORY, ENOTDIR);
+            require(requireNode(resolved).type == FileType.DIRECTORY, ENOTDIR);
             String next = name.equals(".") ? resolved : name.equals("..") ? parent(resolved) : child(resolved, name);
             require(name.length() <= 255 && next.length() <= PATH_MAX, ENAMETOOLONG);
             Node node = find(next);
             if (node != null && node.type == FileType.SYMLINK && (followLast || slash >= 0)) {
                 links++;
-                require(node.text.length() + rest.length() <= 2 * PATH_MAX, ENAMETOOLONG);
-                rest = slash < 0 ? node.text : node.text + "/" + rest;
-                resolved = node.text.startsWith("/") ? "/" : resolved;
+                require(node.targetOrPath.length() + rest.length() <= 2 * PATH_MAX, ENAMETOOLONG);
+                rest = slash < 0 ? node.targetOrPath : node.targetOrPath + "/" + rest;
+                resolved = node.targetOrPath.startsWith("/") ? "/" : resolved;
             } else {
                 require(slash < 0 || node == null || node.type == FileType.DIRECTORY, ENOTDIR);
                 resolved = next;
@@ -236,25 +238,25 @@ final class FileSystem {
 
     /** Returns the first name in a directory that sorts after the given one, or null. */
     @Nullable
-    String nextName(String directory, String after) {
+    String nextEntryName(String directory, String after) {
         String prefix = child(directory, "");
-        String written = nextName(upper, prefix, after);
-        String original = nextName(lower, prefix, after);
+        String written = nextEntryName(writableLayer, prefix, after);
+        String original = nextEntryName(imageLayer, prefix, after);
         while (true) {
             String name = original == null || (written != null && written.compareTo(original) < 0) ? written : original;
             if (name == null || find(prefix + name) != null) {
                 return name;
             }
             // Searching a layer can skip many entries, so neither search is repeated.
-            written = name.equals(written) ? nextName(upper, prefix, name) : written;
-            original = name.equals(original) ? nextName(lower, prefix, name) : original;
+            written = name.equals(written) ? nextEntryName(writableLayer, prefix, name) : written;
+            original = name.equals(original) ? nextEntryName(imageLayer, prefix, name) : original;
         }
     }
 
-    private @Nullable String nextName(NavigableMap<String, Node> layer, String prefix, String after) {
+    private @Nullable String nextEntryName(NavigableMap<String, Node> layer, String prefix, String after) {
         String path = layer.higherKey(prefix + after);
         while (path != null && path.startsWith(prefix)) {
-            charge += 100 + path.length();
+            pendingCharge += 100 + path.length();
             int slash = path.indexOf('/', prefix.length());
             if (slash < 0) {
                 return path.substring(prefix.length());
@@ -266,128 +268,129 @@ final class FileSystem {
     }
 
     Node create(String path, FileType type, int mode, String target, long now) {
-        reserveMetadata(path.length() + target.length());
+        requireMetadataSpace(path.length() + target.length());
         Node node = newNode(type, mode, target);
-        node.modified = now;
-        bind(path, node);
+        node.modifiedNanos = now;
+        setEntry(path, node);
         return node;
     }
 
     private Node newNode(FileType type, int mode, String target) {
         Node node = new Node(nextId++, type, mode, target);
-        nodes.put(node.id, node);
+        writableNodes.put(node.id, node);
         return node;
     }
 
-    private void reserveMetadata(long bytes) {
+    private void requireMetadataSpace(long bytes) {
         require(fitsMetadata(bytes), ENOSPC);
     }
 
     private boolean fitsMetadata(long bytes) {
-        return metadataBytes + ENTRY_BYTES + bytes <= METADATA_MAX;
+        return metadataBytes + ENTRY_BYTES + bytes <= METADATA_BYTES_MAX;
     }
 
     /** Returns the node at a path, after copying it to the writable layer if necessary. */
-    Node writable(String path, boolean keepContent) {
-        Node original = existing(path);
+    Node copyUp(String path, boolean keepContent) {
+        Node original = requireNode(path);
         if (!original.inImage() || original.type == FileType.DEVICE) {
             return original;
         }
         long length = keepContent && original.type == FileType.FILE ? original.size : 0;
-        require(length <= AddressSpace.COPY_MAX, Errno.EROFS);
+        require(length <= AddressSpace.COPY_BYTES_MAX, Errno.EROFS);
         require(usedBytes + length <= limitBytes, ENOSPC);
-        Node copy = create(path, original.type, original.mode, original.type == FileType.FILE ? "" : original.text, 0);
+        Node copy = create(
+                path, original.type, original.mode, original.type == FileType.FILE ? "" : original.targetOrPath, 0);
         write(copy, 0, read(original, 0, (int) length));
         return copy;
     }
 
     void link(String path, Node node) {
-        reserveMetadata(path.length() + node.text.length());
-        bind(path, node);
+        requireMetadataSpace(path.length() + node.targetOrPath.length());
+        setEntry(path, node);
     }
 
     void unlink(String path) {
-        if (!upper.containsKey(path)) {
-            reserveMetadata(path.length());
+        if (!writableLayer.containsKey(path)) {
+            requireMetadataSpace(path.length());
         }
-        bind(path, lower.containsKey(path) ? WHITEOUT : null);
+        setEntry(path, imageLayer.containsKey(path) ? WHITEOUT : null);
     }
 
     /** Moves a node with everything below it. As in overlayfs, a directory of the image cannot be moved. */
     void rename(String from, String to) {
-        require(existing(from).type != FileType.DIRECTORY || !lower.containsKey(from), Errno.EXDEV);
-        TreeMap<String, Node> moved = new TreeMap<>(upper.subMap(from + '/', from + '0'));
-        moved.put(from, writable(from, true));
-        charge += moved.size() * 100L;
+        require(requireNode(from).type != FileType.DIRECTORY || !imageLayer.containsKey(from), Errno.EXDEV);
+        TreeMap<String, Node> moved = new TreeMap<>(writableLayer.subMap(from + '/', from + '0'));
+        moved.put(from, copyUp(from, true));
+        pendingCharge += moved.size() * 100L;
         moved.values().removeIf(node -> node.type == FileType.WHITEOUT);
         long growth = 0;
         for (String path : moved.keySet()) {
             // A path of the image leaves a whiteout behind.
             growth += Math.max(0, to.length() - from.length())
-                    + (lower.containsKey(path) ? ENTRY_BYTES + path.length() : 0);
+                    + (imageLayer.containsKey(path) ? ENTRY_BYTES + path.length() : 0);
         }
-        reserveMetadata(growth);
+        requireMetadataSpace(growth);
         moved.forEach((path, node) -> {
-            bind(to + path.substring(from.length()), node);
+            setEntry(to + path.substring(from.length()), node);
             unlink(path);
         });
     }
 
-    private void bind(String path, @Nullable Node node) {
-        charge += 200 + path.length();
-        Node old = node == null ? upper.remove(path) : upper.put(path, node);
+    private void setEntry(String path, @Nullable Node node) {
+        pendingCharge += 200 + path.length();
+        Node old = node == null ? writableLayer.remove(path) : writableLayer.put(path, node);
         if (node != null) {
-            countName(path, node, 1);
+            adjustLinkCount(path, node, 1);
         }
         if (old != null) {
-            countName(path, old, -1);
+            adjustLinkCount(path, old, -1);
         }
     }
 
-    private void countName(String path, Node node, int change) {
-        metadataBytes += (long) change * (ENTRY_BYTES + path.length() + node.text.length());
+    private void adjustLinkCount(String path, Node node, int change) {
+        metadataBytes += (long) change * (ENTRY_BYTES + path.length() + node.targetOrPath.length());
         if (!node.inImage()) {
-            node.links += change;
+            node.linkCount += change;
             freeIfUnused(node);
         }
     }
 
-    void countOpen(Node node, int change) {
-        openDirectories += node.type == FileType.DIRECTORY ? change : 0;
+    void adjustOpenCount(Node node, int change) {
+        openDirectoryCount += node.type == FileType.DIRECTORY ? change : 0;
         if (!node.inImage()) {
-            node.opens += change;
+            node.openCount += change;
             freeIfUnused(node);
         }
     }
 
     private void freeIfUnused(Node node) {
-        if (node.links == 0 && node.opens == 0) {
+        if (node.linkCount == 0 && node.openCount == 0) {
             if (node.type == FileType.FILE) {
                 truncate(node, 0);
             }
-            nodes.remove(node.id);
+            writableNodes.remove(node.id);
         }
     }
 
     /** Sets the length of a writable file. Holes count towards the limit. */
     void truncate(Node node, long size) {
         require(size <= node.size || size - node.size <= limitBytes - usedBytes, ENOSPC);
-        require(size / BLOCK < Integer.MAX_VALUE, ENOSPC);
+        require(size / BLOCK_BYTES < Integer.MAX_VALUE, ENOSPC);
         if (size < node.size) {
-            int kept = (int) ((size + BLOCK - 1) / BLOCK);
-            charge += node.size / BLOCK / 8;
-            if (!node.dirty.isEmpty()) {
-                dirtyBlocks -= node.dirty.tailMap(kept).size();
-                node.dirty.tailMap(kept).clear();
+            int blockCount = (int) ((size + BLOCK_BYTES - 1) / BLOCK_BYTES);
+            pendingCharge += node.size / BLOCK_BYTES / 8;
+            if (!node.dirtyBlocks.isEmpty()) {
+                dirtyBlockCount -= node.dirtyBlocks.tailMap(blockCount).size();
+                node.dirtyBlocks.tailMap(blockCount).clear();
             }
-            BitSet dropped = (BitSet) node.stored.clone();
-            dropped.clear(0, kept);
+            BitSet dropped = (BitSet) node.storedBlocks.clone();
+            dropped.clear(0, blockCount);
             if (!dropped.isEmpty()) {
-                node.stored = node.stored.get(0, kept);
-                garbage.computeIfAbsent(node.id, id -> new BitSet()).or(dropped);
+                node.storedBlocks = node.storedBlocks.get(0, blockCount);
+                unusedBlocksByNode.computeIfAbsent(node.id, id -> new BitSet()).or(dropped);
             }
-            if (size % BLOCK != 0) {
-                Arrays.fill(dirtyBlock(node, kept - 1), (int) (size % BLOCK), BLOCK, (byte) 0);
+            if (size % BLOCK_BYTES != 0) {
+                Arrays.fill(dirtyBlock(node, blockCount - 1), (int) (size % BLOCK_BYTES), BLOCK_BYTES, (byte) 0);
             }
         }
         usedBytes += size - node.size;
@@ -398,15 +401,15 @@ final class FileSystem {
     byte[] read(Node node, long position, int max) {
         byte[] bytes = new byte[(int) Math.max(0, Math.min(max, node.size - position))];
         // Any block may have to be fetched from the state.
-        charge += 1000 + bytes.length / 4;
+        pendingCharge += 1000 + bytes.length / 4;
         if (node.inImage()) {
             readImage(node, position, bytes, bytes.length);
             return bytes;
         }
         for (int done = 0; done < bytes.length; ) {
-            int offset = (int) ((position + done) % BLOCK);
-            int count = Math.min(bytes.length - done, BLOCK - offset);
-            System.arraycopy(block(node, (int) ((position + done) / BLOCK)), offset, bytes, done, count);
+            int offset = (int) ((position + done) % BLOCK_BYTES);
+            int count = Math.min(bytes.length - done, BLOCK_BYTES - offset);
+            System.arraycopy(block(node, (int) ((position + done) / BLOCK_BYTES)), offset, bytes, done, count);
             done += count;
         }
         return bytes;
@@ -419,10 +422,10 @@ final class FileSystem {
     }
 
     private void readImage(Node node, long position, byte[] into, int length) {
-        if (length > 0 && image.entries().containsKey(node.text)) {
-            image.read(node.text, position, into, 0, length);
+        if (length > 0 && image.entries().containsKey(node.targetOrPath)) {
+            image.read(node.targetOrPath, position, into, 0, length);
         } else if (length > 0) {
-            byte[] content = defaultContent(node.text).getBytes(StandardCharsets.ISO_8859_1);
+            byte[] content = defaultContent(node.targetOrPath).getBytes(StandardCharsets.ISO_8859_1);
             System.arraycopy(content, (int) position, into, 0, length);
         }
     }
@@ -431,36 +434,36 @@ final class FileSystem {
         require(position <= limitBytes, ENOSPC);
         truncate(node, Math.max(node.size, position + bytes.length));
         for (int done = 0; done < bytes.length; ) {
-            int offset = (int) ((position + done) % BLOCK);
-            int count = Math.min(bytes.length - done, BLOCK - offset);
-            System.arraycopy(bytes, done, dirtyBlock(node, (int) ((position + done) / BLOCK)), offset, count);
+            int offset = (int) ((position + done) % BLOCK_BYTES);
+            int count = Math.min(bytes.length - done, BLOCK_BYTES - offset);
+            System.arraycopy(bytes, done, dirtyBlock(node, (int) ((position + done) / BLOCK_BYTES)), offset, count);
             done += count;
         }
     }
 
     private byte[] block(Node node, int index) {
-        byte[] block = node.dirty.get(index);
+        byte[] block = node.dirtyBlocks.get(index);
         if (block != null) {
             return block;
         }
-        return node.stored.get(index)
-                ? Objects.requireNonNull(store.get(key(node.id, index)), "The snapshot lacks a file block")
-                : new byte[BLOCK];
+        return node.storedBlocks.get(index)
+                ? Objects.requireNonNull(store.get(blockKey(node.id, index)), "The snapshot lacks a file block")
+                : new byte[BLOCK_BYTES];
     }
 
     private byte[] dirtyBlock(Node node, int index) {
-        byte[] block = node.dirty.get(index);
+        byte[] block = node.dirtyBlocks.get(index);
         if (block == null) {
             block = block(node, index).clone();
-            node.dirty = node.dirty.isEmpty() ? new TreeMap<>() : node.dirty;
-            node.dirty.put(index, block);
-            dirtyBlocks++;
-            charge += 1000;
+            node.dirtyBlocks = node.dirtyBlocks.isEmpty() ? new TreeMap<>() : node.dirtyBlocks;
+            node.dirtyBlocks.put(index, block);
+            dirtyBlockCount++;
+            pendingCharge += 1000;
         }
         return block;
     }
 
-    private static byte[] key(long node, int block) {
+    private static byte[] blockKey(long node, int block) {
         return ByteBuffer.allocate(13)
                 .put((byte) 'f')
                 .putLong(node)
@@ -469,45 +472,45 @@ final class FileSystem {
     }
 
     private void flush() {
-        for (Node node : nodes.values()) {
-            BitSet unused = garbage.getOrDefault(node.id, new BitSet(0));
-            node.stored = node.dirty.isEmpty() ? node.stored : (BitSet) node.stored.clone();
-            node.dirty.forEach((index, block) -> {
-                store.put(key(node.id, index), block);
-                node.stored.set(index);
+        for (Node node : writableNodes.values()) {
+            BitSet unused = unusedBlocksByNode.getOrDefault(node.id, new BitSet(0));
+            node.storedBlocks = node.dirtyBlocks.isEmpty() ? node.storedBlocks : (BitSet) node.storedBlocks.clone();
+            node.dirtyBlocks.forEach((index, block) -> {
+                store.put(blockKey(node.id, index), block);
+                node.storedBlocks.set(index);
                 unused.clear(index);
             });
-            node.dirty = Collections.emptyNavigableMap();
+            node.dirtyBlocks = Collections.emptyNavigableMap();
         }
         // A snapshot may delete more blocks than it writes, so that garbage cannot accumulate.
-        long deletes = DELETES_PER_SNAPSHOT + dirtyBlocks;
-        dirtyBlocks = 0;
-        for (Map.Entry<Long, BitSet> entry : garbage.entrySet()) {
+        long deletes = DELETES_PER_SNAPSHOT + dirtyBlockCount;
+        dirtyBlockCount = 0;
+        for (Map.Entry<Long, BitSet> entry : unusedBlocksByNode.entrySet()) {
             BitSet blocks = entry.getValue();
             for (; !blocks.isEmpty() && deletes > 0; deletes--) {
-                store.delete(key(entry.getKey(), blocks.length() - 1));
+                store.delete(blockKey(entry.getKey(), blocks.length() - 1));
                 blocks.clear(blocks.length() - 1);
             }
         }
-        garbage.values().removeIf(BitSet::isEmpty);
+        unusedBlocksByNode.values().removeIf(BitSet::isEmpty);
     }
 
-    void code(StateCodec coder) {
+    void encodeOrDecode(StateCodec coder) {
         if (!coder.decoding) {
             flush();
         }
-        limitBytes = coder.number(limitBytes);
-        usedBytes = coder.number(usedBytes);
-        openDirectories = coder.integer(openDirectories);
-        nextId = coder.number(nextId);
-        metadataBytes = coder.number(metadataBytes);
+        limitBytes = coder.int64(limitBytes);
+        usedBytes = coder.int64(usedBytes);
+        openDirectoryCount = coder.int32(openDirectoryCount);
+        nextId = coder.int64(nextId);
+        metadataBytes = coder.int64(metadataBytes);
         coder.map(
-                nodes,
+                writableNodes,
                 0L,
-                coder::number,
+                coder::int64,
                 WHITEOUT,
-                node -> (coder.decoding ? new Node(0, FileType.FILE, 0, "") : node).code(coder));
-        coder.map(upper, "", coder::text, WHITEOUT, node -> byId(coder.number(node.id)));
-        coder.map(garbage, 0L, coder::number, new BitSet(), coder::bits);
+                node -> (coder.decoding ? new Node(0, FileType.FILE, 0, "") : node).encodeOrDecode(coder));
+        coder.map(writableLayer, "", coder::text, WHITEOUT, node -> byId(coder.int64(node.id)));
+        coder.map(unusedBlocksByNode, 0L, coder::int64, new BitSet(), coder::bits);
     }
 }

@@ -33,44 +33,44 @@ public final class Guest {
     /** Stores the name of the kernel's version. Snapshots of {@link KernelVersion#V2} lack this key. */
     private static final byte[] VERSION_KEY = {'v'};
 
-    private final Store store;
+    private final SnapshotStorage store;
     final Kernel kernel;
 
-    private Guest(Image image, Store store, Processor processor, KernelVersion version) {
+    private Guest(Image image, SnapshotStorage store, Processor processor, KernelVersion version) {
         this.store = store;
         this.kernel = new Kernel(image, store, processor, version);
     }
 
     /** Creates a guest with no process and no writable files. The store must be empty. */
-    public static Guest create(Image image, Store store) {
+    public static Guest create(Image image, SnapshotStorage store) {
         return new Guest(image, store, new Processor(), KernelVersion.V2);
     }
 
     /** Loads the last snapshot. Memory pages and file blocks are read on demand. */
-    public static Guest restore(Image image, Store store) {
+    public static Guest restore(Image image, SnapshotStorage store) {
         return restore(image, store, new Processor());
     }
 
-    /** Like {@link #restore(Image, Store)}, but reuses a CPU and with it the code that the CPU has translated. */
-    public static Guest restore(Image image, Store store, Processor processor) {
+    /** Like {@link #restore(Image, SnapshotStorage)}, but reuses a CPU and with it the code that the CPU has translated. */
+    public static Guest restore(Image image, SnapshotStorage store, Processor processor) {
         byte[] stored = store.get(VERSION_KEY);
         KernelVersion version = stored == null ? KernelVersion.V2 : KernelVersion.valueOf(new String(stored, US_ASCII));
         Guest guest = new Guest(image, store, processor, version);
         int[] parts = {0};
-        guest.kernel.code(StateCodec.decoder(
-                () -> Objects.requireNonNull(store.get(partKey(parts[0]++)), "The snapshot is incomplete")));
+        guest.kernel.encodeOrDecode(StateCodec.decoder(
+                () -> Objects.requireNonNull(store.get(kernelStatePartKey(parts[0]++)), "The snapshot is incomplete")));
         return guest;
     }
 
     /**
      * Replaces the process, if any, without running guest code. Writable files and the log are retained, memory is discarded,
-     * and connections end. A program that cannot be loaded results in an {@link #exit()}. If the image or the kernel's
+     * and connections end. A program that cannot be loaded results in an {@link #exitStatus()}. If the image or the kernel's
      * version changes, the caller must take a snapshot before it restores the guest again. The version must not decrease.
      *
      * @return the cost in instructions
      */
     public long start(Image image, Program program, long timeMillis, byte[] seed) {
-        kernel.advance(timeMillis, seed);
+        kernel.advanceTimeAndReseed(timeMillis, seed);
         kernel.start(image, program);
         return kernel.advanceClockByCost();
     }
@@ -80,28 +80,30 @@ public final class Guest {
      * If the last system call costs more than was left, the following runs pay the excess before the guest continues.
      */
     public long run(long budget, long timeMillis, byte[] seed) {
-        kernel.advance(timeMillis, seed);
+        kernel.advanceTimeAndReseed(timeMillis, seed);
         return kernel.scheduler.run(budget);
     }
 
     /** Returns whether a run would make progress without new input or a later time. */
-    public boolean runnable() {
-        return kernel.scheduler.runnable();
+    public boolean isRunnable() {
+        return kernel.scheduler.isRunnable();
     }
 
     /** Returns the time of the next timeout, or {@link Long#MAX_VALUE} if there is none. */
     public long deadlineMillis() {
-        long nanos = kernel.scheduler.deadline();
-        return nanos == Task.NEVER ? Long.MAX_VALUE : (nanos + Kernel.NANOS_PER_MILLI - 1) / Kernel.NANOS_PER_MILLI;
+        long nanos = kernel.scheduler.nextDeadline();
+        return nanos == Task.NO_DEADLINE
+                ? Long.MAX_VALUE
+                : (nanos + Kernel.NANOS_PER_MILLI - 1) / Kernel.NANOS_PER_MILLI;
     }
 
     /** Returns how the process ended, or null while it is alive. */
-    public @Nullable Exit exit() {
+    public @Nullable Exit exitStatus() {
         return kernel.exit;
     }
 
     /** Sends a signal to the process. {@link #SIGKILL} ends it immediately. */
-    public void signal(int signal) {
+    public void sendSignal(int signal) {
         if (Signals.isValid(signal)) {
             kernel.signals.sendToProcess(signal);
             kernel.advanceClockByCost();
@@ -116,25 +118,25 @@ public final class Guest {
         return kernel.network.connectFromOutside(id, port, client);
     }
 
-    /** Returns how many bytes {@link #send} accepts now. Input for other connections can lower the number. */
-    public int capacity(long id) {
-        Socket remote = remote(id);
-        return remote == null || remote.peer == null || remote.outputEnded ? 0 : remote.peer.free();
+    /** Returns how many bytes {@link #sendInput} accepts now. Input for other connections can lower the number. */
+    public int inputCapacity(long id) {
+        Socket remote = remoteSocket(id);
+        return remote == null || remote.peer == null || remote.outputEnded ? 0 : remote.peer.freeBytes();
     }
 
-    /** Appends at most {@link #capacity} bytes to the guest's input, and returns their number. */
-    public int send(long id, byte[] bytes) {
-        Socket remote = remote(id);
-        int count = Math.min(bytes.length, capacity(id));
+    /** Appends at most {@link #inputCapacity} bytes to the guest's input, and returns their number. */
+    public int sendInput(long id, byte[] bytes) {
+        Socket remote = remoteSocket(id);
+        int count = Math.min(bytes.length, inputCapacity(id));
         if (remote != null) {
-            remote.append(bytes, count);
+            remote.sendToPeer(bytes, count);
         }
         return count;
     }
 
     /** Ends the guest's input, while its output stays open. */
-    public void shutdown(long id) {
-        Socket remote = remote(id);
+    public void endInput(long id) {
+        Socket remote = remoteSocket(id);
         if (remote != null) {
             remote.endOutput();
         }
@@ -149,8 +151,8 @@ public final class Guest {
     }
 
     /** Removes and returns at most {@code max} bytes of output. */
-    public byte[] receive(long id, int max) {
-        Socket remote = remote(id);
+    public byte[] takeOutput(long id, int max) {
+        Socket remote = remoteSocket(id);
         if (remote == null) {
             return new byte[0];
         }
@@ -160,19 +162,19 @@ public final class Guest {
     }
 
     /** Returns whether the guest has ended its output and all of it has been received. It may still read input. */
-    public boolean ended(long id) {
-        Socket remote = remote(id);
+    public boolean isOutputEnded(long id) {
+        Socket remote = remoteSocket(id);
         return remote == null || (remote.inputEnded && remote.input.size() == 0);
     }
 
     /** Returns whether the guest has closed its socket or exited. Output may remain, and no further input is accepted. */
-    public boolean closed(long id) {
-        Socket remote = remote(id);
+    public boolean isSocketClosed(long id) {
+        Socket remote = remoteSocket(id);
         return remote == null || remote.peer == null;
     }
 
     /** Returns, in ascending order, the connections that have output or whose output has ended. */
-    public List<Long> pending() {
+    public List<Long> connectionsWithOutput() {
         List<Long> ids = new ArrayList<>();
         kernel.network.connections.forEach((id, remote) -> {
             if (remote.inputEnded || remote.input.size() > 0) {
@@ -188,7 +190,7 @@ public final class Guest {
     }
 
     /** Returns the TCP ports that the guest listens on, in ascending order. */
-    public List<Integer> ports() {
+    public List<Integer> listeningPorts() {
         return kernel.network.listeningPorts();
     }
 
@@ -200,19 +202,22 @@ public final class Guest {
     /** Returns a range of a file, which is shorter at the end of the file, or null if the path is not a regular file. */
     public byte @Nullable [] readFile(String path, long position, int length) {
         try {
-            Node node = kernel.files.existing(kernel.files.resolve("/", FileSystem.toBytes(path), true));
-            return node.type == Node.FileType.FILE && position >= 0 ? kernel.files.read(node, position, length) : null;
+            Node node =
+                    kernel.fileSystem.requireNode(kernel.fileSystem.resolve("/", FileSystem.toByteString(path), true));
+            return node.type == Node.FileType.FILE && position >= 0
+                    ? kernel.fileSystem.read(node, position, length)
+                    : null;
         } catch (Errno e) {
             return null;
         } finally {
             // A query must not change the cost of the next run.
-            kernel.files.takeCharge();
+            kernel.fileSystem.takeCharge();
         }
     }
 
     /** Returns how often each unsupported system call was made, by number. */
     public SortedMap<Integer, Long> unsupportedCalls() {
-        return new TreeMap<>(kernel.unsupported);
+        return new TreeMap<>(kernel.unsupportedCalls);
     }
 
     /** Returns the size of the memory pages that hold data. */
@@ -222,7 +227,7 @@ public final class Guest {
 
     /** Returns the size of the memory pages and file blocks that were changed since the last snapshot. */
     public long dirtyBytes() {
-        return kernel.addressSpace.memory.dirtyBytes() + kernel.files.dirtyBytes();
+        return kernel.addressSpace.memory.dirtyBytes() + kernel.fileSystem.dirtyBytes();
     }
 
     /** Writes all changes to the store. Returns the size of the kernel's own state, which excludes pages and file blocks. */
@@ -230,13 +235,13 @@ public final class Guest {
         int[] parts = {0};
         long[] bytes = {0};
         StateCodec coder = StateCodec.encoder(part -> {
-            store.put(partKey(parts[0]++), part);
+            store.put(kernelStatePartKey(parts[0]++), part);
             bytes[0] += part.length;
         });
-        kernel.code(coder);
+        kernel.encodeOrDecode(coder);
         coder.flush();
-        for (int index = parts[0]; store.get(partKey(index)) != null; index++) {
-            store.delete(partKey(index));
+        for (int index = parts[0]; store.get(kernelStatePartKey(index)) != null; index++) {
+            store.delete(kernelStatePartKey(index));
         }
         if (kernel.version != KernelVersion.V2) {
             store.put(VERSION_KEY, kernel.version.name().getBytes(US_ASCII));
@@ -253,11 +258,11 @@ public final class Guest {
         return kernel.processor;
     }
 
-    private @Nullable Socket remote(long id) {
+    private @Nullable Socket remoteSocket(long id) {
         return kernel.network.connections.get(id);
     }
 
-    private static byte[] partKey(int index) {
+    private static byte[] kernelStatePartKey(int index) {
         return ByteBuffer.allocate(5).put((byte) 'k').putInt(index).array();
     }
 }

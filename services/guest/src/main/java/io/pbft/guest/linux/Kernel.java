@@ -21,34 +21,34 @@ final class Kernel {
     static final int LOG_BYTES = 64 << 10;
 
     final Processor processor;
-    final FileSystem files;
+    final FileSystem fileSystem;
     final AddressSpace addressSpace;
     final Descriptors descriptors = new Descriptors(this);
     final Network network = new Network(this);
     final Scheduler scheduler = new Scheduler(this);
     final Signals signals = new Signals(this);
-    final ProcessCalls process = new ProcessCalls(this);
+    final ProcessCalls processCalls = new ProcessCalls(this);
     final FileCalls fileCalls = new FileCalls(this);
-    final SystemCalls calls = new SystemCalls(this);
+    final SystemCalls systemCalls = new SystemCalls(this);
     final ByteQueue log = new ByteQueue();
-    final TreeMap<Integer, Long> unsupported = new TreeMap<>();
+    final TreeMap<Integer, Long> unsupportedCalls = new TreeMap<>();
 
     KernelVersion version;
 
     /** Nanoseconds since 1970. The clock rises to the agreed time before each run, and by the cost within a run. */
-    long now;
+    long nowNanos;
 
     long cpuNanos;
     Guest.@Nullable Exit exit = new Guest.Exit(0, "The program has not been started.");
 
     private final MessageDigest sha256;
     private byte[] entropy = new byte[0];
-    private long cost;
+    private long pendingCost;
 
-    Kernel(Image image, Store store, Processor processor, KernelVersion version) {
+    Kernel(Image image, SnapshotStorage store, Processor processor, KernelVersion version) {
         this.version = version;
         this.processor = processor;
-        files = new FileSystem(image, store, version);
+        fileSystem = new FileSystem(image, store, version);
         addressSpace = new AddressSpace(this, store);
         try {
             sha256 = MessageDigest.getInstance("SHA-256");
@@ -62,20 +62,20 @@ final class Kernel {
         exit = null;
         version = program.version();
         cpuNanos = 0;
-        addressSpace.limit(program.memoryMax());
-        process.reset();
+        addressSpace.setLimitBytes(program.memoryBytesMax());
+        processCalls.reset();
         signals.reset();
         fileCalls.reset();
         try {
-            if (!files.mount(image, version, program.filesMax())) {
-                throw new Loader.Failure("Cannot keep the guest's files, because this image lacks too many of their"
+            if (!fileSystem.mount(image, version, program.fileBytesMax())) {
+                throw new ElfLoader.Failure("Cannot keep the guest's files, because this image lacks too many of their"
                         + " directories. Restart the guest with its previous image, and delete some files.");
             }
             descriptors.openStandardStreams();
-            scheduler.startMain(new Loader(this).load(program));
+            scheduler.startMain(new ElfLoader(this).load(program));
             // A start with the wrong image must not undo the guest's deletions.
-            files.dropUnusedWhiteouts();
-        } catch (Loader.Failure e) {
+            fileSystem.dropUnusedWhiteouts();
+        } catch (ElfLoader.Failure e) {
             terminate(127, e.reason);
             appendLog((e.reason + "\n").getBytes(StandardCharsets.UTF_8));
         }
@@ -96,23 +96,23 @@ final class Kernel {
         terminate(128 + Guest.SIGKILL, "The program exceeded its memory limit.");
     }
 
-    void advance(long timeMillis, byte[] seed) {
+    void advanceTimeAndReseed(long timeMillis, byte[] seed) {
         // The cap is in the year 2109. It keeps the sum of the clock and any timeout within a long.
-        now = Math.max(now, Math.max(0, Math.min(timeMillis, 1L << 42)) * NANOS_PER_MILLI);
+        nowNanos = Math.max(nowNanos, Math.max(0, Math.min(timeMillis, 1L << 42)) * NANOS_PER_MILLI);
         sha256.update((byte) 0);
         sha256.update(entropy);
         entropy = sha256.digest(seed);
     }
 
     void charge(long instructions) {
-        cost += instructions;
+        pendingCost += instructions;
     }
 
     /** Advances the clock by the cost since the previous call, and returns that cost. */
     long advanceClockByCost() {
-        long total = cost + addressSpace.memory.takeCharge() + files.takeCharge();
-        cost = 0;
-        now += total;
+        long total = pendingCost + addressSpace.memory.takeCharge() + fileSystem.takeCharge();
+        pendingCost = 0;
+        nowNanos += total;
         cpuNanos += total;
         return total;
     }
@@ -136,30 +136,30 @@ final class Kernel {
     }
 
     /** Counts a call that is not implemented, and returns its result. Invalid numbers share one counter. */
-    long unsupported(long number) {
-        unsupported.merge(number >= 0 && number < 1024 ? (int) number : -1, 1L, Long::sum);
+    long countUnsupportedCall(long number) {
+        unsupportedCalls.merge(number >= 0 && number < 1024 ? (int) number : -1, 1L, Long::sum);
         return -Errno.ENOSYS;
     }
 
     /** Codes all state. An encoder also writes the changed memory pages and file blocks to the store. */
-    void code(StateCodec coder) {
-        now = coder.number(now);
-        cpuNanos = coder.number(cpuNanos);
-        cost = coder.number(cost);
+    void encodeOrDecode(StateCodec coder) {
+        nowNanos = coder.int64(nowNanos);
+        cpuNanos = coder.int64(cpuNanos);
+        pendingCost = coder.int64(pendingCost);
         entropy = coder.bytes(entropy);
         Guest.Exit ended = exit == null ? new Guest.Exit(0, "") : exit;
-        exit = coder.flag(exit == null)
+        exit = coder.bool(exit == null)
                 ? null
-                : new Guest.Exit(coder.integer(ended.status()), coder.text(ended.reason()));
-        process.code(coder);
-        signals.code(coder);
-        fileCalls.code(coder);
-        files.code(coder);
-        scheduler.code(coder);
-        log.code(coder);
-        coder.map(unsupported, 0, coder::integer, 0L, coder::number);
-        descriptors.code(coder);
-        network.code(coder);
-        addressSpace.code(coder);
+                : new Guest.Exit(coder.int32(ended.status()), coder.text(ended.reason()));
+        processCalls.encodeOrDecode(coder);
+        signals.encodeOrDecode(coder);
+        fileCalls.encodeOrDecode(coder);
+        fileSystem.encodeOrDecode(coder);
+        scheduler.encodeOrDecode(coder);
+        log.encodeOrDecode(coder);
+        coder.map(unsupportedCalls, 0, coder::int32, 0L, coder::int64);
+        descriptors.encodeOrDecode(coder);
+        network.encodeOrDecode(coder);
+        addressSpace.encodeOrDecode(coder);
     }
 }

@@ -23,8 +23,8 @@ final class Network {
     // Together, these limits bound all buffers to 4 MiB + 1 MiB + 2,560 * 2 KiB = 10 MiB.
     static final int CONNECTIONS_MAX = 1024;
     private static final int SOCKETS_MAX = 2560;
-    private static final int WRITTEN_SOFT_MAX = 4 << 20;
-    private static final int INBOUND_SOFT_MAX = 1 << 20;
+    private static final int OUTPUT_BYTES_SOFT_MAX = 4 << 20;
+    private static final int INPUT_BYTES_SOFT_MAX = 1 << 20;
     private static final int INBOUND_WINDOW = 64 << 10;
     private static final int PIPE_WINDOW = 64 << 10;
 
@@ -48,16 +48,16 @@ final class Network {
     /** The remote ends of the connections from outside, by connection ID. */
     final TreeMap<Long, Socket> connections = new TreeMap<>();
     /** The bytes in buffers that the guest writes to. */
-    long writtenBytes;
+    long bufferedOutputBytes;
     /** The bytes from outside that the guest has not read. */
-    long inboundBytes;
+    long bufferedInputBytes;
 
     private final Kernel kernel;
     /** Bound sockets by {@link #portKey}. IPv4 and IPv6 have separate ports. */
-    private final TreeMap<Integer, Socket> bound = new TreeMap<>();
+    private final TreeMap<Integer, Socket> boundSockets = new TreeMap<>();
 
-    private int sockets;
-    private int lastEphemeral;
+    private int socketCount;
+    private int lastEphemeralIndex;
 
     Network(Kernel kernel) {
         this.kernel = kernel;
@@ -65,14 +65,14 @@ final class Network {
 
     /** Returns whether all buffers of one direction are so full that each socket gets only its minimum. */
     boolean isUnderPressure(boolean inbound) {
-        return inbound ? inboundBytes >= INBOUND_SOFT_MAX : writtenBytes >= WRITTEN_SOFT_MAX;
+        return inbound ? bufferedInputBytes >= INPUT_BYTES_SOFT_MAX : bufferedOutputBytes >= OUTPUT_BYTES_SOFT_MAX;
     }
 
     void countBuffered(boolean inbound, int change) {
         if (inbound) {
-            inboundBytes += change;
+            bufferedInputBytes += change;
         } else {
-            writtenBytes += change;
+            bufferedOutputBytes += change;
         }
     }
 
@@ -81,17 +81,17 @@ final class Network {
     }
 
     private Socket newSocket(int family) {
-        sockets++;
+        socketCount++;
         return kernel.descriptors.register(new Socket(kernel, family));
     }
 
-    private void requireSockets(int count) {
-        require(sockets + count <= SOCKETS_MAX, Errno.ENFILE);
+    private void requireSocketCapacity(int count) {
+        require(socketCount + count <= SOCKETS_MAX, Errno.ENFILE);
     }
 
-    void released(Socket socket) {
-        sockets--;
-        bound.remove(portKey(socket.port, socket.family), socket);
+    void onSocketReleased(Socket socket) {
+        socketCount--;
+        boundSockets.remove(portKey(socket.port, socket.family), socket);
     }
 
     private Socket get(int fd) {
@@ -102,17 +102,17 @@ final class Network {
     }
 
     List<Integer> listeningPorts() {
-        return bound.values().stream()
+        return boundSockets.values().stream()
                 .filter(socket -> socket.state == State.LISTENING)
                 .map(socket -> socket.port)
                 .distinct()
                 .toList();
     }
 
-    private @Nullable Socket listener(int port, int preferredFamily) {
+    private @Nullable Socket findListener(int port, int preferredFamily) {
         int key = portKey(port, preferredFamily);
         for (int candidate : new int[] {key, key ^ 1}) {
-            Socket socket = bound.get(candidate);
+            Socket socket = boundSockets.get(candidate);
             if (socket != null && socket.state == State.LISTENING) {
                 return socket;
             }
@@ -121,49 +121,49 @@ final class Network {
     }
 
     boolean connectFromOutside(long id, int port, int client) {
-        Socket listener = port >>> 16 == 0 ? listener(port, AF_INET) : null;
+        Socket listener = port >>> 16 == 0 ? findListener(port, AF_INET) : null;
         if (listener == null
                 || connections.containsKey(id)
                 || connections.size() >= CONNECTIONS_MAX
-                || sockets + 2 > SOCKETS_MAX) {
+                || socketCount + 2 > SOCKETS_MAX) {
             return false;
         }
         Socket remote = newSocket(AF_INET);
-        remote.port = nextEphemeral();
+        remote.port = nextEphemeralPort();
         connections.put(id, remote);
-        Socket accepted = enqueue(listener, remote, (LOOPBACK & 0xff000000) | ((client + 1) & 0xffffff));
-        accepted.inbound = true;
-        accepted.window = INBOUND_WINDOW;
+        Socket accepted = addToBacklog(listener, remote, (LOOPBACK & 0xff000000) | ((client + 1) & 0xffffff));
+        accepted.hasExternalPeer = true;
+        accepted.inputBytesMax = INBOUND_WINDOW;
         return true;
     }
 
-    private Socket enqueue(Socket listener, Socket client, int clientAddress) {
+    private Socket addToBacklog(Socket listener, Socket client, int clientAddress) {
         Socket accepted = newSocket(listener.family);
         accepted.connectTo(client);
         accepted.port = listener.port;
-        accepted.wildcard = false;
+        accepted.hasWildcardAddress = false;
         accepted.options = listener.options;
         accepted.peerPort = client.port;
         accepted.peerAddress = clientAddress;
         listener.backlog.add(accepted);
-        listener.changed(OpenFile.IN);
+        listener.notifyWatchers(OpenFile.IN);
         return accepted;
     }
 
-    private int nextEphemeral() {
+    private int nextEphemeralPort() {
         int port;
         do {
             kernel.charge(50);
-            lastEphemeral = (lastEphemeral + 1) % EPHEMERAL_COUNT;
-            port = EPHEMERAL_FIRST + lastEphemeral;
-        } while (bound.containsKey(portKey(port, AF_INET)) || bound.containsKey(portKey(port, AF_INET6)));
+            lastEphemeralIndex = (lastEphemeralIndex + 1) % EPHEMERAL_COUNT;
+            port = EPHEMERAL_FIRST + lastEphemeralIndex;
+        } while (boundSockets.containsKey(portKey(port, AF_INET)) || boundSockets.containsKey(portKey(port, AF_INET6)));
         return port;
     }
 
     long socket(int family, int type, int protocol) {
         require(family == AF_UNIX || family == AF_INET || family == AF_INET6, EAFNOSUPPORT);
         requireStream(type, protocol);
-        requireSockets(1);
+        requireSocketCapacity(1);
         int fd = kernel.descriptors.lowestFree(0);
         return kernel.descriptors.install(fd, newSocket(family), type);
     }
@@ -186,7 +186,7 @@ final class Network {
     }
 
     private long createPair(int family, int flags, long result) {
-        requireSockets(2);
+        requireSocketCapacity(2);
         int firstFd = kernel.descriptors.lowestFree(0);
         int secondFd = kernel.descriptors.lowestFree(firstFd + 1);
         kernel.addressSpace.writeLongs(result, (long) secondFd << 32 | firstFd);
@@ -194,7 +194,7 @@ final class Network {
         Socket second = newSocket(family);
         first.connectTo(second);
         if (family == Socket.PIPE) {
-            first.window = PIPE_WINDOW;
+            first.inputBytesMax = PIPE_WINDOW;
             first.flags = 0;
             second.flags = OpenFile.O_WRONLY;
         }
@@ -224,13 +224,13 @@ final class Network {
         require(socket.port == 0 && socket.state == State.NEW, EINVAL);
         require(local.wildcard || local.loopback, Errno.EADDRNOTAVAIL);
         bind(socket, local.port);
-        socket.wildcard = local.wildcard;
+        socket.hasWildcardAddress = local.wildcard;
         return 0;
     }
 
     private void bind(Socket socket, int requested) {
-        int port = requested == 0 ? nextEphemeral() : requested;
-        require(bound.putIfAbsent(portKey(port, socket.family), socket) == null, Errno.EADDRINUSE);
+        int port = requested == 0 ? nextEphemeralPort() : requested;
+        require(boundSockets.putIfAbsent(portKey(port, socket.family), socket) == null, Errno.EADDRINUSE);
         socket.port = port;
     }
 
@@ -248,7 +248,7 @@ final class Network {
         Socket listener = get(fd);
         require(listener.state == State.LISTENING && (flags & ~(O_NONBLOCK | O_CLOEXEC)) == 0, EINVAL);
         if (listener.backlog.isEmpty()) {
-            return kernel.descriptors.await(task, listener, false, 0);
+            return kernel.descriptors.blockOnFile(task, listener, false, 0);
         }
         Socket accepted = listener.backlog.first();
         int acceptedFd = kernel.descriptors.lowestFree(0);
@@ -266,30 +266,30 @@ final class Network {
         require(socket.family != AF_UNIX, Errno.ENOENT);
         Address remote = readAddress(socket, address, length);
         require(remote.loopback || remote.wildcard, Errno.ENETUNREACH);
-        Socket listener = listener(remote.port, socket.family);
+        Socket listener = findListener(remote.port, socket.family);
         if (listener == null) {
             return -Errno.ECONNREFUSED;
         }
-        requireSockets(1);
-        socket.port = socket.port == 0 ? nextEphemeral() : socket.port;
-        socket.wildcard = false;
+        requireSocketCapacity(1);
+        socket.port = socket.port == 0 ? nextEphemeralPort() : socket.port;
+        socket.hasWildcardAddress = false;
         socket.peerPort = remote.port;
         socket.peerAddress = LOOPBACK;
-        enqueue(listener, socket, LOOPBACK);
-        socket.changed(OpenFile.OUT);
+        addToBacklog(listener, socket, LOOPBACK);
+        socket.notifyWatchers(OpenFile.OUT);
         return 0;
     }
 
     /** Implements getsockname and getpeername. */
-    long name(int fd, boolean ofPeer, long address, long length) {
+    long socketName(int fd, boolean ofPeer, long address, long length) {
         Socket socket = get(fd);
         require(!ofPeer || socket.state == State.CONNECTED, ENOTCONN);
         return writeAddress(socket, ofPeer, address, length);
     }
 
     private long writeAddress(Socket socket, boolean ofPeer, long address, long length) {
-        int host = ofPeer ? socket.peerAddress : socket.wildcard ? 0 : LOOPBACK;
-        ByteBuffer out = AddressSpace.struct(socket.family == AF_UNIX ? 2 : socket.family == AF_INET ? 16 : 28);
+        int host = ofPeer ? socket.peerAddress : socket.hasWildcardAddress ? 0 : LOOPBACK;
+        ByteBuffer out = AddressSpace.allocateStruct(socket.family == AF_UNIX ? 2 : socket.family == AF_INET ? 16 : 28);
         out.putShort((short) socket.family).order(ByteOrder.BIG_ENDIAN);
         if (socket.family != AF_UNIX) {
             out.putShort((short) (ofPeer ? socket.peerPort : socket.port));
@@ -357,12 +357,12 @@ final class Network {
                 yield (socket.options >> BOOLEAN_OPTIONS.indexOf(option)) & 1;
             }
         };
-        writeTruncated(AddressSpace.struct(4).putInt(result), value, length);
+        writeTruncated(AddressSpace.allocateStruct(4).putInt(result), value, length);
         return 0;
     }
 
     long sendto(Task task, int fd, long buffer, long length, int flags) {
-        return kernel.descriptors.write(task, get(fd), Descriptors.buffer(buffer, length), flags);
+        return kernel.descriptors.write(task, get(fd), Descriptors.singleIovec(buffer, length), flags);
     }
 
     long recvfrom(Task task, int fd, long buffer, long length, int flags, long address, long addressLength) {
@@ -370,7 +370,7 @@ final class Network {
         if (address != 0) {
             kernel.addressSpace.memory.writeInt(addressLength, 0);
         }
-        return kernel.descriptors.read(task, socket, Descriptors.buffer(buffer, length), flags);
+        return kernel.descriptors.read(task, socket, Descriptors.singleIovec(buffer, length), flags);
     }
 
     long sendmsg(Task task, int fd, long message, int flags) {
@@ -378,7 +378,7 @@ final class Network {
         ByteBuffer header = kernel.addressSpace.readStruct(message, 56);
         require(header.getLong(40) == 0, EOPNOTSUPP);
         return kernel.descriptors.write(
-                task, socket, kernel.descriptors.vector(header.getLong(16), header.getLong(24)), flags);
+                task, socket, kernel.descriptors.readIovecs(header.getLong(16), header.getLong(24)), flags);
     }
 
     long recvmsg(Task task, int fd, long message, int flags) {
@@ -387,21 +387,21 @@ final class Network {
         // A stream has no sender address, control data or flags.
         kernel.addressSpace.write(message, header.putInt(8, 0).putLong(40, 0).putInt(48, 0));
         return kernel.descriptors.read(
-                task, socket, kernel.descriptors.vector(header.getLong(16), header.getLong(24)), flags);
+                task, socket, kernel.descriptors.readIovecs(header.getLong(16), header.getLong(24)), flags);
     }
 
     /** Codes a reference to a socket. */
-    Socket code(StateCodec coder, Socket socket) {
-        return (Socket) kernel.descriptors.code(coder, socket);
+    Socket encodeOrDecode(StateCodec coder, Socket socket) {
+        return (Socket) kernel.descriptors.encodeOrDecode(coder, socket);
     }
 
-    void code(StateCodec coder) {
-        writtenBytes = coder.number(writtenBytes);
-        inboundBytes = coder.number(inboundBytes);
-        sockets = coder.integer(sockets);
-        lastEphemeral = coder.integer(lastEphemeral);
+    void encodeOrDecode(StateCodec coder) {
+        bufferedOutputBytes = coder.int64(bufferedOutputBytes);
+        bufferedInputBytes = coder.int64(bufferedInputBytes);
+        socketCount = coder.int32(socketCount);
+        lastEphemeralIndex = coder.int32(lastEphemeralIndex);
         Socket blank = new Socket(kernel, AF_INET);
-        coder.map(connections, 0L, coder::number, blank, socket -> code(coder, socket));
-        coder.map(bound, 0, coder::integer, blank, socket -> code(coder, socket));
+        coder.map(connections, 0L, coder::int64, blank, socket -> encodeOrDecode(coder, socket));
+        coder.map(boundSockets, 0, coder::int32, blank, socket -> encodeOrDecode(coder, socket));
     }
 }

@@ -7,7 +7,7 @@ import java.util.NavigableMap;
 /** An inode. Nodes of the image never change. {@link FileSystem} replaces one with a writable copy when necessary. */
 final class Node {
     /** The lowest ID of a writable node. The ID of a node in the image is its position in path order, from 1. */
-    static final long FIRST_WRITABLE = 1L << 32;
+    static final long FIRST_WRITABLE_ID = 1L << 32;
 
     private static final BitSet NO_BLOCKS = new BitSet(0);
 
@@ -31,40 +31,40 @@ final class Node {
     FileType type;
     int mode;
     long size;
-    long modified;
+    long modifiedNanos;
     /** The target of a symbolic link, the name of a device, or the path of a file in the image. */
-    String text;
+    String targetOrPath;
 
-    int links;
-    int opens;
+    int linkCount;
+    int openCount;
     /** The blocks that changed since the last snapshot. Most nodes have none, and share an immutable map. */
-    NavigableMap<Integer, byte[]> dirty = Collections.emptyNavigableMap();
+    NavigableMap<Integer, byte[]> dirtyBlocks = Collections.emptyNavigableMap();
     /** The blocks that the store holds. Other clean blocks read as zeros. The set may be shared, so replace it to change it. */
-    BitSet stored = NO_BLOCKS;
+    BitSet storedBlocks = NO_BLOCKS;
 
-    Node(long id, FileType type, int mode, String text) {
+    Node(long id, FileType type, int mode, String targetOrPath) {
         this.id = id;
         this.type = type;
         this.mode = mode & 07777;
-        this.text = text;
-        this.size = type == FileType.SYMLINK ? text.length() : 0;
+        this.targetOrPath = targetOrPath;
+        this.size = type == FileType.SYMLINK ? targetOrPath.length() : 0;
     }
 
     boolean inImage() {
-        return id < FIRST_WRITABLE;
+        return id < FIRST_WRITABLE_ID;
     }
 
-    Node code(StateCodec coder) {
-        id = coder.number(id);
-        type = coder.constant(type);
-        mode = coder.integer(mode);
-        size = coder.number(size);
-        modified = coder.number(modified);
-        text = coder.text(text);
-        links = coder.integer(links);
-        opens = coder.integer(opens);
-        BitSet blocks = coder.bits(stored);
-        stored = blocks.isEmpty() ? NO_BLOCKS : blocks;
+    Node encodeOrDecode(StateCodec coder) {
+        id = coder.int64(id);
+        type = coder.enumValue(type);
+        mode = coder.int32(mode);
+        size = coder.int64(size);
+        modifiedNanos = coder.int64(modifiedNanos);
+        targetOrPath = coder.text(targetOrPath);
+        linkCount = coder.int32(linkCount);
+        openCount = coder.int32(openCount);
+        BitSet blocks = coder.bits(storedBlocks);
+        storedBlocks = blocks.isEmpty() ? NO_BLOCKS : blocks;
         return this;
     }
 }

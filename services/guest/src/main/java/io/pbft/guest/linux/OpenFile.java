@@ -32,11 +32,11 @@ abstract class OpenFile {
     final Kernel kernel;
     final Kind kind;
     /** The epoll registrations for this file, by epoll instance and descriptor. */
-    final TreeMap<Long, Epoll.Item> watchers = new TreeMap<>();
+    final TreeMap<Long, Epoll.Item> epollItems = new TreeMap<>();
 
     long id;
     int flags = O_RDWR;
-    int references;
+    int referenceCount;
 
     OpenFile(Kernel kernel, Kind kind) {
         this.kernel = kernel;
@@ -59,12 +59,12 @@ abstract class OpenFile {
     void consume(int count) {}
 
     /** Returns the number of unread bytes, for {@code FIONREAD}. */
-    int available() {
+    int unreadBytes() {
         throw new Errno(Errno.ENOTTY);
     }
 
     /** Returns how many of the bytes {@link #write} accepts now, which is 0 if a write would block. */
-    int capacity(int wanted) {
+    int writeCapacity(int wanted) {
         return wanted;
     }
 
@@ -74,10 +74,10 @@ abstract class OpenFile {
 
     /** Returns how long a blocking read or write may wait. */
     long timeout(boolean writing) {
-        return Task.NEVER;
+        return Task.NO_DEADLINE;
     }
 
-    int events() {
+    int readyEvents() {
         return IN | OUT;
     }
 
@@ -85,36 +85,36 @@ abstract class OpenFile {
     void release() {}
 
     /** Notifies threads and epoll instances that the given events may have occurred. */
-    final void changed(int events) {
+    final void notifyWatchers(int events) {
         kernel.scheduler.wakeWaitersOf(this);
-        for (Epoll.Item item : watchers.values()) {
-            item.notice(events);
+        for (Epoll.Item item : epollItems.values()) {
+            item.onEvents(events);
         }
     }
 
-    void code(StateCodec coder) {
-        flags = coder.integer(flags);
-        references = coder.integer(references);
+    void encodeOrDecode(StateCodec coder) {
+        flags = coder.int32(flags);
+        referenceCount = coder.int32(referenceCount);
     }
 
     /** A regular file, directory or device. */
-    static final class Named extends OpenFile {
+    static final class NamedFile extends OpenFile {
         Node node;
         /** The path at the time of opening, which is used for directories only. */
         String path = "";
 
         long position;
         /** The last name that a directory has listed. */
-        String listed = "";
+        String lastListedName = "";
 
-        Named(Kernel kernel, Node node) {
+        NamedFile(Kernel kernel, Node node) {
             super(kernel, Kind.NAMED);
             this.node = node;
         }
 
         /** Returns an unregistered view with its own position. */
-        Named at(long start) {
-            Named view = new Named(kernel, node);
+        NamedFile viewAt(long start) {
+            NamedFile view = new NamedFile(kernel, node);
             view.flags = flags;
             view.position = start;
             return view;
@@ -124,10 +124,10 @@ abstract class OpenFile {
         byte[] peek(int max) {
             require(node.type != Node.FileType.DIRECTORY, Errno.EISDIR);
             if (node.type == Node.FileType.FILE) {
-                return kernel.files.read(node, position, max);
+                return kernel.fileSystem.read(node, position, max);
             }
             kernel.charge(max / 64);
-            return switch (node.text) {
+            return switch (node.targetOrPath) {
                 case "zero" -> new byte[max];
                 case "random", "urandom" -> kernel.randomBytes(max);
                 default -> new byte[0];
@@ -140,34 +140,34 @@ abstract class OpenFile {
         }
 
         @Override
-        int available() {
-            return node.type == Node.FileType.FILE ? (int) (node.size - position) : super.available();
+        int unreadBytes() {
+            return node.type == Node.FileType.FILE ? (int) (node.size - position) : super.unreadBytes();
         }
 
         @Override
         void write(byte[] bytes) {
             if (node.type == Node.FileType.FILE) {
                 long start = (flags & O_APPEND) != 0 ? node.size : position;
-                kernel.files.write(node, start, bytes);
-                node.modified = kernel.now;
+                kernel.fileSystem.write(node, start, bytes);
+                node.modifiedNanos = kernel.nowNanos;
                 position = start + bytes.length;
-            } else if (node.text.startsWith("std")) {
+            } else if (node.targetOrPath.startsWith("std")) {
                 kernel.appendLog(bytes);
             }
         }
 
         @Override
         void release() {
-            kernel.files.countOpen(node, -1);
+            kernel.fileSystem.adjustOpenCount(node, -1);
         }
 
         @Override
-        void code(StateCodec coder) {
-            super.code(coder);
-            node = kernel.files.byId(coder.number(node.id));
+        void encodeOrDecode(StateCodec coder) {
+            super.encodeOrDecode(coder);
+            node = kernel.fileSystem.byId(coder.int64(node.id));
             path = coder.text(path);
-            position = coder.number(position);
-            listed = coder.text(listed);
+            position = coder.int64(position);
+            lastListedName = coder.text(lastListedName);
         }
     }
 
@@ -193,34 +193,34 @@ abstract class OpenFile {
         @Override
         void consume(int length) {
             count = semaphore ? count - 1 : 0;
-            changed(OUT);
+            notifyWatchers(OUT);
         }
 
         @Override
-        int capacity(int wanted) {
+        int writeCapacity(int wanted) {
             require(wanted >= 8, EINVAL);
             return 8;
         }
 
         @Override
         void write(byte[] bytes) {
-            long value = AddressSpace.struct(8).put(bytes).getLong(0);
+            long value = AddressSpace.allocateStruct(8).put(bytes).getLong(0);
             require(value != -1, EINVAL);
             require(Long.compareUnsigned(value, -2 - count) <= 0, Errno.EAGAIN);
             count += value;
-            changed(IN);
+            notifyWatchers(IN);
         }
 
         @Override
-        int events() {
+        int readyEvents() {
             return (count != 0 ? IN : 0) | (count != -2 ? OUT : 0);
         }
 
         @Override
-        void code(StateCodec coder) {
-            super.code(coder);
-            count = coder.number(count);
-            semaphore = coder.flag(semaphore);
+        void encodeOrDecode(StateCodec coder) {
+            super.encodeOrDecode(coder);
+            count = coder.int64(count);
+            semaphore = coder.bool(semaphore);
         }
     }
 }

@@ -10,7 +10,7 @@ import java.util.List;
 
 /** The calls for clocks, resource limits, and facts about the process and the system. */
 final class ProcessCalls {
-    private static final int RESOURCES = 16;
+    private static final int RLIMIT_COUNT = 16;
     private static final int RLIMIT_STACK = 3;
     private static final int RLIMIT_NOFILE = 7;
     private static final long UNLIMITED = -1;
@@ -25,14 +25,14 @@ final class ProcessCalls {
      * PR_SET_PDEATHSIG, PR_SET_KEEPCAPS, PR_SET_CHILD_SUBREAPER and PR_SET_NO_NEW_PRIVS. They have no effect, because a
      * guest has no parent that could end, no capabilities, no children and no {@code exec}.
      */
-    private static final List<Integer> IGNORED_OPTIONS = List.of(1, 8, 36, 38);
+    private static final List<Integer> IGNORED_PRCTL_OPTIONS = List.of(1, 8, 36, 38);
 
     private static final long NANOS_PER_TICK = 10_000_000;
 
     private final Kernel kernel;
     // Only the limit on descriptors is enforced.
-    private final long[] softLimits = new long[RESOURCES];
-    private final long[] hardLimits = new long[RESOURCES];
+    private final long[] softLimits = new long[RLIMIT_COUNT];
+    private final long[] hardLimits = new long[RLIMIT_COUNT];
 
     ProcessCalls(Kernel kernel) {
         this.kernel = kernel;
@@ -41,8 +41,8 @@ final class ProcessCalls {
     void reset() {
         Arrays.fill(hardLimits, UNLIMITED);
         hardLimits[RLIMIT_STACK] = AddressSpace.STACK_BYTES;
-        hardLimits[RLIMIT_NOFILE] = Descriptors.MAX;
-        System.arraycopy(hardLimits, 0, softLimits, 0, RESOURCES);
+        hardLimits[RLIMIT_NOFILE] = Descriptors.DESCRIPTORS_MAX;
+        System.arraycopy(hardLimits, 0, softLimits, 0, RLIMIT_COUNT);
     }
 
     int descriptorLimit() {
@@ -51,7 +51,7 @@ final class ProcessCalls {
 
     long prlimit(int process, int resource, long limits, long old) {
         require(process == 0 || process == Kernel.PROCESS_ID, Errno.ESRCH);
-        require(resource >= 0 && resource < RESOURCES, EINVAL);
+        require(resource >= 0 && resource < RLIMIT_COUNT, EINVAL);
         long[] previous = {softLimits[resource], hardLimits[resource]};
         if (limits != 0) {
             long soft = kernel.addressSpace.memory.readLong(limits);
@@ -68,7 +68,7 @@ final class ProcessCalls {
     long clockGettime(int clock, long result) {
         require(clock <= 11, EINVAL);
         return kernel.addressSpace.writeTime(
-                result, clock < 0 || clock == 2 || clock == 3 ? kernel.cpuNanos : kernel.now, 1);
+                result, clock < 0 || clock == 2 || clock == 3 ? kernel.cpuNanos : kernel.nowNanos, 1);
     }
 
     long clockGetres(int clock, long result) {
@@ -80,14 +80,14 @@ final class ProcessCalls {
         if (zone != 0) {
             kernel.addressSpace.writeLongs(zone, 0);
         }
-        return time == 0 ? 0 : kernel.addressSpace.writeTime(time, kernel.now, 1000);
+        return time == 0 ? 0 : kernel.addressSpace.writeTime(time, kernel.nowNanos, 1000);
     }
 
     long times(long result) {
         if (result != 0) {
             kernel.addressSpace.writeLongs(result, kernel.cpuNanos / NANOS_PER_TICK, 0, 0, 0);
         }
-        return kernel.now / NANOS_PER_TICK;
+        return kernel.nowNanos / NANOS_PER_TICK;
     }
 
     long getrusage(int who, long result) {
@@ -101,13 +101,13 @@ final class ProcessCalls {
 
     long sysinfo(long result) {
         long total = kernel.addressSpace.limitBytes;
-        ByteBuffer out = AddressSpace.struct(112).putLong(kernel.now / Kernel.NANOS_PER_SECOND);
+        ByteBuffer out = AddressSpace.allocateStruct(112).putLong(kernel.nowNanos / Kernel.NANOS_PER_SECOND);
         out.putLong(32, total).putLong(40, total - kernel.addressSpace.memory.privateBytes());
         return kernel.addressSpace.write(result, out.putShort(80, (short) 1).putInt(104, 1));
     }
 
     long uname(long result) {
-        ByteBuffer out = AddressSpace.struct(6 * 65);
+        ByteBuffer out = AddressSpace.allocateStruct(6 * 65);
         List<String> fields = List.of("Linux", "guest", "6.1.0", "#1 pbft", "riscv64", "(none)");
         for (int i = 0; i < fields.size(); i++) {
             out.put(65 * i, fields.get(i).getBytes(StandardCharsets.US_ASCII));
@@ -117,7 +117,7 @@ final class ProcessCalls {
 
     long getrandom(long buffer, long length) {
         require(length >= 0, EINVAL);
-        byte[] bytes = kernel.randomBytes((int) Math.min(length, Descriptors.TRANSFER_MAX));
+        byte[] bytes = kernel.randomBytes((int) Math.min(length, Descriptors.TRANSFER_BYTES_MAX));
         kernel.addressSpace.write(buffer, bytes);
         return bytes.length;
     }
@@ -147,22 +147,22 @@ final class ProcessCalls {
                 yield 0;
             }
             case PR_GET_NAME -> kernel.addressSpace.write(argument, task.name);
-            default -> kernel.version.isAtLeast(KernelVersion.V3) ? privilegeOption(option, argument) : -EINVAL;
+            default -> kernel.version.isAtLeast(KernelVersion.V3) ? prctlPrivilege(option, argument) : -EINVAL;
         };
     }
 
-    private static long privilegeOption(int option, long argument) {
+    private static long prctlPrivilege(int option, long argument) {
         if (option == PR_CAP_AMBIENT) {
             // The set of ambient capabilities is always empty.
             require(argument != PR_CAP_AMBIENT_RAISE, Errno.EPERM);
             require(argument >= 1 && argument <= PR_CAP_AMBIENT_CLEAR_ALL, EINVAL);
             return 0;
         }
-        return IGNORED_OPTIONS.contains(option) ? 0 : -EINVAL;
+        return IGNORED_PRCTL_OPTIONS.contains(option) ? 0 : -EINVAL;
     }
 
-    void code(StateCodec coder) {
-        coder.numbers(softLimits);
-        coder.numbers(hardLimits);
+    void encodeOrDecode(StateCodec coder) {
+        coder.int64Array(softLimits);
+        coder.int64Array(hardLimits);
     }
 }

@@ -7,14 +7,15 @@ import java.util.List;
  *
  * @param argv the arguments, of which the first is the path of the executable in the image
  * @param env the environment, as {@code NAME=value}
- * @param memoryMax the limit in bytes for memory pages that hold data
- * @param filesMax the limit in bytes for writable files
+ * @param memoryBytesMax the limit in bytes for memory pages that hold data
+ * @param fileBytesMax the limit in bytes for writable files
  * @param version the {@link KernelVersion} that the process sees until it ends
  */
-public record Program(List<String> argv, List<String> env, long memoryMax, long filesMax, KernelVersion version) {
+public record Program(
+        List<String> argv, List<String> env, long memoryBytesMax, long fileBytesMax, KernelVersion version) {
     /** Uses the latest version of the kernel. */
-    public Program(List<String> argv, List<String> env, long memoryMax, long filesMax) {
-        this(argv, env, memoryMax, filesMax, KernelVersion.LATEST);
+    public Program(List<String> argv, List<String> env, long memoryBytesMax, long fileBytesMax) {
+        this(argv, env, memoryBytesMax, fileBytesMax, KernelVersion.LATEST);
     }
 
     public Program {

@@ -31,9 +31,9 @@ final class Scheduler {
     final List<Task> tasks = new ArrayList<>();
 
     private final Kernel kernel;
-    private int current;
+    private int currentTaskIndex;
     private long sliceLeft;
-    private int lastId;
+    private int lastThreadId;
     /** No deadline is earlier than this time. */
     private long earliestDeadline;
     /** The cost by which earlier runs exceeded their budget. It keeps expensive calls within the budget on average. */
@@ -45,17 +45,17 @@ final class Scheduler {
 
     void startMain(Task main) {
         main.id = Kernel.PROCESS_ID;
-        lastId = main.id;
+        lastThreadId = main.id;
         tasks.add(main);
     }
 
     long run(long budget) {
         long used = budgetOverrun + kernel.advanceClockByCost();
         while (used < budget && kernel.exit == null) {
-            if (kernel.now >= earliestDeadline) {
+            if (kernel.nowNanos >= earliestDeadline) {
                 expireDeadlines();
             }
-            Task task = pick();
+            Task task = pickTask();
             if (task == null) {
                 break;
             }
@@ -70,15 +70,15 @@ final class Scheduler {
         return Math.min(used, budget);
     }
 
-    private @Nullable Task pick() {
-        if (sliceLeft > 0 && current < tasks.size() && tasks.get(current).waiting == Wait.NONE) {
-            return tasks.get(current);
+    private @Nullable Task pickTask() {
+        if (sliceLeft > 0 && currentTaskIndex < tasks.size() && tasks.get(currentTaskIndex).waitKind == Wait.NONE) {
+            return tasks.get(currentTaskIndex);
         }
         for (int i = 1; i <= tasks.size(); i++) {
-            int index = (current + i) % tasks.size();
-            if (tasks.get(index).waiting == Wait.NONE) {
+            int index = (currentTaskIndex + i) % tasks.size();
+            if (tasks.get(index).waitKind == Wait.NONE) {
                 kernel.charge(i);
-                current = index;
+                currentTaskIndex = index;
                 sliceLeft = TIME_SLICE;
                 return tasks.get(index);
             }
@@ -88,13 +88,13 @@ final class Scheduler {
 
     private void step(Task task, long budget) {
         if (task.blocked) {
-            kernel.calls.execute(task);
+            kernel.systemCalls.execute(task);
         } else if (!kernel.signals.deliverPending(task)) {
-            Trap trap = kernel.processor.run(task.hart, kernel.addressSpace.memory, budget, kernel.now);
-            kernel.charge(kernel.processor.executed() + 1);
+            Trap trap = kernel.processor.run(task.hart, kernel.addressSpace.memory, budget, kernel.nowNanos);
+            kernel.charge(kernel.processor.executedInstructions() + 1);
             switch (trap) {
                 case PREEMPTED -> {}
-                case SYSTEM_CALL -> kernel.calls.execute(task);
+                case SYSTEM_CALL -> kernel.systemCalls.execute(task);
                 case OUT_OF_MEMORY -> kernel.terminateOutOfMemory();
                 default -> kernel.signals.deliverFault(task, trap, kernel.processor.trapAddress());
             }
@@ -105,19 +105,19 @@ final class Scheduler {
         kernel.signals.expireTimer();
         kernel.charge(tasks.size());
         for (Task task : tasks) {
-            if (task.deadline <= kernel.now) {
-                task.waiting = Wait.NONE;
+            if (task.deadline <= kernel.nowNanos) {
+                task.waitKind = Wait.NONE;
             }
         }
-        earliestDeadline = deadline();
+        earliestDeadline = nextDeadline();
     }
 
     /** Makes the scheduler check all deadlines again, after a change to one that is not the current thread's. */
-    void deadlineChanged() {
+    void onDeadlineChanged() {
         earliestDeadline = 0;
     }
 
-    long deadline() {
+    long nextDeadline() {
         long deadline = kernel.signals.timerDeadline();
         for (Task task : tasks) {
             deadline = Math.min(deadline, task.deadline);
@@ -125,17 +125,17 @@ final class Scheduler {
         return deadline;
     }
 
-    boolean runnable() {
+    boolean isRunnable() {
         return (budgetOverrun > 0 && kernel.exit == null)
-                || deadline() <= kernel.now
-                || tasks.stream().anyMatch(task -> task.waiting == Wait.NONE);
+                || nextDeadline() <= kernel.nowNanos
+                || tasks.stream().anyMatch(task -> task.waitKind == Wait.NONE);
     }
 
     void wakeWaitersOf(OpenFile file) {
         kernel.charge(tasks.size());
         for (Task task : tasks) {
-            if (task.waiting == Wait.ANY_FILE || (task.waiting == Wait.FILE && task.waitKey == file.id)) {
-                task.waiting = Wait.NONE;
+            if (task.waitKind == Wait.ANY_FILE || (task.waitKind == Wait.FILE && task.waitKey == file.id)) {
+                task.waitKind = Wait.NONE;
             }
         }
     }
@@ -159,10 +159,10 @@ final class Scheduler {
         require(tasks.size() < THREADS_MAX, EAGAIN);
         kernel.charge(1000);
         do {
-            lastId = lastId == THREAD_ID_MAX ? Kernel.PROCESS_ID + 1 : lastId + 1;
-        } while (find(lastId) != null);
+            lastThreadId = lastThreadId == THREAD_ID_MAX ? Kernel.PROCESS_ID + 1 : lastThreadId + 1;
+        } while (find(lastThreadId) != null);
         Task child = new Task();
-        child.id = lastId;
+        child.id = lastThreadId;
         child.name = parent.name;
         child.setSignalMask(parent.signalMask);
         child.hart = parent.hart.copy();
@@ -209,12 +209,12 @@ final class Scheduler {
     }
 
     long sleep(Task task, boolean absolute, long time, long remaining) {
-        long duration = kernel.addressSpace.readTimespec(time) - (absolute ? kernel.now : 0);
-        if (task.timesOut(kernel.now, duration)) {
+        long duration = kernel.addressSpace.readTimespec(time) - (absolute ? kernel.nowNanos : 0);
+        if (task.armAndCheckDeadline(kernel.nowNanos, duration)) {
             return 0;
         }
-        if (!absolute && remaining != 0 && kernel.signals.next(task) != 0) {
-            kernel.addressSpace.writeTime(remaining, task.deadline - kernel.now, 1);
+        if (!absolute && remaining != 0 && kernel.signals.nextDeliverable(task) != 0) {
+            kernel.addressSpace.writeTime(remaining, task.deadline - kernel.nowNanos, 1);
         }
         return task.block(Wait.SLEEP, 0, false);
     }
@@ -231,11 +231,12 @@ final class Scheduler {
                         ? -EAGAIN
                         : requeueFutex(address, value, address2, (int) timeout);
             case 9 -> {
-                long duration = timeout == 0 ? Task.NEVER : kernel.addressSpace.readTimespec(timeout) - kernel.now;
+                long duration =
+                        timeout == 0 ? Task.NO_DEADLINE : kernel.addressSpace.readTimespec(timeout) - kernel.nowNanos;
                 yield awaitFutex(task, address, value, duration, value3);
             }
             case 10 -> wakeFutex(address, value, value3);
-            default -> kernel.unsupported(task.hart.get(Hart.A7));
+            default -> kernel.countUnsupportedCall(task.hart.get(Hart.A7));
         };
     }
 
@@ -244,18 +245,18 @@ final class Scheduler {
         if (kernel.addressSpace.memory.readInt(address) != expected) {
             return -EAGAIN;
         }
-        if (task.timesOut(kernel.now, duration)) {
+        if (task.armAndCheckDeadline(kernel.nowNanos, duration)) {
             return -ETIMEDOUT;
         }
         task.futexBits = bits;
-        task.waitingSince = kernel.now;
-        return task.block(Wait.FUTEX, address, duration == Task.NEVER);
+        task.waitingSince = kernel.nowNanos;
+        return task.block(Wait.FUTEX, address, duration == Task.NO_DEADLINE);
     }
 
     private long wakeFutex(long address, int count, int bits) {
         require(bits != 0, EINVAL);
         List<Task> waiters = futexWaiters(address, bits, Math.max(count, 1));
-        waiters.forEach(waiter -> waiter.complete(0));
+        waiters.forEach(waiter -> waiter.completeSystemCall(0));
         return waiters.size();
     }
 
@@ -270,7 +271,7 @@ final class Scheduler {
     private List<Task> futexWaiters(long address, int bits, int max) {
         List<Task> waiters = new ArrayList<>();
         for (Task task : tasks) {
-            if (task.waiting == Wait.FUTEX && task.waitKey == address && (task.futexBits & bits) != 0) {
+            if (task.waitKind == Wait.FUTEX && task.waitKey == address && (task.futexBits & bits) != 0) {
                 waiters.add(task);
             }
         }
@@ -279,12 +280,12 @@ final class Scheduler {
         return waiters.subList(0, Math.min(max, waiters.size()));
     }
 
-    void code(StateCodec coder) {
-        current = coder.integer(current);
-        sliceLeft = coder.number(sliceLeft);
-        lastId = coder.integer(lastId);
-        earliestDeadline = coder.number(earliestDeadline);
-        budgetOverrun = coder.number(budgetOverrun);
-        coder.collection(tasks, new Task(), task -> (coder.decoding ? new Task() : task).code(coder));
+    void encodeOrDecode(StateCodec coder) {
+        currentTaskIndex = coder.int32(currentTaskIndex);
+        sliceLeft = coder.int64(sliceLeft);
+        lastThreadId = coder.int32(lastThreadId);
+        earliestDeadline = coder.int64(earliestDeadline);
+        budgetOverrun = coder.int64(budgetOverrun);
+        coder.collection(tasks, new Task(), task -> (coder.decoding ? new Task() : task).encodeOrDecode(coder));
     }
 }

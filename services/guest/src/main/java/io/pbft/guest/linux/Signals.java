@@ -24,7 +24,7 @@ final class Signals {
     private static final int SIGSEGV = 11;
     private static final int SIGALRM = 14;
     private static final int SIGSTOP = 19;
-    private static final int COUNT = 64;
+    private static final int SIGNAL_COUNT = 64;
     private static final long UNBLOCKABLE = bit(Guest.SIGKILL) | bit(SIGSTOP);
     /** SIGCHLD to SIGURG, and SIGWINCH. They include the stop signals, because nothing could continue the process. */
     private static final long IGNORED_BY_DEFAULT = (bit(24) - bit(17)) | bit(28);
@@ -48,13 +48,13 @@ final class Signals {
     private static final int FRAME_BYTES = FRAME_FLOATS + 528;
 
     private final Kernel kernel;
-    private final long[] handlers = new long[COUNT + 1];
-    private final long[] flags = new long[COUNT + 1];
-    private final long[] masks = new long[COUNT + 1];
+    private final long[] handlers = new long[SIGNAL_COUNT + 1];
+    private final long[] flags = new long[SIGNAL_COUNT + 1];
+    private final long[] masks = new long[SIGNAL_COUNT + 1];
     /** Signals for the process that every thread blocked when they were sent. */
-    private long pending;
+    private long pendingForProcess;
 
-    private long timerDeadline = Task.NEVER;
+    private long timerDeadline = Task.NO_DEADLINE;
     private long timerInterval;
 
     Signals(Kernel kernel) {
@@ -65,8 +65,8 @@ final class Signals {
         Arrays.fill(handlers, SIG_DFL);
         Arrays.fill(flags, 0);
         Arrays.fill(masks, 0);
-        pending = 0;
-        timerDeadline = Task.NEVER;
+        pendingForProcess = 0;
+        timerDeadline = Task.NO_DEADLINE;
         timerInterval = 0;
     }
 
@@ -75,7 +75,7 @@ final class Signals {
     }
 
     static boolean isValid(int signal) {
-        return signal >= 1 && signal <= COUNT;
+        return signal >= 1 && signal <= SIGNAL_COUNT;
     }
 
     void sendToProcess(int signal) {
@@ -89,24 +89,24 @@ final class Signals {
                 return;
             }
         }
-        pending |= bit(signal);
+        pendingForProcess |= bit(signal);
         // One of the threads may be in sigtimedwait.
-        kernel.scheduler.tasks.forEach(task -> task.waiting = Wait.NONE);
+        kernel.scheduler.tasks.forEach(task -> task.waitKind = Wait.NONE);
     }
 
     void sendToThread(Task task, int signal) {
         task.pendingSignals |= bit(signal);
-        task.waiting = Wait.NONE;
+        task.waitKind = Wait.NONE;
     }
 
     /** Returns the signal that the thread must handle next, or 0. Discards ignored signals. */
-    int next(Task task) {
-        for (long set = (task.pendingSignals | pending) & ~task.signalMask; set != 0; set &= set - 1) {
+    int nextDeliverable(Task task) {
+        for (long set = (task.pendingSignals | pendingForProcess) & ~task.signalMask; set != 0; set &= set - 1) {
             int signal = Long.numberOfTrailingZeros(set) + 1;
             if (!isIgnored(signal)) {
                 return signal;
             }
-            take(task, signal);
+            removePending(task, signal);
         }
         return 0;
     }
@@ -116,10 +116,10 @@ final class Signals {
     }
 
     /** Removes a pending signal, and returns its {@code si_code}. */
-    private int take(Task task, int signal) {
+    private int removePending(Task task, int signal) {
         int code = (task.directedSignals & bit(signal)) != 0 ? SI_TKILL : 0;
         if ((task.pendingSignals & bit(signal)) == 0) {
-            pending &= ~bit(signal);
+            pendingForProcess &= ~bit(signal);
         }
         task.pendingSignals &= ~bit(signal);
         task.directedSignals &= ~bit(signal);
@@ -128,24 +128,24 @@ final class Signals {
 
     /** Delivers one pending signal, and returns whether there was one. */
     boolean deliverPending(Task task) {
-        int signal = next(task);
+        int signal = nextDeliverable(task);
         if (signal != 0) {
-            deliver(task, signal, senderInfo(signal, take(task, signal)), "");
+            deliver(task, signal, senderInfo(signal, removePending(task, signal)), "");
         }
         return signal != 0;
     }
 
     /** Ends or restarts the blocked system call of a thread if a signal is pending. */
-    void interrupt(Task task) {
-        int signal = next(task);
+    void interruptSystemCall(Task task) {
+        int signal = nextDeliverable(task);
         if (signal == 0) {
             return;
         }
-        if (task.progress == 0 && task.restartable && (flags[signal] & SA_RESTART) != 0) {
+        if (task.transferredBytes == 0 && task.restartable && (flags[signal] & SA_RESTART) != 0) {
             task.hart.setPc(task.hart.pc() - 4);
-            task.complete(task.argument(0));
+            task.completeSystemCall(task.systemCallArgument(0));
         } else {
-            task.complete(task.progress > 0 ? task.progress : -EINTR);
+            task.completeSystemCall(task.transferredBytes > 0 ? task.transferredBytes : -EINTR);
         }
         deliverPending(task);
     }
@@ -162,16 +162,16 @@ final class Signals {
         if (handlers[signal] == SIG_IGN || (task.signalMask & bit(signal)) != 0) {
             handlers[signal] = SIG_DFL;
         }
-        ByteBuffer info = info(signal, trap == Trap.FORBIDDEN ? 2 : 1).putLong(16, address);
+        ByteBuffer info = newSiginfo(signal, trap == Trap.FORBIDDEN ? 2 : 1).putLong(16, address);
         deliver(task, signal, info, " at instruction 0x" + Long.toHexString(task.hart.pc()));
     }
 
-    private static ByteBuffer info(int signal, int code) {
-        return AddressSpace.struct(INFO_BYTES).putInt(0, signal).putInt(8, code);
+    private static ByteBuffer newSiginfo(int signal, int code) {
+        return AddressSpace.allocateStruct(INFO_BYTES).putInt(0, signal).putInt(8, code);
     }
 
     private static ByteBuffer senderInfo(int signal, int code) {
-        return info(signal, code).putInt(16, Kernel.PROCESS_ID).putInt(20, Kernel.USER_ID);
+        return newSiginfo(signal, code).putInt(16, Kernel.PROCESS_ID).putInt(20, Kernel.USER_ID);
     }
 
     private void deliver(Task task, int signal, ByteBuffer info, String location) {
@@ -181,13 +181,13 @@ final class Signals {
         }
         kernel.charge(500);
         Hart hart = task.hart;
-        boolean switchStack = (flags[signal] & SA_ONSTACK) != 0 && stackFlags(task) == 0;
+        boolean switchStack = (flags[signal] & SA_ONSTACK) != 0 && altStackFlags(task) == 0;
         long address =
                 ((switchStack ? task.signalStack + task.signalStackSize : hart.get(Hart.SP)) - FRAME_BYTES) & -16;
-        ByteBuffer frame = AddressSpace.struct(FRAME_BYTES).put(info);
+        ByteBuffer frame = AddressSpace.allocateStruct(FRAME_BYTES).put(info);
         frame.position(FRAME_STACK)
                 .putLong(task.signalStack)
-                .putLong(stackFlags(task))
+                .putLong(altStackFlags(task))
                 .putLong(task.signalStackSize);
         frame.putLong(FRAME_MASK, task.savedSignalMask).putInt(FRAME_FLOATS + 256, hart.fcsr());
         for (int i = 0; i < 32; i++) {
@@ -204,7 +204,7 @@ final class Signals {
             return;
         }
         hart.setPc(handlers[signal]);
-        hart.set(Hart.RA, AddressSpace.SIGNAL_RETURN);
+        hart.set(Hart.RA, AddressSpace.SIGNAL_TRAMPOLINE);
         hart.set(Hart.SP, address);
         hart.set(Hart.A0, signal);
         hart.set(Hart.A0 + 1, address);
@@ -265,8 +265,8 @@ final class Signals {
             masks[signal] = struct.getLong() & ~UNBLOCKABLE;
             if (isIgnored(signal)) {
                 kernel.charge(kernel.scheduler.tasks.size());
-                kernel.scheduler.tasks.forEach(task -> take(task, signal));
-                pending &= ~bit(signal);
+                kernel.scheduler.tasks.forEach(task -> removePending(task, signal));
+                pendingForProcess &= ~bit(signal);
             }
         }
         return old == 0 ? 0 : kernel.addressSpace.writeLongs(old, previous);
@@ -275,12 +275,12 @@ final class Signals {
     long sigprocmask(Task task, int how, long set, long old) {
         long previous = task.signalMask;
         if (set != 0) {
-            long given = readSet(set);
+            long requestedSet = readSet(set);
             task.setSignalMask(
                     switch (how) {
-                        case 0 -> previous | given;
-                        case 1 -> previous & ~given;
-                        case 2 -> given;
+                        case 0 -> previous | requestedSet;
+                        case 1 -> previous & ~requestedSet;
+                        case 2 -> requestedSet;
                         default -> throw new Errno(EINVAL);
                     });
         }
@@ -299,7 +299,7 @@ final class Signals {
     }
 
     long sigpending(Task task, long set) {
-        return kernel.addressSpace.writeLongs(set, (task.pendingSignals | pending) & task.signalMask);
+        return kernel.addressSpace.writeLongs(set, (task.pendingSignals | pendingForProcess) & task.signalMask);
     }
 
     long sigsuspend(Task task, long set) {
@@ -308,14 +308,14 @@ final class Signals {
     }
 
     long sigtimedwait(Task task, long set, long info, long timeout) {
-        long available = readSet(set) & (task.pendingSignals | pending);
+        long available = readSet(set) & (task.pendingSignals | pendingForProcess);
         if (available == 0) {
-            return task.timesOut(kernel.now, kernel.addressSpace.readTimeout(timeout))
+            return task.armAndCheckDeadline(kernel.nowNanos, kernel.addressSpace.readTimeout(timeout))
                     ? -EAGAIN
                     : task.block(Wait.SLEEP, 0, false);
         }
         int signal = Long.numberOfTrailingZeros(available) + 1;
-        int code = take(task, signal);
+        int code = removePending(task, signal);
         if (info != 0) {
             kernel.addressSpace.write(info, senderInfo(signal, code));
         }
@@ -323,11 +323,11 @@ final class Signals {
     }
 
     long sigaltstack(Task task, long stack, long old) {
-        long[] previous = {task.signalStack, stackFlags(task), task.signalStackSize};
+        long[] previous = {task.signalStack, altStackFlags(task), task.signalStackSize};
         if (stack != 0) {
             ByteBuffer struct = kernel.addressSpace.readStruct(stack, 24);
             boolean disable = struct.getInt(8) == SS_DISABLE;
-            require(stackFlags(task) != SS_ONSTACK, EPERM);
+            require(altStackFlags(task) != SS_ONSTACK, EPERM);
             require(disable || struct.getInt(8) == 0, EINVAL);
             require(disable || struct.getLong(16) >= 2048, ENOMEM);
             task.signalStack = disable ? 0 : struct.getLong(0);
@@ -336,7 +336,7 @@ final class Signals {
         return old == 0 ? 0 : kernel.addressSpace.writeLongs(old, previous);
     }
 
-    private static int stackFlags(Task task) {
+    private static int altStackFlags(Task task) {
         if (task.signalStackSize == 0) {
             return SS_DISABLE;
         }
@@ -348,12 +348,12 @@ final class Signals {
     long itimer(int which, long value, long old) {
         require(which == 0, EINVAL);
         long interval = timerInterval;
-        long remaining = timerDeadline == Task.NEVER ? 0 : Math.max(1000, timerDeadline - kernel.now);
+        long remaining = timerDeadline == Task.NO_DEADLINE ? 0 : Math.max(1000, timerDeadline - kernel.nowNanos);
         if (value != 0) {
             long delay = kernel.addressSpace.readTime(value + 16, 1000);
             timerInterval = kernel.addressSpace.readTime(value, 1000);
-            timerDeadline = delay == 0 ? Task.NEVER : kernel.now + delay;
-            kernel.scheduler.deadlineChanged();
+            timerDeadline = delay == 0 ? Task.NO_DEADLINE : kernel.nowNanos + delay;
+            kernel.scheduler.onDeadlineChanged();
         }
         if (old != 0) {
             kernel.addressSpace.writeTime(old, interval, 1000);
@@ -367,18 +367,18 @@ final class Signals {
     }
 
     void expireTimer() {
-        if (timerDeadline <= kernel.now) {
-            timerDeadline = timerInterval == 0 ? Task.NEVER : kernel.now + timerInterval;
+        if (timerDeadline <= kernel.nowNanos) {
+            timerDeadline = timerInterval == 0 ? Task.NO_DEADLINE : kernel.nowNanos + timerInterval;
             sendToProcess(SIGALRM);
         }
     }
 
-    void code(StateCodec coder) {
-        coder.numbers(handlers);
-        coder.numbers(flags);
-        coder.numbers(masks);
-        pending = coder.number(pending);
-        timerDeadline = coder.number(timerDeadline);
-        timerInterval = coder.number(timerInterval);
+    void encodeOrDecode(StateCodec coder) {
+        coder.int64Array(handlers);
+        coder.int64Array(flags);
+        coder.int64Array(masks);
+        pendingForProcess = coder.int64(pendingForProcess);
+        timerDeadline = coder.int64(timerDeadline);
+        timerInterval = coder.int64(timerInterval);
     }
 }

@@ -37,9 +37,9 @@ final class Socket extends OpenFile {
 
     final ByteQueue input = new ByteQueue();
     /** The most bytes that {@link #input} holds. */
-    int window = WINDOW;
+    int inputBytesMax = WINDOW;
     /** Whether the input comes from outside. */
-    boolean inbound;
+    boolean hasExternalPeer;
 
     boolean inputEnded;
     boolean outputEnded;
@@ -47,7 +47,7 @@ final class Socket extends OpenFile {
     final TreeSet<Socket> backlog = new TreeSet<>(OLDEST_FIRST);
 
     int port;
-    boolean wildcard = true;
+    boolean hasWildcardAddress = true;
     int peerPort;
     int peerAddress;
     /** The boolean options that are set, by their position in {@link Network}'s list. */
@@ -76,57 +76,57 @@ final class Socket extends OpenFile {
     @Override
     void consume(int count) {
         input.remove(count);
-        kernel.network.countBuffered(inbound, -count);
+        kernel.network.countBuffered(hasExternalPeer, -count);
         if (peer != null && count > 0) {
-            peer.changed(OUT);
+            peer.notifyWatchers(OUT);
         }
     }
 
     @Override
-    int available() {
+    int unreadBytes() {
         return (peer != null && !readable() ? peer.input : input).size();
     }
 
-    int free() {
+    int freeBytes() {
         int minimum = family == PIPE ? PIPE_BUF : WINDOW_MIN;
-        return Math.max(0, (kernel.network.isUnderPressure(inbound) ? minimum : window) - input.size());
+        return Math.max(0, (kernel.network.isUnderPressure(hasExternalPeer) ? minimum : inputBytesMax) - input.size());
     }
 
     @Override
-    int capacity(int wanted) {
+    int writeCapacity(int wanted) {
         if (peer == null || outputEnded) {
             throw new Errno(Errno.EPIPE);
         }
-        int free = peer.free();
+        int free = peer.freeBytes();
         return family == PIPE && wanted <= PIPE_BUF && free < wanted ? 0 : Math.min(wanted, free);
     }
 
     @Override
     void write(byte[] bytes) {
-        append(bytes, bytes.length);
+        sendToPeer(bytes, bytes.length);
     }
 
-    void append(byte[] bytes, int length) {
+    void sendToPeer(byte[] bytes, int length) {
         if (peer != null && length > 0) {
             peer.input.add(bytes, length);
-            kernel.network.countBuffered(peer.inbound, length);
-            peer.changed(IN);
+            kernel.network.countBuffered(peer.hasExternalPeer, length);
+            peer.notifyWatchers(IN);
         }
     }
 
     @Override
     long timeout(boolean writing) {
         long timeout = timeouts[writing ? 1 : 0];
-        return timeout == 0 ? Task.NEVER : timeout;
+        return timeout == 0 ? Task.NO_DEADLINE : timeout;
     }
 
     @Override
-    int events() {
+    int readyEvents() {
         if (state != State.CONNECTED) {
             return state == State.NEW ? OUT | HUP : backlog.isEmpty() ? 0 : IN;
         }
         int in = input.size() > 0 ? IN : 0;
-        int out = peer == null || outputEnded || peer.free() >= (family == PIPE ? PIPE_BUF : 1) ? OUT : 0;
+        int out = peer == null || outputEnded || peer.freeBytes() >= (family == PIPE ? PIPE_BUF : 1) ? OUT : 0;
         if (family == PIPE) {
             return readable() ? in | (peer == null ? HUP : 0) : out | (peer == null ? ERR : 0);
         }
@@ -136,7 +136,7 @@ final class Socket extends OpenFile {
 
     void endInput() {
         inputEnded = true;
-        changed(IN | RDHUP);
+        notifyWatchers(IN | RDHUP);
         if (family == AF_UNIX && peer != null) {
             peer.endOutput();
         }
@@ -144,10 +144,10 @@ final class Socket extends OpenFile {
 
     void endOutput() {
         outputEnded = true;
-        changed(OUT | HUP);
+        notifyWatchers(OUT | HUP);
         if (peer != null) {
             peer.inputEnded = true;
-            peer.changed(IN | RDHUP);
+            peer.notifyWatchers(IN | RDHUP);
         }
     }
 
@@ -157,29 +157,29 @@ final class Socket extends OpenFile {
         if (peer != null) {
             peer.peer = null;
             peer.inputEnded = true;
-            peer.changed(IN | OUT | RDHUP | HUP);
+            peer.notifyWatchers(IN | OUT | RDHUP | HUP);
         }
         backlog.forEach(kernel.descriptors::release);
-        kernel.network.released(this);
+        kernel.network.onSocketReleased(this);
     }
 
     @Override
-    void code(StateCodec coder) {
-        super.code(coder);
-        family = coder.integer(family);
-        state = coder.constant(state);
-        peer = coder.flag(peer == null) ? null : kernel.network.code(coder, peer == null ? this : peer);
-        input.code(coder);
-        window = coder.integer(window);
-        inbound = coder.flag(inbound);
-        inputEnded = coder.flag(inputEnded);
-        outputEnded = coder.flag(outputEnded);
-        coder.collection(backlog, this, socket -> kernel.network.code(coder, socket));
-        port = coder.integer(port);
-        wildcard = coder.flag(wildcard);
-        peerPort = coder.integer(peerPort);
-        peerAddress = coder.integer(peerAddress);
-        options = coder.integer(options);
-        coder.numbers(timeouts);
+    void encodeOrDecode(StateCodec coder) {
+        super.encodeOrDecode(coder);
+        family = coder.int32(family);
+        state = coder.enumValue(state);
+        peer = coder.bool(peer == null) ? null : kernel.network.encodeOrDecode(coder, peer == null ? this : peer);
+        input.encodeOrDecode(coder);
+        inputBytesMax = coder.int32(inputBytesMax);
+        hasExternalPeer = coder.bool(hasExternalPeer);
+        inputEnded = coder.bool(inputEnded);
+        outputEnded = coder.bool(outputEnded);
+        coder.collection(backlog, this, socket -> kernel.network.encodeOrDecode(coder, socket));
+        port = coder.int32(port);
+        hasWildcardAddress = coder.bool(hasWildcardAddress);
+        peerPort = coder.int32(peerPort);
+        peerAddress = coder.int32(peerAddress);
+        options = coder.int32(options);
+        coder.int64Array(timeouts);
     }
 }

@@ -47,35 +47,35 @@ final class StateCodec {
         bufferHandler.accept(buffer);
     }
 
-    long number(long value) {
+    long int64(long value) {
         if (decoding) {
-            return reserve(Long.BYTES).getLong();
+            return bufferWithRemaining(Long.BYTES).getLong();
         }
-        reserve(Long.BYTES).putLong(value);
+        bufferWithRemaining(Long.BYTES).putLong(value);
         return value;
     }
 
-    int integer(int value) {
+    int int32(int value) {
         if (decoding) {
-            return reserve(Integer.BYTES).getInt();
+            return bufferWithRemaining(Integer.BYTES).getInt();
         }
-        reserve(Integer.BYTES).putInt(value);
+        bufferWithRemaining(Integer.BYTES).putInt(value);
         return value;
     }
 
-    boolean flag(boolean value) {
-        return integer(value ? 1 : 0) != 0;
+    boolean bool(boolean value) {
+        return int32(value ? 1 : 0) != 0;
     }
 
-    <E extends Enum<E>> E constant(E value) {
+    <E extends Enum<E>> E enumValue(E value) {
         return Enum.valueOf(value.getDeclaringClass(), text(value.name()));
     }
 
     byte[] bytes(byte[] value) {
-        int length = integer(value.length);
+        int length = int32(value.length);
         byte[] bytes = decoding ? new byte[length] : value;
         for (int done = 0; done < length; ) {
-            int count = Math.min(length - done, reserve(1).remaining());
+            int count = Math.min(length - done, bufferWithRemaining(1).remaining());
             if (decoding) {
                 buffer.get(bytes, done, count);
             } else {
@@ -95,13 +95,13 @@ final class StateCodec {
     }
 
     /** Codes an array of a fixed length in place. */
-    void numbers(long[] values) {
-        Arrays.setAll(values, i -> number(values[i]));
+    void int64Array(long[] values) {
+        Arrays.setAll(values, i -> int64(values[i]));
     }
 
     /** Codes a collection in place. A decoder fills the empty collection, and passes {@code blank} to the function. */
     <T> void collection(Collection<T> values, T blank, UnaryOperator<T> element) {
-        int count = integer(values.size());
+        int count = int32(values.size());
         if (decoding) {
             for (int i = 0; i < count; i++) {
                 values.add(element.apply(blank));
@@ -115,7 +115,7 @@ final class StateCodec {
 
     /** Codes a map in place, like {@link #collection}. */
     <K, V> void map(SortedMap<K, V> map, K blankKey, UnaryOperator<K> key, V blankValue, UnaryOperator<V> value) {
-        int count = integer(map.size());
+        int count = int32(map.size());
         if (decoding) {
             for (int i = 0; i < count; i++) {
                 map.put(key.apply(blankKey), value.apply(blankValue));
@@ -129,7 +129,7 @@ final class StateCodec {
     }
 
     /** A number never spans two parts, so a decoder changes parts at the same places as the encoder did. */
-    private ByteBuffer reserve(int length) {
+    private ByteBuffer bufferWithRemaining(int length) {
         if (buffer.remaining() < length) {
             bufferHandler.accept(buffer);
         }

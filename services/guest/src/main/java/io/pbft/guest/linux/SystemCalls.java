@@ -1,6 +1,6 @@
 package io.pbft.guest.linux;
 
-import static io.pbft.guest.linux.Descriptors.buffer;
+import static io.pbft.guest.linux.Descriptors.singleIovec;
 
 import io.pbft.guest.cpu.Fault;
 import io.pbft.guest.cpu.Hart;
@@ -9,7 +9,7 @@ import io.pbft.guest.cpu.Trap;
 /** Dispatches system calls by their riscv64 number. The arguments are named {@code a} to {@code f}. */
 final class SystemCalls {
     /** The cost of entering the kernel. A call adds the cost of work that depends on its arguments. */
-    private static final int COST = 200;
+    private static final int ENTRY_COST = 200;
 
     private final Kernel kernel;
     private final Polling polling;
@@ -21,36 +21,38 @@ final class SystemCalls {
 
     /** Starts or continues the call that the thread's registers describe. */
     void execute(Task task) {
-        kernel.charge(COST);
+        kernel.charge(ENTRY_COST);
         task.retrying = task.blocked;
         task.blocked = false;
         long result;
         try {
             result = dispatch(task, task.hart.get(Hart.A7));
         } catch (Errno e) {
-            result = task.progress > 0 ? task.progress : -e.number;
+            result = task.transferredBytes > 0 ? task.transferredBytes : -e.number;
         } catch (Fault e) {
             if (e.trap() == Trap.OUT_OF_MEMORY) {
                 kernel.terminateOutOfMemory();
             }
-            result = task.progress > 0 ? task.progress : -Errno.EFAULT;
+            result = task.transferredBytes > 0 ? task.transferredBytes : -Errno.EFAULT;
         }
         if (!task.blocked) {
-            task.complete(result);
+            task.completeSystemCall(result);
             task.signalMask = task.savedSignalMask;
-        } else if (task.waiting != Task.Wait.NONE) {
-            kernel.signals.interrupt(task);
+        } else if (task.waitKind != Task.Wait.NONE) {
+            kernel.signals.interruptSystemCall(task);
         }
     }
 
     private long dispatch(Task task, long number) {
-        long a = task.argument(0);
-        long b = task.argument(1);
-        long c = task.argument(2);
-        long d = task.argument(3);
-        long e = task.argument(4);
-        long f = task.argument(5);
-        return number == (int) number ? descriptorCall(task, (int) number, a, b, c, d, e, f) : kernel.unsupported(-1);
+        long a = task.systemCallArgument(0);
+        long b = task.systemCallArgument(1);
+        long c = task.systemCallArgument(2);
+        long d = task.systemCallArgument(3);
+        long e = task.systemCallArgument(4);
+        long f = task.systemCallArgument(5);
+        return number == (int) number
+                ? descriptorCall(task, (int) number, a, b, c, d, e, f)
+                : kernel.countUnsupportedCall(-1);
     }
 
     private long descriptorCall(Task task, int number, long a, long b, long c, long d, long e, long f) {
@@ -68,14 +70,14 @@ final class SystemCalls {
             case 29 -> io.ioctl(fd, (int) b, c);
             case 57 -> io.close(fd);
             case 59 -> network.pipe(a, (int) b);
-            case 63 -> io.read(task, io.get(fd), buffer(b, c), 0);
-            case 64 -> io.write(task, io.get(fd), buffer(b, c), 0);
-            case 65 -> io.read(task, io.get(fd), io.vector(b, c), 0);
-            case 66 -> io.write(task, io.get(fd), io.vector(b, c), 0);
-            case 67 -> io.read(task, io.positioned(task, fd, d), buffer(b, c), 0);
-            case 68 -> io.write(task, io.positioned(task, fd, d), buffer(b, c), 0);
-            case 69 -> io.read(task, io.positioned(task, fd, d), io.vector(b, c), 0);
-            case 70 -> io.write(task, io.positioned(task, fd, d), io.vector(b, c), 0);
+            case 63 -> io.read(task, io.get(fd), singleIovec(b, c), 0);
+            case 64 -> io.write(task, io.get(fd), singleIovec(b, c), 0);
+            case 65 -> io.read(task, io.get(fd), io.readIovecs(b, c), 0);
+            case 66 -> io.write(task, io.get(fd), io.readIovecs(b, c), 0);
+            case 67 -> io.read(task, io.fileAtPosition(task, fd, d), singleIovec(b, c), 0);
+            case 68 -> io.write(task, io.fileAtPosition(task, fd, d), singleIovec(b, c), 0);
+            case 69 -> io.read(task, io.fileAtPosition(task, fd, d), io.readIovecs(b, c), 0);
+            case 70 -> io.write(task, io.fileAtPosition(task, fd, d), io.readIovecs(b, c), 0);
             case 71 -> io.sendfile(task, fd, (int) b, c, d);
             case 72 -> polling.pselect(task, (int) a, new long[] {b, c, d}, e, f);
             case 73 -> polling.ppoll(task, a, b, c, d);
@@ -85,8 +87,8 @@ final class SystemCalls {
             case 201 -> network.listen(fd);
             case 202 -> network.accept(task, fd, b, c, 0);
             case 203 -> network.connect(fd, b, (int) c);
-            case 204 -> network.name(fd, false, b, c);
-            case 205 -> network.name(fd, true, b, c);
+            case 204 -> network.socketName(fd, false, b, c);
+            case 205 -> network.socketName(fd, true, b, c);
             case 206 -> network.sendto(task, fd, b, c, (int) d);
             case 207 -> network.recvfrom(task, fd, b, c, (int) d, e, f);
             case 208 -> network.setsockopt(fd, (int) b, (int) c, d, (int) e);
@@ -128,7 +130,9 @@ final class SystemCalls {
             case 215 -> space.munmap(a, b);
             case 216 -> space.mremap(a, b, c, (int) d);
             case 220 ->
-                Scheduler.createsThread(a) ? scheduler.createThread(task, a, b, c, d, e) : kernel.unsupported(number);
+                Scheduler.createsThread(a)
+                        ? scheduler.createThread(task, a, b, c, d, e)
+                        : kernel.countUnsupportedCall(number);
             case 222 -> space.mmap(a, b, (int) c, (int) d, (int) e, f);
             case 226 -> space.mprotect(a, b, (int) c);
             case 233 -> space.madvise(a, b, (int) c);
@@ -137,7 +141,7 @@ final class SystemCalls {
     }
 
     private long processCall(Task task, int number, long a, long b, long c, long d, long e) {
-        ProcessCalls process = kernel.process;
+        ProcessCalls process = kernel.processCalls;
         return switch (number) {
             case 113 -> process.clockGettime((int) a, b);
             case 114 -> process.clockGetres((int) a, b);
@@ -147,7 +151,9 @@ final class SystemCalls {
             case 153 -> process.times(a);
             case 155, 156, 157, 172 -> Kernel.PROCESS_ID; // getpgid, getsid, setsid, getpid
             case 159 ->
-                kernel.version.isAtLeast(KernelVersion.V3) ? -Errno.EPERM : kernel.unsupported(number); // setgroups
+                kernel.version.isAtLeast(KernelVersion.V3)
+                        ? -Errno.EPERM
+                        : kernel.countUnsupportedCall(number); // setgroups
             case 160 -> process.uname(a);
             case 163 -> process.prlimit(0, (int) a, 0, b);
             case 164 -> process.prlimit(0, (int) a, b, 0);
@@ -178,7 +184,7 @@ final class SystemCalls {
         return switch (number) {
             case 17 -> files.getcwd(a, b);
             // flock, fsync, fdatasync, sync_file_range, readahead and fadvise64
-            case 32, 82, 83, 84, 213, 223 -> files.validate(fd);
+            case 32, 82, 83, 84, 213, 223 -> files.requireDescriptor(fd);
             case 34 -> files.mkdirat(fd, b, (int) c);
             case 35 -> files.unlinkat(fd, b, (int) c);
             case 36 -> files.symlinkat(a, (int) b, c);
@@ -205,7 +211,7 @@ final class SystemCalls {
             case 166 -> files.umask((int) a);
             case 276 -> files.renameat(fd, b, (int) c, d, (int) e);
             case 439 -> files.faccessat(fd, b, (int) c, (int) d);
-            default -> kernel.unsupported(number);
+            default -> kernel.countUnsupportedCall(number);
         };
     }
 }

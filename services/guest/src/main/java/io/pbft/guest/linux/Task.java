@@ -7,7 +7,7 @@ import io.pbft.guest.cpu.Hart;
  * stack holds guest state.
  */
 final class Task {
-    static final long NEVER = Long.MAX_VALUE;
+    static final long NO_DEADLINE = Long.MAX_VALUE;
 
     /** The event that wakes a thread. A signal or the deadline wakes it in any case. */
     enum Wait {
@@ -34,13 +34,13 @@ final class Task {
     /** Whether {@code SA_RESTART} applies to the blocked call. */
     boolean restartable;
 
-    Wait waiting = Wait.NONE;
+    Wait waitKind = Wait.NONE;
     long waitKey;
     int futexBits;
     long waitingSince;
-    long deadline = NEVER;
+    long deadline = NO_DEADLINE;
     /** The bytes that the current system call has transferred so far. */
-    long progress;
+    long transferredBytes;
 
     long signalMask;
     /** The signal mask to restore after the current system call, which may use a temporary one. */
@@ -53,35 +53,35 @@ final class Task {
     long signalStack;
     long signalStackSize;
 
-    long argument(int index) {
+    long systemCallArgument(int index) {
         return hart.get(Hart.A0 + index);
     }
 
     /** Leaves the current system call incomplete. Returns a placeholder for its result. */
     long block(Wait wait, long key, boolean restart) {
         blocked = true;
-        waiting = wait;
+        waitKind = wait;
         waitKey = key;
         restartable = restart;
         return 0;
     }
 
     /** Sets the deadline of the current system call, unless an earlier attempt has set it. Returns whether it has passed. */
-    boolean timesOut(long now, long duration) {
-        if (!retrying && duration != NEVER) {
+    boolean armAndCheckDeadline(long now, long duration) {
+        if (!retrying && duration != NO_DEADLINE) {
             deadline = now + duration;
         }
         return deadline <= now;
     }
 
     /** Completes the current system call. */
-    void complete(long result) {
+    void completeSystemCall(long result) {
         hart.set(Hart.A0, result);
         blocked = false;
         retrying = false;
-        waiting = Wait.NONE;
-        deadline = NEVER;
-        progress = 0;
+        waitKind = Wait.NONE;
+        deadline = NO_DEADLINE;
+        transferredBytes = 0;
     }
 
     void setSignalMask(long mask) {
@@ -89,26 +89,26 @@ final class Task {
         savedSignalMask = mask;
     }
 
-    Task code(StateCodec coder) {
-        id = coder.integer(id);
+    Task encodeOrDecode(StateCodec coder) {
+        id = coder.int32(id);
         hart = Hart.restore(coder.bytes(hart.save()));
         name = coder.bytes(name);
-        exitFutex = coder.number(exitFutex);
-        blocked = coder.flag(blocked);
-        retrying = coder.flag(retrying);
-        restartable = coder.flag(restartable);
-        waiting = coder.constant(waiting);
-        waitKey = coder.number(waitKey);
-        futexBits = coder.integer(futexBits);
-        waitingSince = coder.number(waitingSince);
-        deadline = coder.number(deadline);
-        progress = coder.number(progress);
-        signalMask = coder.number(signalMask);
-        savedSignalMask = coder.number(savedSignalMask);
-        pendingSignals = coder.number(pendingSignals);
-        directedSignals = coder.number(directedSignals);
-        signalStack = coder.number(signalStack);
-        signalStackSize = coder.number(signalStackSize);
+        exitFutex = coder.int64(exitFutex);
+        blocked = coder.bool(blocked);
+        retrying = coder.bool(retrying);
+        restartable = coder.bool(restartable);
+        waitKind = coder.enumValue(waitKind);
+        waitKey = coder.int64(waitKey);
+        futexBits = coder.int32(futexBits);
+        waitingSince = coder.int64(waitingSince);
+        deadline = coder.int64(deadline);
+        transferredBytes = coder.int64(transferredBytes);
+        signalMask = coder.int64(signalMask);
+        savedSignalMask = coder.int64(savedSignalMask);
+        pendingSignals = coder.int64(pendingSignals);
+        directedSignals = coder.int64(directedSignals);
+        signalStack = coder.int64(signalStack);
+        signalStackSize = coder.int64(signalStackSize);
         return this;
     }
 }

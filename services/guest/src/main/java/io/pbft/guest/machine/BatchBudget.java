@@ -16,14 +16,14 @@ import java.util.TreeMap;
  * not at all.
  */
 final class BatchBudget {
-    static final long MAIN = 2_000_000;
-    static final long RESERVE = 200_000;
+    static final long MAIN_INSTRUCTIONS = 2_000_000;
+    static final long RESERVE_INSTRUCTIONS = 200_000;
     static final long RESERVE_GRANT = 50_000;
 
     // The accounts other than the guests, whose names cannot contain a space.
-    static final String INSPECTION = " inspection";
-    static final String COLLECTION = " collection";
-    static final String UPLOADS = " uploads";
+    static final String INSPECTION_ACCOUNT = " inspection";
+    static final String COLLECTION_ACCOUNT = " collection";
+    static final String UPLOAD_ACCOUNT = " uploads";
 
     private final State state;
     private final long seq;
@@ -35,23 +35,25 @@ final class BatchBudget {
         this.state = state;
         this.seq = seq;
         this.account = account;
-        state.get(Keys.BUDGET)
+        state.get(Keys.BATCH_BUDGET)
                 .filter(value -> value.getLong(0) == seq)
                 .ifPresent(value -> read(WireReader.ofViews(value)));
     }
 
     /** Returns the instructions that the next operation may execute. If there are none, it must not run. */
-    long grant() {
-        return reserveSpent.getOrDefault(account, 0L) >= RESERVE ? 0 : Math.max(MAIN - mainSpent, RESERVE_GRANT);
+    long availableInstructions() {
+        return reserveSpent.getOrDefault(account, 0L) >= RESERVE_INSTRUCTIONS
+                ? 0
+                : Math.max(MAIN_INSTRUCTIONS - mainSpent, RESERVE_GRANT);
     }
 
     /** Charges the main budget only. Snapshots and starts have their own rate limit, so they leave the reserve intact. */
     void chargeMain(long instructions) {
-        charge(Math.min(instructions, MAIN - mainSpent));
+        charge(Math.min(instructions, MAIN_INSTRUCTIONS - mainSpent));
     }
 
     void charge(long instructions) {
-        long fromMain = Math.min(instructions, MAIN - mainSpent);
+        long fromMain = Math.min(instructions, MAIN_INSTRUCTIONS - mainSpent);
         mainSpent += fromMain;
         if (instructions > fromMain) {
             reserveSpent.merge(account, instructions - fromMain, Long::sum);
@@ -60,7 +62,7 @@ final class BatchBudget {
     }
 
     private void save() {
-        state.put(Keys.BUDGET, FieldCodec.encode(out -> {
+        state.put(Keys.BATCH_BUDGET, FieldCodec.encode(out -> {
             out.i64(seq);
             out.i64(mainSpent);
             FieldCodec.putList(out, List.copyOf(reserveSpent.entrySet()), spent -> {
@@ -73,8 +75,8 @@ final class BatchBudget {
     private void read(WireReader in) {
         in.i64("seq");
         mainSpent = in.i64("spent");
-        for (int left = FieldCodec.number(in, "accounts"); left > 0; left--) {
-            reserveSpent.put(FieldCodec.text(in, "account"), in.i64("spent"));
+        for (int left = FieldCodec.readNonNegativeInt(in, "accounts"); left > 0; left--) {
+            reserveSpent.put(FieldCodec.readText(in, "account"), in.i64("spent"));
         }
     }
 }

@@ -8,7 +8,7 @@ import io.pbft.guest.image.PackedImage;
 import io.pbft.guest.linux.Guest;
 import io.pbft.guest.linux.Image;
 import io.pbft.guest.linux.KernelVersion;
-import io.pbft.guest.linux.Store;
+import io.pbft.guest.linux.SnapshotStorage;
 import io.pbft.guest.wire.FieldCodec;
 import io.pbft.guest.wire.StepResult;
 import io.pbft.protocol.wire.WireWriter;
@@ -32,13 +32,13 @@ final class CachedGuest {
      * Unlike pages, the kernel's state stays on the heap after a snapshot. It counts this many times, so that a guest
      * cannot have both a large kernel and many snapshots that wait for a checkpoint.
      */
-    private static final int KERNEL_WEIGHT = 3;
+    private static final int KERNEL_BYTES_WEIGHT = 3;
 
     private final String name;
     private final GuestListener listener;
     private @Nullable Guest guest;
-    private @Nullable Digest digest;
-    private long space;
+    private @Nullable Digest cachedHistoryDigest;
+    private long keySpaceId;
     private long cacheBytes;
 
     /** The state of the current operation, through which the guest loads pages on demand. */
@@ -48,7 +48,7 @@ final class CachedGuest {
      * The keys and value checksums that the current snapshot has written. The chain already covers all inputs, so the
      * checksums only have to reveal corrupt memory and need not resist an attacker.
      */
-    private final WireWriter written = new WireWriter();
+    private final WireWriter writtenChecksums = new WireWriter();
 
     private long writtenBytes;
 
@@ -58,7 +58,7 @@ final class CachedGuest {
     }
 
     /** Sets the state to load pages from, and the heap that unchanged pages may occupy. */
-    void attach(@Nullable State current, long bytes) {
+    void attachState(@Nullable State current, long bytes) {
         state = current;
         cacheBytes = bytes;
         if (guest != null) {
@@ -68,7 +68,7 @@ final class CachedGuest {
 
     /** Returns the guest that {@code head} describes. The caller may only inspect it. */
     Guest load(GuestProgress head) {
-        if (digest == null || !digest.equals(head.historyDigest)) {
+        if (cachedHistoryDigest == null || !cachedHistoryDigest.equals(head.historyDigest)) {
             reload(head);
         }
         return guest();
@@ -76,37 +76,37 @@ final class CachedGuest {
 
     private void reload(GuestProgress head) {
         listener.operationStarted();
-        digest = null;
+        cachedHistoryDigest = null;
         // The processor holds only translated code, which takes seconds to create and is validated before each use.
         Processor processor = guest == null ? null : guest.processor();
         guest = null;
         GuestDefinition definition = GuestDefinition.of(state(), name);
-        space = definition.space();
+        keySpaceId = definition.keySpaceId();
         guest = processor == null
                 ? Guest.restore(image(definition), new SnapshotStore())
                 : Guest.restore(image(definition), new SnapshotStore(), processor);
         guest.memory().limitCache(cacheBytes);
         boolean same = true;
-        for (int i = 0; i < head.logEntries; i++) {
-            Bytes stored = state().get(Keys.log(space, i)).orElseThrow();
+        for (int i = 0; i < head.logEntryCount; i++) {
+            Bytes stored = state().get(Keys.logEntry(keySpaceId, i)).orElseThrow();
             LogEntry entry = FieldCodec.decode(stored.view(Digest.SIZE, stored.size()), LogEntry::read);
             // Memory may have been corrupt during the first execution. The replica must then keep running, because it
             // repairs its state only after its next checkpoint differs from those of its peers.
-            if (!outcome(entry.execute(guest())).isAt(stored, 0) && same) {
+            if (!outcomeDigest(entry.execute(guest())).isAt(stored, 0) && same) {
                 same = false;
-                listener.replayDiffered(name, head.steps - head.logEntries + i);
+                listener.replayDiverged(name, head.stepCount - head.logEntryCount + i);
             }
         }
-        digest = head.historyDigest;
-        listener.reloaded(name, head.logEntries);
+        cachedHistoryDigest = head.historyDigest;
+        listener.reloaded(name, head.logEntryCount);
     }
 
     /** Starts the program and returns the cost. Unless this is the first start, {@link #load} must have been called. */
     long start(GuestProgress head, GuestDefinition definition, KernelVersion version, long timeMillis, Digest seed) {
         Image image = image(definition);
-        digest = null;
-        if (head.starts == 0) {
-            space = definition.space();
+        cachedHistoryDigest = null;
+        if (head.startCount == 0) {
+            keySpaceId = definition.keySpaceId();
             guest = Guest.create(image, new SnapshotStore());
             guest.memory().limitCache(cacheBytes);
         }
@@ -115,19 +115,19 @@ final class CachedGuest {
                         definition.program(version),
                         timeMillis,
                         seed.toBytes().toByteArray());
-        head.extend(FieldCodec.encode(out -> {
+        head.extendHistoryDigest(FieldCodec.encode(out -> {
             out.bytes(definition.encode());
             out.i64(timeMillis);
             out.digest(seed);
         }));
-        head.starts++;
+        head.startCount++;
         head.startedMillis = timeMillis;
         return cost;
     }
 
     /** Executes an entry on the loaded guest, without writing to the state. */
-    LogEntry.Effect execute(LogEntry entry) {
-        digest = null;
+    LogEntry.StepOutcome execute(LogEntry entry) {
+        cachedHistoryDigest = null;
         if (!guest().memory().verifyCleanPage()) {
             listener.pageRepaired(name);
         }
@@ -135,17 +135,17 @@ final class CachedGuest {
     }
 
     /** Appends an executed entry to the log. */
-    void append(GuestProgress head, LogEntry entry, LogEntry.Effect effect) {
-        Bytes stored = outcome(effect).toBytes().concat(entry.encode());
-        state().put(Keys.log(space, head.logEntries++), stored);
-        head.extend(stored);
+    void appendToLog(GuestProgress head, LogEntry entry, LogEntry.StepOutcome effect) {
+        Bytes stored = outcomeDigest(effect).toBytes().concat(entry.encode());
+        state().put(Keys.logEntry(keySpaceId, head.logEntryCount++), stored);
+        head.extendHistoryDigest(stored);
         head.logBytes += stored.size();
         head.logInstructions += entry.cost(effect);
         head.instructions += effect.instructions();
-        head.steps++;
+        head.stepCount++;
     }
 
-    private static Digest outcome(LogEntry.Effect effect) {
+    private static Digest outcomeDigest(LogEntry.StepOutcome effect) {
         return Digest.ofBoth(
                 FieldCodec.encode(out -> out.i64(effect.instructions())),
                 new StepResult(true, effect.truncated(), 0, effect.outputs()).encode());
@@ -154,26 +154,26 @@ final class CachedGuest {
     /** Replaces the log by a snapshot, and returns the bytes that count towards the snapshot rate. */
     long snapshot(GuestProgress head) {
         listener.operationStarted();
-        digest = null;
-        written.clear();
+        cachedHistoryDigest = null;
+        writtenChecksums.clear();
         writtenBytes = 0;
         long kernelBytes = guest().snapshot();
-        for (int i = 0; i < head.logEntries; i++) {
-            state().delete(Keys.log(space, i));
+        for (int i = 0; i < head.logEntryCount; i++) {
+            state().delete(Keys.logEntry(keySpaceId, i));
         }
-        head.extend(written.digest().toBytes());
-        head.logEntries = 0;
+        head.extendHistoryDigest(writtenChecksums.digest().toBytes());
+        head.logEntryCount = 0;
         head.logBytes = 0;
         head.logInstructions = 0;
-        head.snapshots++;
+        head.snapshotCount++;
         listener.snapshotTaken(name, writtenBytes);
-        return writtenBytes + (KERNEL_WEIGHT - 1) * kernelBytes;
+        return writtenBytes + (KERNEL_BYTES_WEIGHT - 1) * kernelBytes;
     }
 
     /** Stores {@code head}, which must describe the guest as it is now. */
     void commit(GuestProgress head) {
-        state().put(Keys.head(name), head.encode());
-        digest = head.historyDigest;
+        state().put(Keys.guestProgress(name), head.encode());
+        cachedHistoryDigest = head.historyDigest;
     }
 
     Guest guest() {
@@ -186,34 +186,34 @@ final class CachedGuest {
 
     private Image image(GuestDefinition definition) {
         return new PackedImage(
-                definition.imageChunks(),
-                index -> state().get(Keys.imageBlock(definition.imageSpace(), index))
+                definition.imageChunkCount(),
+                index -> state().get(Keys.imageBlock(definition.imageKeySpaceId(), index))
                         .orElseThrow());
     }
 
-    private final class SnapshotStore implements Store {
+    private final class SnapshotStore implements SnapshotStorage {
         @Override
         public byte @Nullable [] get(byte[] key) {
-            return state().get(Keys.snapshot(space, key))
+            return state().get(Keys.snapshot(keySpaceId, key))
                     .map(Bytes::toByteArray)
                     .orElse(null);
         }
 
         @Override
         public void put(byte[] key, byte[] value) {
-            state().put(Keys.snapshot(space, key), Bytes.wrap(value));
-            written.bytes(Bytes.wrap(key));
+            state().put(Keys.snapshot(keySpaceId, key), Bytes.wrap(value));
+            writtenChecksums.bytes(Bytes.wrap(key));
             CRC32C checksum = new CRC32C();
             checksum.update(value);
-            written.i64(checksum.getValue());
+            writtenChecksums.i64(checksum.getValue());
             writtenBytes += value.length;
         }
 
         @Override
         public void delete(byte[] key) {
-            state().delete(Keys.snapshot(space, key));
-            written.bytes(Bytes.wrap(key));
-            written.i64(-1);
+            state().delete(Keys.snapshot(keySpaceId, key));
+            writtenChecksums.bytes(Bytes.wrap(key));
+            writtenChecksums.i64(-1);
             writtenBytes += DELETION_BYTES;
         }
     }

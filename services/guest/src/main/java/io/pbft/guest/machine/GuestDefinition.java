@@ -13,16 +13,16 @@ import java.util.stream.Stream;
 /**
  * The part of a guest's record that only its owner changes.
  *
- * @param space contains the guest's snapshot and log
+ * @param keySpaceId contains the guest's snapshot and log
  */
-record GuestDefinition(int owner, long space, long imageSpace, int imageChunks, LaunchSpec launch) {
+record GuestDefinition(int owner, long keySpaceId, long imageKeySpaceId, int imageChunkCount, LaunchSpec launch) {
     private static final int IMAGE_SPACE_OFFSET = Integer.BYTES + Long.BYTES;
 
     static GuestDefinition of(StateView state, String name) {
-        return state.get(Keys.definition(name)).map(GuestDefinition::decode).orElseThrow(() -> missing(name));
+        return state.get(Keys.definition(name)).map(GuestDefinition::decode).orElseThrow(() -> notFoundException(name));
     }
 
-    static IllegalArgumentException missing(String name) {
+    static IllegalArgumentException notFoundException(String name) {
         return new IllegalArgumentException("There is no guest named " + name);
     }
 
@@ -35,7 +35,7 @@ record GuestDefinition(int owner, long space, long imageSpace, int imageChunks, 
     }
 
     /** Does not decode the definitions, which can be long, because a request that fails afterwards is not charged. */
-    static List<Long> imageSpaces(StateView state) {
+    static List<Long> imageKeySpaceIds(StateView state) {
         return entries(state)
                 .map(entry -> entry.value().getLong(IMAGE_SPACE_OFFSET))
                 .toList();
@@ -52,9 +52,9 @@ record GuestDefinition(int owner, long space, long imageSpace, int imageChunks, 
     Bytes encode() {
         return FieldCodec.encode(out -> {
             out.u32(owner);
-            out.i64(space);
-            out.i64(imageSpace);
-            out.u32(imageChunks);
+            out.i64(keySpaceId);
+            out.i64(imageKeySpaceId);
+            out.u32(imageChunkCount);
             launch.put(out);
         });
     }
@@ -63,10 +63,10 @@ record GuestDefinition(int owner, long space, long imageSpace, int imageChunks, 
         return FieldCodec.decode(
                 bytes,
                 in -> new GuestDefinition(
-                        FieldCodec.number(in, "owner"),
+                        FieldCodec.readNonNegativeInt(in, "owner"),
                         in.i64("space"),
                         in.i64("image"),
-                        FieldCodec.number(in, "chunks"),
+                        FieldCodec.readNonNegativeInt(in, "chunks"),
                         LaunchSpec.read(in)));
     }
 }

@@ -13,7 +13,7 @@ public interface GuestListener {
     default void reloaded(String guest, int steps) {}
 
     /** Reports that a replayed step had a different outcome than its first execution. */
-    default void replayDiffered(String guest, long step) {}
+    default void replayDiverged(String guest, long step) {}
 
     /** Reports that a cached memory page differed from the state and was loaded again. */
     default void pageRepaired(String guest) {}

@@ -25,14 +25,14 @@ import java.util.function.Consumer;
  * operation. The running guests in this object are a cache that never affects a result; see {@link CachedGuest}.
  */
 public final class GuestMachine implements StateMachine {
-    private static final LaunchSpec DEFAULTS =
+    private static final LaunchSpec DEFAULT_LAUNCH =
             new LaunchSpec(Digest.ZERO, List.of(), List.of(), GuestLimits.MEMORY_BYTES_DEFAULT);
 
     /**
      * The result of an operation that does not run because its real result might not fit. The client receives {@code
      * RESULTS_FULL} either way, but a rollback after running would erase the charge and make the guest reload.
      */
-    private static final Bytes TOO_LARGE = Bytes.wrap(new byte[Limits.RESULT_BYTES_MAX]);
+    private static final Bytes OVERSIZED_RESULT = Bytes.wrap(new byte[Limits.RESULT_BYTES_MAX]);
 
     private static final long REQUEST_CHARGE = 50_000;
     private static final long COLLECTION_CHARGE = 500_000;
@@ -40,8 +40,8 @@ public final class GuestMachine implements StateMachine {
     private final SnapshotPolicy policy;
     private final long cacheBytes;
     private final GuestListener listener;
-    private final Map<String, CachedGuest> caches;
-    private final KernelVersion version;
+    private final Map<String, CachedGuest> cachedGuests;
+    private final KernelVersion kernelVersion;
 
     /** @param cacheBytes the heap that unchanged pages of all guests may occupy; replicas may use different values */
     public GuestMachine(long cacheBytes, GuestListener listener) {
@@ -56,10 +56,10 @@ public final class GuestMachine implements StateMachine {
             SnapshotPolicy policy,
             long cacheBytes,
             GuestListener listener,
-            Map<String, CachedGuest> caches,
-            KernelVersion version) {
-        this.caches = caches;
-        this.version = version;
+            Map<String, CachedGuest> cachedGuests,
+            KernelVersion kernelVersion) {
+        this.cachedGuests = cachedGuests;
+        this.kernelVersion = kernelVersion;
         this.policy = policy;
         this.cacheBytes = cacheBytes;
         this.listener = listener;
@@ -70,7 +70,7 @@ public final class GuestMachine implements StateMachine {
      * machine, so an activation neither reloads them nor leaves a second copy on the heap.
      */
     public GuestMachine withKernel(KernelVersion kernel) {
-        return new GuestMachine(policy, cacheBytes, listener, caches, kernel);
+        return new GuestMachine(policy, cacheBytes, listener, cachedGuests, kernel);
     }
 
     @Override
@@ -80,11 +80,11 @@ public final class GuestMachine implements StateMachine {
         try {
             // A guest's reads and deletes also extend its log, so the size limit must not stop a running guest. Its
             // memory bounds its growth, and that memory must fit when it starts.
-            return request instanceof GuestRequest.Prepare || request instanceof GuestRequest.Upload
+            return request instanceof GuestRequest.AnnounceImage || request instanceof GuestRequest.UploadChunk
                     ? execute(request, operation, state)
                     : state.sizeLimit().exempt(() -> execute(request, operation, state));
         } finally {
-            detach();
+            detachState();
         }
     }
 
@@ -99,66 +99,68 @@ public final class GuestMachine implements StateMachine {
                     - StepResult.HEADER_BYTES
                     - step.inputs().size() * SocketOutput.HEADER_BYTES;
             if (space <= SocketOutput.HEADER_BYTES) {
-                return TOO_LARGE;
+                return OVERSIZED_RESULT;
             }
             return supervisor(step.name(), operation, state)
                     .step(step, Math.min(space, GuestLimits.STEP_BYTES_MAX))
                     .encode();
         } else if (request instanceof GuestRequest.Inspection inspection) {
-            return operation.resultBytesMax() < TOO_LARGE.size() ? TOO_LARGE : inspect(inspection, operation, state);
+            return operation.resultBytesMax() < OVERSIZED_RESULT.size()
+                    ? OVERSIZED_RESULT
+                    : inspect(inspection, operation, state);
         }
         Permissions.requireCreator(operation);
-        return manage(request, operation, state);
+        return executeManagement(request, operation, state);
     }
 
-    private Bytes manage(GuestRequest request, Operation operation, State state) {
+    private Bytes executeManagement(GuestRequest request, Operation operation, State state) {
         Images images = new Images(state, operation.client());
-        if (request instanceof GuestRequest.Prepare prepare) {
-            admit(operation, state, BatchBudget.UPLOADS, "uploading images");
-            boolean complete = images.prepare(prepare, operation.timeMillis());
+        if (request instanceof GuestRequest.AnnounceImage prepare) {
+            chargeOrReject(operation, state, BatchBudget.UPLOAD_ACCOUNT, "uploading images");
+            boolean complete = images.announceUpload(prepare, operation.timeMillis());
             return FieldCodec.encode(out -> out.bool(complete));
-        } else if (request instanceof GuestRequest.Upload upload) {
+        } else if (request instanceof GuestRequest.UploadChunk upload) {
             images.upload(upload);
         } else if (request instanceof GuestRequest.Start start) {
-            return launch(operation, state, () -> start(start, operation, state, images));
+            return launchIfAllowed(operation, state, () -> start(start, operation, state, images));
         } else if (request instanceof GuestRequest.Stop stop) {
             Permissions.requireOwnerOrOperator(operation, GuestDefinition.of(state, stop.name()), stop.name());
             supervisor(stop.name(), operation, state).stop();
         } else if (request instanceof GuestRequest.Restart restart) {
             GuestDefinition old = requireOwnedGuest(restart.name(), operation, state);
-            return launch(operation, state, () -> restart(restart, old, operation, state, images));
+            return launchIfAllowed(operation, state, () -> restart(restart, old, operation, state, images));
         } else if (request instanceof GuestRequest.Remove remove) {
             remove(remove.name(), operation, state);
         } else {
-            boolean more = collect(operation, state, images);
+            boolean more = collectGarbage(operation, state, images);
             return FieldCodec.encode(out -> out.bool(more));
         }
         return Bytes.EMPTY;
     }
 
-    private static boolean collect(Operation operation, State state, Images images) {
-        BatchBudget budget = new BatchBudget(state, operation.seq(), BatchBudget.COLLECTION);
-        if (budget.grant() == 0) {
+    private static boolean collectGarbage(Operation operation, State state, Images images) {
+        BatchBudget budget = new BatchBudget(state, operation.seq(), BatchBudget.COLLECTION_ACCOUNT);
+        if (budget.availableInstructions() == 0) {
             return true;
         }
         budget.charge(COLLECTION_CHARGE);
         images.expire(operation.timeMillis());
-        return KeySpaces.collect(state);
+        return KeySpaces.collectGarbage(state);
     }
 
-    private static void admit(Operation operation, State state, String account, String activity) {
+    private static void chargeOrReject(Operation operation, State state, String account, String activity) {
         BatchBudget budget = new BatchBudget(state, operation.seq(), account);
-        if (budget.grant() == 0) {
+        if (budget.availableInstructions() == 0) {
             throw new IllegalStateException("Too many clients are " + activity + " at the same time. Try again");
         }
         budget.charge(REQUEST_CHARGE);
     }
 
     private Bytes inspect(GuestRequest.Inspection request, Operation operation, State state) {
-        admit(operation, state, BatchBudget.INSPECTION, "inspecting guests");
+        chargeOrReject(operation, state, BatchBudget.INSPECTION_ACCOUNT, "inspecting guests");
         if (request instanceof GuestRequest.Status status) {
             return supervisor(status.name(), operation, state).status().encode();
-        } else if (request instanceof GuestRequest.Log log) {
+        } else if (request instanceof GuestRequest.ReadLog log) {
             requireOwnedGuest(log.name(), operation, state);
             return Bytes.wrap(supervisor(log.name(), operation, state).guest().log());
         } else if (request instanceof GuestRequest.ReadFile read) {
@@ -171,11 +173,11 @@ public final class GuestMachine implements StateMachine {
                 out.bytes(content == null ? Bytes.EMPTY : Bytes.wrap(content));
             });
         }
-        return FieldCodec.encode(out -> FieldCodec.putWords(out, GuestDefinition.names(state)));
+        return FieldCodec.encode(out -> FieldCodec.putStrings(out, GuestDefinition.names(state)));
     }
 
     /** Runs a start or restart if its snapshot is allowed, and returns whether it did. */
-    private Bytes launch(Operation operation, State state, Runnable action) {
+    private Bytes launchIfAllowed(Operation operation, State state, Runnable action) {
         boolean open = new HeapQuota(state, operation.seq(), policy).allowsLaunch();
         if (open) {
             action.run();
@@ -186,10 +188,10 @@ public final class GuestMachine implements StateMachine {
     private void restart(
             GuestRequest.Restart restart, GuestDefinition old, Operation operation, State state, Images images) {
         GuestDefinition changed =
-                define(operation, old.space(), restart.changes().withDefaults(old.launch()), images);
+                newDefinition(operation, old.keySpaceId(), restart.changes().withDefaults(old.launch()), images);
         state.sizeLimit().require(changed.launch().memoryBytes() - old.launch().memoryBytes());
         supervisor(restart.name(), operation, state).start(changed);
-        images.release(old.launch().image());
+        images.deleteIfUnused(old.launch().image());
     }
 
     private void start(GuestRequest.Start start, Operation operation, State state, Images images) {
@@ -204,15 +206,15 @@ public final class GuestMachine implements StateMachine {
         if (start.launch().argv().isEmpty()) {
             throw new IllegalArgumentException("A guest needs a program to run");
         }
-        GuestDefinition definition =
-                define(operation, KeySpaces.allocate(state), start.launch().withDefaults(DEFAULTS), images);
+        GuestDefinition definition = newDefinition(
+                operation, KeySpaces.allocate(state), start.launch().withDefaults(DEFAULT_LAUNCH), images);
         state.sizeLimit().require(definition.launch().memoryBytes());
         supervisor(start.name(), new GuestProgress(), operation, state).start(definition);
     }
 
-    private static GuestDefinition define(Operation operation, long space, LaunchSpec launch, Images images) {
-        Images.StoredImage image = images.complete(launch.image());
-        return new GuestDefinition(operation.client(), space, image.space(), image.chunks(), launch);
+    private static GuestDefinition newDefinition(Operation operation, long space, LaunchSpec launch, Images images) {
+        Images.StoredImage image = images.requireComplete(launch.image());
+        return new GuestDefinition(operation.client(), space, image.keySpaceId(), image.chunkCount(), launch);
     }
 
     /** Works without loading the guest, so that it can always be removed. */
@@ -220,11 +222,11 @@ public final class GuestMachine implements StateMachine {
         GuestDefinition definition = GuestDefinition.of(state, name);
         Permissions.requireOwnerOrOperator(operation, definition, name);
         state.delete(Keys.definition(name));
-        state.delete(Keys.head(name));
-        KeySpaces.discard(state, definition.space());
-        new Images(state, definition.owner()).release(definition.launch().image());
+        state.delete(Keys.guestProgress(name));
+        KeySpaces.discard(state, definition.keySpaceId());
+        new Images(state, definition.owner()).deleteIfUnused(definition.launch().image());
         new HeapQuota(state, operation.seq(), policy).recordDirty(name, 0);
-        caches.remove(name);
+        cachedGuests.remove(name);
     }
 
     private static GuestDefinition requireOwnedGuest(String name, Operation operation, State state) {
@@ -238,13 +240,13 @@ public final class GuestMachine implements StateMachine {
     }
 
     private Supervisor supervisor(String name, GuestProgress head, Operation operation, State state) {
-        if (!caches.containsKey(name)) {
+        if (!cachedGuests.containsKey(name)) {
             // A state transfer or a rollback can remove a guest without an operation.
-            caches.keySet().retainAll(GuestDefinition.names(state));
+            cachedGuests.keySet().retainAll(GuestDefinition.names(state));
         }
-        CachedGuest cache = caches.computeIfAbsent(name, absent -> new CachedGuest(name, listener));
-        cache.attach(state, cacheBytes / caches.size());
-        return new Supervisor(name, head, cache, operation, state, policy, version, listener);
+        CachedGuest cache = cachedGuests.computeIfAbsent(name, absent -> new CachedGuest(name, listener));
+        cache.attachState(state, cacheBytes / cachedGuests.size());
+        return new Supervisor(name, head, cache, operation, state, policy, kernelVersion, listener);
     }
 
     /** Passes a guest's cached memory to {@code fault}, which may corrupt it. Only for testing, between operations. */
@@ -252,13 +254,13 @@ public final class GuestMachine implements StateMachine {
         try {
             fault.accept(supervisor(name, operation, state).guest().memory());
         } finally {
-            detach();
+            detachState();
         }
     }
 
-    private void detach() {
-        for (CachedGuest cache : caches.values()) {
-            cache.attach(null, cacheBytes / caches.size());
+    private void detachState() {
+        for (CachedGuest cache : cachedGuests.values()) {
+            cache.attachState(null, cacheBytes / cachedGuests.size());
         }
     }
 }

@@ -24,27 +24,27 @@ final class HeapQuota {
     private final State state;
     private final long seq;
     private final SnapshotPolicy policy;
-    private final Map<String, Long> dirtyBytes = new TreeMap<>();
-    private long snapshotSeq;
-    private long snapshotBatches;
-    private long launchSeq;
-    private long launchBatches;
+    private final Map<String, Long> dirtyBytesByGuest = new TreeMap<>();
+    private long lastSnapshotSeq;
+    private long snapshotCooldownBatches;
+    private long lastLaunchSeq;
+    private long launchCooldownBatches;
 
     HeapQuota(State state, long seq, SnapshotPolicy policy) {
         this.state = state;
         this.seq = seq;
         this.policy = policy;
-        state.get(Keys.QUOTA).ifPresent(value -> read(WireReader.ofViews(value)));
+        state.get(Keys.HEAP_QUOTA).ifPresent(value -> read(WireReader.ofViews(value)));
     }
 
     /** Returns whether the last snapshot has been paid for. */
     boolean allowsSnapshot() {
-        return haveBatchesElapsed(snapshotSeq, snapshotBatches);
+        return haveBatchesElapsed(lastSnapshotSeq, snapshotCooldownBatches);
     }
 
     /** Returns whether a client may start or restart a guest, which writes a snapshot. */
     boolean allowsLaunch() {
-        return allowsSnapshot() && haveBatchesElapsed(launchSeq, launchBatches);
+        return allowsSnapshot() && haveBatchesElapsed(lastLaunchSeq, launchCooldownBatches);
     }
 
     /** A restored backup may restart the count of batches. */
@@ -53,42 +53,42 @@ final class HeapQuota {
     }
 
     void recordSnapshot(long bytes) {
-        snapshotSeq = seq;
-        snapshotBatches = Math.max(1, policy.batchesAfter(bytes, 1));
+        lastSnapshotSeq = seq;
+        snapshotCooldownBatches = Math.max(1, policy.cooldownBatches(bytes, 1));
         save();
     }
 
     /** Delays the next launch for twice as long as the next snapshot, so that launches cannot starve running guests. */
     void recordLaunch() {
-        launchSeq = seq;
-        launchBatches = 2 * snapshotBatches;
+        lastLaunchSeq = seq;
+        launchCooldownBatches = 2 * snapshotCooldownBatches;
         save();
     }
 
     /** Returns the size of a guest's dirty pages at which its snapshot is due. */
     long dirtyLimit(String name) {
         long others = 0;
-        for (Map.Entry<String, Long> guest : dirtyBytes.entrySet()) {
+        for (Map.Entry<String, Long> guest : dirtyBytesByGuest.entrySet()) {
             others += guest.getKey().equals(name) ? 0 : guest.getValue();
         }
-        return Math.max(policy.dirtyBytes() - others, policy.dirtyBytes() / GUARANTEED_DIVISOR);
+        return Math.max(policy.dirtyBytesMax() - others, policy.dirtyBytesMax() / GUARANTEED_DIVISOR);
     }
 
     void recordDirty(String name, long bytes) {
-        long rounded = bytes - bytes % (policy.dirtyBytes() / RECORDING_DIVISOR);
-        if (rounded != dirtyBytes.getOrDefault(name, 0L)) {
-            dirtyBytes.compute(name, (guest, old) -> rounded == 0 ? null : rounded);
+        long rounded = bytes - bytes % (policy.dirtyBytesMax() / RECORDING_DIVISOR);
+        if (rounded != dirtyBytesByGuest.getOrDefault(name, 0L)) {
+            dirtyBytesByGuest.compute(name, (guest, old) -> rounded == 0 ? null : rounded);
             save();
         }
     }
 
     private void save() {
-        state.put(Keys.QUOTA, FieldCodec.encode(out -> {
-            out.i64(snapshotSeq);
-            out.i64(snapshotBatches);
-            out.i64(launchSeq);
-            out.i64(launchBatches);
-            FieldCodec.putList(out, List.copyOf(dirtyBytes.entrySet()), guest -> {
+        state.put(Keys.HEAP_QUOTA, FieldCodec.encode(out -> {
+            out.i64(lastSnapshotSeq);
+            out.i64(snapshotCooldownBatches);
+            out.i64(lastLaunchSeq);
+            out.i64(launchCooldownBatches);
+            FieldCodec.putList(out, List.copyOf(dirtyBytesByGuest.entrySet()), guest -> {
                 FieldCodec.putText(out, guest.getKey());
                 out.i64(guest.getValue());
             });
@@ -96,12 +96,12 @@ final class HeapQuota {
     }
 
     private void read(WireReader in) {
-        snapshotSeq = in.i64("seq");
-        snapshotBatches = in.i64("batches");
-        launchSeq = in.i64("seq");
-        launchBatches = in.i64("batches");
-        for (int left = FieldCodec.number(in, "guests"); left > 0; left--) {
-            dirtyBytes.put(FieldCodec.text(in, "guest"), in.i64("dirty"));
+        lastSnapshotSeq = in.i64("seq");
+        snapshotCooldownBatches = in.i64("batches");
+        lastLaunchSeq = in.i64("seq");
+        launchCooldownBatches = in.i64("batches");
+        for (int left = FieldCodec.readNonNegativeInt(in, "guests"); left > 0; left--) {
+            dirtyBytesByGuest.put(FieldCodec.readText(in, "guest"), in.i64("dirty"));
         }
     }
 }

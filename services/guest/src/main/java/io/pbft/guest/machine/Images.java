@@ -23,77 +23,78 @@ final class Images {
     static final long RETENTION_MILLIS = 3_600_000;
 
     /**
-     * An image whose blocks lie in {@code space}. Each client has its own image names, so that no client can replace the
+     * An image whose blocks lie in {@code keySpaceId}. Each client has its own image names, so that no client can replace the
      * contents of another client's image.
      */
-    record StoredImage(int client, Digest digest, long space, int chunks, int received, long announcedMillis) {
-        StoredImage with(int newReceived, long newAnnouncedMillis) {
-            return new StoredImage(client, digest, space, chunks, newReceived, newAnnouncedMillis);
+    record StoredImage(
+            int client, Digest digest, long keySpaceId, int chunkCount, int receivedChunkCount, long announcedMillis) {
+        StoredImage withProgress(int newReceived, long newAnnouncedMillis) {
+            return new StoredImage(client, digest, keySpaceId, chunkCount, newReceived, newAnnouncedMillis);
         }
 
         void put(WireWriter out) {
             out.u32(client);
             out.digest(digest);
-            out.i64(space);
-            out.u32(chunks);
-            out.u32(received);
+            out.i64(keySpaceId);
+            out.u32(chunkCount);
+            out.u32(receivedChunkCount);
             out.i64(announcedMillis);
         }
 
         static StoredImage read(WireReader in) {
             return new StoredImage(
-                    FieldCodec.number(in, "client"),
+                    FieldCodec.readNonNegativeInt(in, "client"),
                     in.digest("image"),
                     in.i64("space"),
-                    FieldCodec.number(in, "chunks"),
-                    FieldCodec.number(in, "received"),
+                    FieldCodec.readNonNegativeInt(in, "chunks"),
+                    FieldCodec.readNonNegativeInt(in, "received"),
                     in.i64("time"));
         }
     }
 
     private final State state;
     private final int client;
-    private final List<StoredImage> all = new ArrayList<>();
+    private final List<StoredImage> storedImages = new ArrayList<>();
 
     Images(State state, int client) {
         this.state = state;
         this.client = client;
         state.get(Keys.IMAGES)
                 .map(WireReader::ofViews)
-                .ifPresent(in ->
-                        all.addAll(FieldCodec.list(in, "images", GuestLimits.IMAGES_MAX, () -> StoredImage.read(in))));
+                .ifPresent(in -> storedImages.addAll(
+                        FieldCodec.readList(in, "images", GuestLimits.IMAGES_MAX, () -> StoredImage.read(in))));
     }
 
     /** Returns whether the image is already complete. */
-    boolean prepare(GuestRequest.Prepare request, long timeMillis) {
+    boolean announceUpload(GuestRequest.AnnounceImage request, long timeMillis) {
         expire(timeMillis);
         StoredImage image = find(request.image()).orElseGet(() -> {
-            if (all.size() >= GuestLimits.IMAGES_MAX) {
+            if (storedImages.size() >= GuestLimits.IMAGES_MAX) {
                 throw new IllegalStateException("The cluster already stores " + GuestLimits.IMAGES_MAX
                         + " images. Remove a guest, or wait an hour for unused images to expire");
             }
             return new StoredImage(client, request.image(), KeySpaces.allocate(state), request.chunks(), 0, timeMillis);
         });
-        if (image.chunks() != request.chunks()) {
+        if (image.chunkCount() != request.chunks()) {
             throw new IllegalArgumentException("An image of a different size was announced under this digest");
         }
-        update(image.with(image.received(), timeMillis));
-        return image.received() == image.chunks();
+        update(image.withProgress(image.receivedChunkCount(), timeMillis));
+        return image.receivedChunkCount() == image.chunkCount();
     }
 
-    void upload(GuestRequest.Upload request) {
-        StoredImage image = find(request.image()).orElseThrow(Images::missing);
-        if (request.index() >= image.chunks() || request.chunk().size() != GuestLimits.CHUNK_BYTES) {
+    void upload(GuestRequest.UploadChunk request) {
+        StoredImage image = find(request.image()).orElseThrow(Images::missingImageException);
+        if (request.index() >= image.chunkCount() || request.chunk().size() != GuestLimits.CHUNK_BYTES) {
             throw new IllegalArgumentException("The chunk does not fit the announced image");
         }
         int first = request.index() * PackedImage.BLOCKS_PER_CHUNK;
-        if (state.get(Keys.imageBlock(image.space(), first)).isEmpty()) {
+        if (state.get(Keys.imageBlock(image.keySpaceId(), first)).isEmpty()) {
             for (int i = 0; i < PackedImage.BLOCKS_PER_CHUNK; i++) {
-                state.put(Keys.imageBlock(image.space(), first + i), PackedImage.block(request.chunk(), i));
+                state.put(Keys.imageBlock(image.keySpaceId(), first + i), PackedImage.block(request.chunk(), i));
             }
-            update(image.with(image.received() + 1, image.announcedMillis()));
-            if (image.received() + 1 == image.chunks() && !isValid(image)) {
-                release(request.image());
+            update(image.withProgress(image.receivedChunkCount() + 1, image.announcedMillis()));
+            if (image.receivedChunkCount() + 1 == image.chunkCount() && !isValid(image)) {
+                deleteIfUnused(request.image());
             }
         }
     }
@@ -102,24 +103,27 @@ final class Images {
     private boolean isValid(StoredImage image) {
         try {
             var unused = new PackedImage(
-                    image.chunks(),
-                    index -> state.get(Keys.imageBlock(image.space(), index)).orElseThrow());
+                    image.chunkCount(),
+                    index -> state.get(Keys.imageBlock(image.keySpaceId(), index))
+                            .orElseThrow());
             return true;
         } catch (IllegalArgumentException | MalformedMessage e) {
             return false;
         }
     }
 
-    StoredImage complete(Digest digest) {
-        return find(digest).filter(image -> image.received() == image.chunks()).orElseThrow(Images::missing);
+    StoredImage requireComplete(Digest digest) {
+        return find(digest)
+                .filter(image -> image.receivedChunkCount() == image.chunkCount())
+                .orElseThrow(Images::missingImageException);
     }
 
-    private static IllegalStateException missing() {
+    private static IllegalStateException missingImageException() {
         return new IllegalStateException("The image is incomplete, is invalid or has expired. Upload it again");
     }
 
     /** Deletes an image of this client, unless a guest uses it. */
-    void release(Digest digest) {
+    void deleteIfUnused(Digest digest) {
         find(digest).ifPresent(image -> deleteUnused(image::equals));
     }
 
@@ -128,33 +132,35 @@ final class Images {
     }
 
     private void deleteUnused(Predicate<StoredImage> selected) {
-        List<Long> used = GuestDefinition.imageSpaces(state);
-        for (StoredImage image : List.copyOf(all)) {
-            if (selected.test(image) && !used.contains(image.space())) {
-                all.remove(image);
-                KeySpaces.discard(state, image.space());
+        List<Long> used = GuestDefinition.imageKeySpaceIds(state);
+        for (StoredImage image : List.copyOf(storedImages)) {
+            if (selected.test(image) && !used.contains(image.keySpaceId())) {
+                storedImages.remove(image);
+                KeySpaces.discard(state, image.keySpaceId());
                 save();
             }
         }
     }
 
     private Optional<StoredImage> find(Digest digest) {
-        return all.stream()
+        return storedImages.stream()
                 .filter(image -> image.client() == client && image.digest().equals(digest))
                 .findFirst();
     }
 
     private void update(StoredImage image) {
-        all.removeIf(old -> old.space() == image.space());
-        all.add(image);
+        storedImages.removeIf(old -> old.keySpaceId() == image.keySpaceId());
+        storedImages.add(image);
         save();
     }
 
     private void save() {
-        if (all.isEmpty()) {
+        if (storedImages.isEmpty()) {
             state.delete(Keys.IMAGES);
         } else {
-            state.put(Keys.IMAGES, FieldCodec.encode(out -> FieldCodec.putList(out, all, image -> image.put(out))));
+            state.put(
+                    Keys.IMAGES,
+                    FieldCodec.encode(out -> FieldCodec.putList(out, storedImages, image -> image.put(out))));
         }
     }
 }

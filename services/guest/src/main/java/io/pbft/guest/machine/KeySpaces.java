@@ -17,26 +17,27 @@ final class KeySpaces {
     private KeySpaces() {}
 
     static long allocate(State state) {
-        long space = state.get(Keys.NEXT_SPACE).map(value -> value.getLong(0)).orElse(0L);
-        state.put(Keys.NEXT_SPACE, FieldCodec.encode(out -> out.i64(space + 1)));
+        long space =
+                state.get(Keys.NEXT_KEY_SPACE_ID).map(value -> value.getLong(0)).orElse(0L);
+        state.put(Keys.NEXT_KEY_SPACE_ID, FieldCodec.encode(out -> out.i64(space + 1)));
         return space;
     }
 
     static void discard(State state, long space) {
-        Queue queue = Queue.of(state);
-        state.put(Keys.garbage(queue.end), Keys.space(space));
+        GarbageQueue queue = GarbageQueue.of(state);
+        state.put(Keys.garbageQueueEntry(queue.end), Keys.keySpacePrefix(space));
         queue.end++;
         queue.save(state);
     }
 
     /** Deletes some entries of discarded spaces, and returns whether more may remain. */
-    static boolean collect(State state) {
-        Queue queue = Queue.of(state);
+    static boolean collectGarbage(State state) {
+        GarbageQueue queue = GarbageQueue.of(state);
         long bytes = 0;
         for (int entries = 0;
                 queue.first < queue.end && entries < COLLECT_ENTRIES && bytes < COLLECT_BYTES;
                 entries += SCAN_ENTRIES) {
-            Bytes space = state.get(Keys.garbage(queue.first)).orElseThrow();
+            Bytes space = state.get(Keys.garbageQueueEntry(queue.first)).orElseThrow();
             List<StateView.Entry> found = state.scan(space, queue.cursor, SCAN_ENTRIES);
             for (StateView.Entry entry : found) {
                 state.delete(entry.key());
@@ -44,7 +45,7 @@ final class KeySpaces {
                 queue.cursor = entry.key().concat(Bytes.wrap(new byte[1]));
             }
             if (found.size() < SCAN_ENTRIES) {
-                state.delete(Keys.garbage(queue.first++));
+                state.delete(Keys.garbageQueueEntry(queue.first++));
                 queue.cursor = Bytes.EMPTY;
             }
         }
@@ -56,14 +57,14 @@ final class KeySpaces {
      * The discarded spaces. A scan reads deleted entries again until their checkpoint is on disk, so the collection
      * continues at a cursor and never searches from the start.
      */
-    private static final class Queue {
+    private static final class GarbageQueue {
         long first;
         long end;
         Bytes cursor = Bytes.EMPTY;
 
-        static Queue of(State state) {
-            Queue queue = new Queue();
-            state.get(Keys.GARBAGE).map(WireReader::ofViews).ifPresent(in -> {
+        static GarbageQueue of(State state) {
+            GarbageQueue queue = new GarbageQueue();
+            state.get(Keys.GARBAGE_QUEUE).map(WireReader::ofViews).ifPresent(in -> {
                 queue.first = in.i64("first");
                 queue.end = in.i64("end");
                 queue.cursor = in.bytes("cursor", Limits.KEY_BYTES_MAX);
@@ -73,10 +74,10 @@ final class KeySpaces {
 
         void save(State state) {
             if (first == end) {
-                state.delete(Keys.GARBAGE);
+                state.delete(Keys.GARBAGE_QUEUE);
                 return;
             }
-            state.put(Keys.GARBAGE, FieldCodec.encode(out -> {
+            state.put(Keys.GARBAGE_QUEUE, FieldCodec.encode(out -> {
                 out.i64(first);
                 out.i64(end);
                 out.bytes(cursor);

@@ -8,12 +8,12 @@ import java.nio.ByteBuffer;
  * with a number that is never reused. A space can therefore be deleted gradually.
  */
 final class Keys {
-    static final Bytes BUDGET = Bytes.utf8("b");
+    static final Bytes BATCH_BUDGET = Bytes.utf8("b");
     static final Bytes DEFINITIONS = Bytes.utf8("d");
     static final Bytes IMAGES = Bytes.utf8("i");
-    static final Bytes NEXT_SPACE = Bytes.utf8("n");
-    static final Bytes QUOTA = Bytes.utf8("q");
-    static final Bytes GARBAGE = Bytes.utf8("x");
+    static final Bytes NEXT_KEY_SPACE_ID = Bytes.utf8("n");
+    static final Bytes HEAP_QUOTA = Bytes.utf8("q");
+    static final Bytes GARBAGE_QUEUE = Bytes.utf8("x");
 
     private Keys() {}
 
@@ -21,35 +21,38 @@ final class Keys {
         return DEFINITIONS.concat(Bytes.utf8(name));
     }
 
-    static Bytes head(String name) {
+    static Bytes guestProgress(String name) {
         return Bytes.utf8("h" + name);
     }
 
-    /** Returns the key of an element in the queue of discarded spaces. {@link #GARBAGE} describes that queue. */
-    static Bytes garbage(long position) {
-        return GARBAGE.concat(
+    /** Returns the key of an element in the queue of discarded spaces. {@link #GARBAGE_QUEUE} describes that queue. */
+    static Bytes garbageQueueEntry(long position) {
+        return GARBAGE_QUEUE.concat(
                 Bytes.wrap(ByteBuffer.allocate(Long.BYTES).putLong(position).array()));
     }
 
-    static Bytes space(long space) {
-        return Bytes.wrap(start(space, 0).array());
+    static Bytes keySpacePrefix(long space) {
+        return Bytes.wrap(keyBufferInSpace(space, 0).array());
     }
 
     static Bytes imageBlock(long space, int index) {
-        return Bytes.wrap(start(space, Integer.BYTES).putInt(index).array());
+        return Bytes.wrap(keyBufferInSpace(space, Integer.BYTES).putInt(index).array());
     }
 
-    static Bytes log(long space, int index) {
-        return Bytes.wrap(
-                start(space, 1 + Integer.BYTES).put((byte) 'l').putInt(index).array());
+    static Bytes logEntry(long space, int index) {
+        return Bytes.wrap(keyBufferInSpace(space, 1 + Integer.BYTES)
+                .put((byte) 'l')
+                .putInt(index)
+                .array());
     }
 
     /** Returns the key of a snapshot entry. The guest's kernel defines {@code key}. */
     static Bytes snapshot(long space, byte[] key) {
-        return Bytes.wrap(start(space, 1 + key.length).put((byte) 'm').put(key).array());
+        return Bytes.wrap(
+                keyBufferInSpace(space, 1 + key.length).put((byte) 'm').put(key).array());
     }
 
-    private static ByteBuffer start(long space, int remaining) {
+    private static ByteBuffer keyBufferInSpace(long space, int remaining) {
         return ByteBuffer.allocate(1 + Long.BYTES + remaining).put((byte) 's').putLong(space);
     }
 }

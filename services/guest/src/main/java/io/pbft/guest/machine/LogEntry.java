@@ -19,22 +19,22 @@ import java.util.TreeSet;
 /**
  * Everything that happens to a guest in one step. The first execution and a replay both call {@link #execute}.
  *
- * @param outputBytes the space in the result for the output of the guest, including a header for each connection
+ * @param outputBytesMax the space in the result for the output of the guest, including a header for each connection
  * @param signal the signal to send, or 0
- * @param serial the session that receives output, or 0
- * @param ended the sessions whose connections are closed
+ * @param sessionSerial the session that receives output, or 0
+ * @param endedSessions the sessions whose connections are closed
  */
 record LogEntry(
         long timeMillis,
         Digest seed,
-        long budget,
-        int outputBytes,
+        long instructionBudget,
+        int outputBytesMax,
         int signal,
         int client,
-        int serial,
+        int sessionSerial,
         List<SocketInput> inputs,
-        List<Integer> blocked,
-        List<Integer> ended) {
+        List<Integer> blockedConnections,
+        List<Integer> endedSessions) {
     /** The number of bytes that a guest can change, send or receive for the cost of one instruction. */
     static final int BYTES_PER_INSTRUCTION = 4;
 
@@ -46,24 +46,34 @@ record LogEntry(
      *
      * @param truncated whether more output was ready than a result can carry
      */
-    record Effect(long instructions, List<SocketOutput> outputs, boolean truncated) {}
+    record StepOutcome(long instructions, List<SocketOutput> outputs, boolean truncated) {}
 
     /** Returns the session that owns a connection of the guest's kernel. */
-    static int serial(long id) {
+    static int sessionSerialOf(long id) {
         return (int) (id >>> Integer.SIZE);
     }
 
-    private long id(int connection) {
-        return (long) serial << Integer.SIZE | connection;
+    private long kernelConnectionId(int connection) {
+        return (long) sessionSerial << Integer.SIZE | connection;
     }
 
     /** Returns an entry that kills the process instead of running it. */
     LogEntry asKill() {
-        return new LogEntry(timeMillis, seed, 0, outputBytes, Guest.SIGKILL, client, serial, inputs, blocked, ended);
+        return new LogEntry(
+                timeMillis,
+                seed,
+                0,
+                outputBytesMax,
+                Guest.SIGKILL,
+                client,
+                sessionSerial,
+                inputs,
+                blockedConnections,
+                endedSessions);
     }
 
     /** Returns the guest's instructions, plus the cost of handling the inputs and outputs. */
-    long cost(Effect effect) {
+    long cost(StepOutcome effect) {
         long bytes = inputs.stream().mapToLong(input -> input.data().size()).sum()
                 + effect.outputs().stream()
                         .mapToLong(output -> output.data().size())
@@ -71,74 +81,81 @@ record LogEntry(
         return effect.instructions()
                 + bytes / BYTES_PER_INSTRUCTION
                 + (long) CONNECTION_CHARGE * (inputs.size() + effect.outputs().size())
-                + (long) BLOCKED_CHARGE * blocked.size();
+                + (long) BLOCKED_CHARGE * blockedConnections.size();
     }
 
-    Effect execute(Guest guest) {
+    StepOutcome execute(Guest guest) {
         if (signal != 0) {
-            guest.signal(signal);
+            guest.sendSignal(signal);
         }
         // The connections that appear in the result, with the input that each has accepted.
         SortedMap<Integer, Integer> accepted = new TreeMap<>();
         List<SocketOutput> outputs = new ArrayList<>();
         for (SocketInput input : inputs) {
-            long id = id(input.connection());
+            long id = kernelConnectionId(input.connection());
             if (input.port() != 0 && !guest.connect(id, input.port(), client)) {
                 outputs.add(new SocketOutput(input.connection(), 0, 0, Bytes.EMPTY, SocketOutput.End.REFUSED));
                 continue;
             }
-            int count = input.data().isEmpty() ? 0 : guest.send(id, input.data().toByteArray());
+            int count = input.data().isEmpty()
+                    ? 0
+                    : guest.sendInput(id, input.data().toByteArray());
             if (input.end() == SocketInput.End.CLOSE) {
                 guest.close(id);
                 continue;
             }
             if (input.end() == SocketInput.End.SHUTDOWN && count == input.data().size()) {
-                guest.shutdown(id);
+                guest.endInput(id);
             }
             accepted.put(input.connection(), count);
         }
-        if (!ended.isEmpty()) {
+        if (!endedSessions.isEmpty()) {
             List.copyOf(guest.connections()).stream()
-                    .filter(id -> ended.contains(serial(id)))
+                    .filter(id -> endedSessions.contains(sessionSerialOf(id)))
                     .forEach(guest::close);
         }
-        long instructions =
-                budget == 0 ? 0 : guest.run(budget, timeMillis, seed.toBytes().toByteArray());
-        boolean truncated = receive(guest, accepted, outputs);
-        return new Effect(instructions, outputs, truncated);
+        long instructions = instructionBudget == 0
+                ? 0
+                : guest.run(instructionBudget, timeMillis, seed.toBytes().toByteArray());
+        boolean truncated = collectOutput(guest, accepted, outputs);
+        return new StepOutcome(instructions, outputs, truncated);
     }
 
     /** Adds the session's output, and returns whether some of it did not fit. */
-    private boolean receive(Guest guest, SortedMap<Integer, Integer> accepted, List<SocketOutput> outputs) {
-        SortedSet<Integer> skipped = new TreeSet<>(blocked);
+    private boolean collectOutput(Guest guest, SortedMap<Integer, Integer> accepted, List<SocketOutput> outputs) {
+        SortedSet<Integer> skipped = new TreeSet<>(blockedConnections);
         List<Integer> ready = new ArrayList<>();
-        for (long id : guest.pending()) {
-            if (serial(id) == serial && !skipped.contains((int) id)) {
+        for (long id : guest.connectionsWithOutput()) {
+            if (sessionSerialOf(id) == sessionSerial && !skipped.contains((int) id)) {
                 ready.add((int) id);
             }
         }
         // Start at a different connection in each step, so that a large response cannot starve the others.
         Collections.rotate(ready, (int) seed.prefix());
-        int space = outputBytes - SocketOutput.HEADER_BYTES;
+        int space = outputBytesMax - SocketOutput.HEADER_BYTES;
         int served = 0;
         for (; served < Math.min(ready.size(), GuestLimits.STEP_CONNECTIONS_MAX) && space > 0; served++) {
             int connection = ready.get(served);
-            long id = id(connection);
-            byte[] data = guest.receive(id, space);
+            long id = kernelConnectionId(connection);
+            byte[] data = guest.takeOutput(id, space);
             space -= data.length + SocketOutput.HEADER_BYTES;
             SocketOutput.End end = SocketOutput.End.NONE;
-            if (guest.ended(id)) {
-                end = guest.closed(id) ? SocketOutput.End.CLOSE : SocketOutput.End.SHUTDOWN;
+            if (guest.isOutputEnded(id)) {
+                end = guest.isSocketClosed(id) ? SocketOutput.End.CLOSE : SocketOutput.End.SHUTDOWN;
             }
             Integer count = accepted.remove(connection);
-            outputs.add(
-                    new SocketOutput(connection, count == null ? 0 : count, guest.capacity(id), Bytes.wrap(data), end));
+            outputs.add(new SocketOutput(
+                    connection, count == null ? 0 : count, guest.inputCapacity(id), Bytes.wrap(data), end));
             if (end == SocketOutput.End.CLOSE) {
                 guest.close(id);
             }
         }
         accepted.forEach((connection, count) -> outputs.add(new SocketOutput(
-                connection, count, guest.capacity(id(connection)), Bytes.EMPTY, SocketOutput.End.NONE)));
+                connection,
+                count,
+                guest.inputCapacity(kernelConnectionId(connection)),
+                Bytes.EMPTY,
+                SocketOutput.End.NONE)));
         return (served > 0 && space <= 0) || served < ready.size();
     }
 
@@ -146,14 +163,14 @@ record LogEntry(
         return FieldCodec.encode(out -> {
             out.i64(timeMillis);
             out.digest(seed);
-            out.i64(budget);
-            out.u32(outputBytes);
+            out.i64(instructionBudget);
+            out.u32(outputBytesMax);
             out.u8(signal);
             out.u32(client);
-            out.u32(serial);
+            out.u32(sessionSerial);
             FieldCodec.putList(out, inputs, input -> input.put(out));
-            FieldCodec.putList(out, blocked, out::u32);
-            FieldCodec.putList(out, ended, out::u32);
+            FieldCodec.putList(out, blockedConnections, out::u32);
+            FieldCodec.putList(out, endedSessions, out::u32);
         });
     }
 
@@ -162,12 +179,14 @@ record LogEntry(
                 in.i64("time"),
                 in.digest("seed"),
                 in.i64("budget"),
-                FieldCodec.number(in, "output"),
+                FieldCodec.readNonNegativeInt(in, "output"),
                 in.u8("signal", 0xFF),
-                FieldCodec.number(in, "client"),
-                FieldCodec.number(in, "serial"),
-                FieldCodec.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
-                FieldCodec.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> FieldCodec.number(in, "blocked")),
-                FieldCodec.list(in, "ended", GuestLimits.SESSIONS_MAX + 1, () -> FieldCodec.number(in, "ended")));
+                FieldCodec.readNonNegativeInt(in, "client"),
+                FieldCodec.readNonNegativeInt(in, "serial"),
+                FieldCodec.readList(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
+                FieldCodec.readList(
+                        in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> FieldCodec.readNonNegativeInt(in, "blocked")),
+                FieldCodec.readList(
+                        in, "ended", GuestLimits.SESSIONS_MAX + 1, () -> FieldCodec.readNonNegativeInt(in, "ended")));
     }
 }

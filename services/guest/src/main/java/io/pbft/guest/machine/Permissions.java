@@ -7,13 +7,13 @@ import io.pbft.replica.Operation;
 /**
  * Decides which clients may use and create guests. A guest is an arbitrary program that occupies the heap and disk of
  * every replica, so unrestricted access to the data is not enough to create one. Administrators grant that permission as
- * the key prefix {@link GuestRequest#GRANT}. The operator, which is client 0, has it unless it is restricted.
+ * the key prefix {@link GuestRequest#PERMISSION_PREFIX}. The operator, which is client 0, has it unless it is restricted.
  */
 final class Permissions {
     private static final int OPERATOR = 0;
     private static final String GRANT_HINT =
             ", or a client that an administrator has added with: pbft client add --prefix "
-                    + GuestRequest.GRANT.toUtf8();
+                    + GuestRequest.PERMISSION_PREFIX.toUtf8();
 
     private Permissions() {}
 
@@ -48,6 +48,6 @@ final class Permissions {
     }
 
     private static boolean hasGrant(Operation operation) {
-        return !operation.rights().readOnly() && operation.rights().prefixes().contains(GuestRequest.GRANT);
+        return !operation.rights().readOnly() && operation.rights().prefixes().contains(GuestRequest.PERMISSION_PREFIX);
     }
 }

@@ -25,8 +25,8 @@ final class Sessions {
         /** Distinguishes this session's connections in the guest's kernel. It is positive and never reused. */
         final int serial;
 
-        long nextStep;
-        long seenMillis;
+        long nextStepNumber;
+        long lastSeenMillis;
 
         /** Whether the forwarder was notified of waiting output since its last step. */
         boolean notified;
@@ -41,13 +41,13 @@ final class Sessions {
     private final List<Session> sessions = new ArrayList<>();
     private int lastSerial;
     private long clockMillis;
-    private long agreedMillis;
+    private long lastAgreedMillis;
 
     /** Returns the session that {@code step} continues or begins, or null if the step is out of sequence. */
     @Nullable
-    Session admit(GuestRequest.Step step, int client) {
+    Session admitStep(GuestRequest.Step step, int client) {
         Session session = find(step, client);
-        if (step.number() != (session == null ? 0 : session.nextStep)) {
+        if (step.number() != (session == null ? 0 : session.nextStepNumber)) {
             return null;
         }
         if (session == null) {
@@ -55,7 +55,7 @@ final class Sessions {
             lastSerial = session.serial;
             sessions.add(session);
         }
-        session.nextStep++;
+        session.nextStepNumber++;
         session.notified = false;
         return session;
     }
@@ -63,10 +63,10 @@ final class Sessions {
     /** Restarts the timeout of the session that {@code step} continues, and returns whether that changed anything. */
     boolean keepAlive(GuestRequest.Step step, int client) {
         Session session = find(step, client);
-        if (session == null || session.seenMillis == clockMillis) {
+        if (session == null || session.lastSeenMillis == clockMillis) {
             return false;
         }
-        session.seenMillis = clockMillis;
+        session.lastSeenMillis = clockMillis;
         return true;
     }
 
@@ -84,15 +84,15 @@ final class Sessions {
      * @param last whether {@code active} ends with this step
      * @return the serial numbers of the removed sessions
      */
-    List<Integer> advance(long timeMillis, @Nullable Session active, boolean last) {
-        clockMillis += Math.max(0, Math.min(CLOCK_STEP_MILLIS_MAX, timeMillis - agreedMillis));
-        agreedMillis = timeMillis;
+    List<Integer> advanceClockAndExpire(long timeMillis, @Nullable Session active, boolean last) {
+        clockMillis += Math.max(0, Math.min(CLOCK_STEP_MILLIS_MAX, timeMillis - lastAgreedMillis));
+        lastAgreedMillis = timeMillis;
         if (active != null) {
-            active.seenMillis = clockMillis;
+            active.lastSeenMillis = clockMillis;
         }
         List<Integer> ended = new ArrayList<>();
         for (Session session : sessions) {
-            if (clockMillis - session.seenMillis > TIMEOUT_MILLIS || (last && session.equals(active))) {
+            if (clockMillis - session.lastSeenMillis > TIMEOUT_MILLIS || (last && session.equals(active))) {
                 ended.add(session.serial);
             }
         }
@@ -107,7 +107,7 @@ final class Sessions {
     private int evictLongestIdle() {
         Session oldest = sessions.get(0);
         for (Session session : sessions) {
-            oldest = session.seenMillis < oldest.seenMillis ? session : oldest;
+            oldest = session.lastSeenMillis < oldest.lastSeenMillis ? session : oldest;
         }
         sessions.remove(oldest);
         return oldest.serial;
@@ -120,26 +120,28 @@ final class Sessions {
     void put(WireWriter out) {
         out.u32(lastSerial);
         out.i64(clockMillis);
-        out.i64(agreedMillis);
+        out.i64(lastAgreedMillis);
         FieldCodec.putList(out, sessions, session -> {
             out.i64(session.id);
             out.u32(session.client);
             out.u32(session.serial);
-            out.i64(session.nextStep);
-            out.i64(session.seenMillis);
+            out.i64(session.nextStepNumber);
+            out.i64(session.lastSeenMillis);
             out.bool(session.notified);
         });
     }
 
     void read(WireReader in) {
-        lastSerial = FieldCodec.number(in, "serial");
+        lastSerial = FieldCodec.readNonNegativeInt(in, "serial");
         clockMillis = in.i64("clock");
-        agreedMillis = in.i64("time");
-        sessions.addAll(FieldCodec.list(in, "sessions", GuestLimits.SESSIONS_MAX, () -> {
-            Session session =
-                    new Session(in.anyI64("id"), FieldCodec.number(in, "client"), FieldCodec.number(in, "serial"));
-            session.nextStep = in.i64("step");
-            session.seenMillis = in.i64("seen");
+        lastAgreedMillis = in.i64("time");
+        sessions.addAll(FieldCodec.readList(in, "sessions", GuestLimits.SESSIONS_MAX, () -> {
+            Session session = new Session(
+                    in.signedI64("id"),
+                    FieldCodec.readNonNegativeInt(in, "client"),
+                    FieldCodec.readNonNegativeInt(in, "serial"));
+            session.nextStepNumber = in.i64("step");
+            session.lastSeenMillis = in.i64("seen");
             session.notified = in.bool("notified");
             return session;
         }));

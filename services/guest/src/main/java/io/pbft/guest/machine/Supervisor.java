@@ -17,7 +17,7 @@ import java.util.TreeSet;
 /** Starts, runs and stops one guest during one operation. */
 final class Supervisor {
     /** The minimum time between two automatic starts of a program. */
-    static final long RESTART_MILLIS = 1_000;
+    static final long RESTART_INTERVAL_MILLIS = 1_000;
 
     /** The cost of a step in addition to its instructions. It covers scanning the connections and writing the log. */
     static final long STEP_CHARGE = 10_000;
@@ -25,36 +25,36 @@ final class Supervisor {
     /** A step that can end with a snapshot may exceed its limit on dirty pages by one part in this many. */
     private static final int OVERSHOOT_DIVISOR = 4;
 
-    private static final int TEXT_CHARS_MAX = 300;
-    private static final int CALLS_SHOWN_MAX = 256;
+    private static final int EXIT_REASON_CHARS_MAX = 300;
+    private static final int UNSUPPORTED_CALLS_MAX = 256;
 
     private final String name;
-    private final GuestProgress head;
+    private final GuestProgress progress;
     private final CachedGuest cache;
     private final Operation operation;
     private final State state;
     private final SnapshotPolicy policy;
-    private final KernelVersion version;
+    private final KernelVersion kernelVersion;
     private final GuestListener listener;
     private final BatchBudget budget;
     private final HeapQuota quota;
 
     Supervisor(
             String name,
-            GuestProgress head,
+            GuestProgress progress,
             CachedGuest cache,
             Operation operation,
             State state,
             SnapshotPolicy policy,
-            KernelVersion version,
+            KernelVersion kernelVersion,
             GuestListener listener) {
         this.name = name;
-        this.head = head;
+        this.progress = progress;
         this.cache = cache;
         this.operation = operation;
         this.state = state;
         this.policy = policy;
-        this.version = version;
+        this.kernelVersion = kernelVersion;
         this.listener = listener;
         this.budget = new BatchBudget(state, operation.seq(), name);
         this.quota = new HeapQuota(state, operation.seq(), policy);
@@ -62,17 +62,17 @@ final class Supervisor {
 
     /** Returns the guest for inspection. */
     Guest guest() {
-        return cache.load(head);
+        return cache.load(progress);
     }
 
     /** Stores the definition and starts its program at the owner's request. */
     void start(GuestDefinition definition) {
-        if (head.starts > 0) {
-            cache.load(head);
+        if (progress.startCount > 0) {
+            cache.load(progress);
         }
         state.put(Keys.definition(name), definition.encode());
-        head.stopping = false;
-        head.lastExit = "";
+        progress.stopping = false;
+        progress.lastExit = "";
         boot(definition);
         quota.recordLaunch();
         commit();
@@ -80,18 +80,18 @@ final class Supervisor {
 
     /** A start is not a log entry, so it ends with a snapshot. */
     private void boot(GuestDefinition definition) {
-        budget.chargeMain(cache.start(head, definition, version, operation.timeMillis(), operation.seed()));
+        budget.chargeMain(cache.start(progress, definition, kernelVersion, operation.timeMillis(), operation.seed()));
         recordExit();
         snapshot();
     }
 
     void stop() {
-        if (head.stopping) {
+        if (progress.stopping) {
             // Only steps take snapshots, so repeated requests must not extend the log.
             return;
         }
-        cache.load(head);
-        head.stopping = true;
+        cache.load(progress);
+        progress.stopping = true;
         run(new LogEntry(
                 operation.timeMillis(), operation.seed(), 0, 0, Guest.SIGTERM, 0, 0, List.of(), List.of(), List.of()));
         commit();
@@ -99,22 +99,22 @@ final class Supervisor {
 
     private void commit() {
         quota.recordDirty(name, cache.guest().dirtyBytes());
-        cache.commit(head);
+        cache.commit(progress);
     }
 
     /** Runs a step whose result has space for {@code outputBytes} of output. */
     StepResult step(GuestRequest.Step step, int outputBytes) {
         Sessions.Session session = null;
         if (step.session() != 0) {
-            session = head.sessions.admit(step, operation.client());
+            session = progress.sessions.admitStep(step, operation.client());
             if (session == null) {
                 return StepResult.OUT_OF_SEQUENCE;
             }
         }
-        if (budget.grant() == 0) {
+        if (budget.availableInstructions() == 0) {
             return defer(step);
         }
-        boolean restart = cache.load(head).exit() != null && millisUntilDue() == 0;
+        boolean restart = cache.load(progress).exitStatus() != null && millisUntilDue() == 0;
         if (maySnapshot() && (restart || isSnapshotDue())) {
             if (restart) {
                 boot(GuestDefinition.of(state, name));
@@ -124,19 +124,20 @@ final class Supervisor {
         } else if (isSnapshotDue()) {
             return defer(step);
         }
-        List<Integer> ended = head.sessions.advance(operation.timeMillis(), session, step.last());
+        List<Integer> ended =
+                progress.sessions.advanceClockAndExpire(operation.timeMillis(), session, step.endsSession());
         LogEntry entry = new LogEntry(
                 operation.timeMillis(),
                 operation.seed(),
-                grant(),
+                instructionBudget(),
                 outputBytes,
                 0,
                 operation.client(),
                 session == null ? 0 : session.serial,
                 step.inputs(),
-                step.blocked(),
+                step.blockedConnections(),
                 ended);
-        LogEntry.Effect effect = run(entry);
+        LogEntry.StepOutcome effect = run(entry);
         budget.charge(STEP_CHARGE + entry.cost(effect));
         if (effect.instructions() > 0) {
             notifyOtherForwarders(session == null ? 0 : session.serial);
@@ -145,7 +146,7 @@ final class Supervisor {
             snapshot();
         }
         commit();
-        boolean busy = effect.truncated() || cache.guest().runnable();
+        boolean busy = effect.truncated() || cache.guest().isRunnable();
         return new StepResult(true, busy, millisUntilDue(), effect.outputs());
     }
 
@@ -153,26 +154,27 @@ final class Supervisor {
     private StepResult defer(GuestRequest.Step step) {
         GuestProgress stored = GuestProgress.of(state, name);
         if (stored.sessions.keepAlive(step, operation.client())) {
-            state.put(Keys.head(name), stored.encode());
+            state.put(Keys.guestProgress(name), stored.encode());
         }
         return StepResult.DEFERRED;
     }
 
     /** A guest waits longer for its own last snapshot than the other guests do, so it cannot keep them from theirs. */
     private boolean maySnapshot() {
-        return quota.allowsSnapshot() && head.maySnapshot(operation.seq());
+        return quota.allowsSnapshot() && progress.maySnapshot(operation.seq());
     }
 
     /** Keeps the dirty pages close to their limit, especially if they would have to wait on the heap for a snapshot. */
-    private long grant() {
+    private long instructionBudget() {
         long limit = quota.dirtyLimit(name);
         long headroom =
                 Math.max(0, limit - cache.guest().dirtyBytes()) + (maySnapshot() ? limit / OVERSHOOT_DIVISOR : 0);
-        return Math.min(budget.grant(), headroom / LogEntry.BYTES_PER_INSTRUCTION + BatchBudget.RESERVE_GRANT);
+        return Math.min(
+                budget.availableInstructions(), headroom / LogEntry.BYTES_PER_INSTRUCTION + BatchBudget.RESERVE_GRANT);
     }
 
-    private LogEntry.Effect run(LogEntry entry) {
-        LogEntry.Effect effect;
+    private LogEntry.StepOutcome run(LogEntry entry) {
+        LogEntry.StepOutcome effect;
         try {
             effect = cache.execute(entry);
         } catch (StorageFailure e) {
@@ -180,14 +182,14 @@ final class Supervisor {
         } catch (RuntimeException e) {
             // Failing the operation would make every retry replay the whole log and fail again.
             listener.emulatorFailed(name, e);
-            cache.load(head);
+            cache.load(progress);
             LogEntry kill = entry.asKill();
             effect = cache.execute(kill);
-            cache.append(head, kill, effect);
-            head.lastExit = "killed because of a defect in the emulator; see the log of a replica";
+            cache.appendToLog(progress, kill, effect);
+            progress.lastExit = "killed because of a defect in the emulator; see the log of a replica";
             return effect;
         }
-        cache.append(head, entry, effect);
+        cache.appendToLog(progress, entry, effect);
         if (effect.instructions() > 0 || entry.signal() != 0) {
             recordExit();
         }
@@ -195,49 +197,49 @@ final class Supervisor {
     }
 
     private void recordExit() {
-        Guest.Exit exit = cache.guest().exit();
+        Guest.Exit exit = cache.guest().exitStatus();
         if (exit != null) {
             String reason = exit.reason().replaceAll("[^ -~]", "?");
-            head.lastExit =
-                    "status " + exit.status() + ": " + reason.substring(0, Math.min(reason.length(), TEXT_CHARS_MAX));
+            progress.lastExit = "status " + exit.status() + ": "
+                    + reason.substring(0, Math.min(reason.length(), EXIT_REASON_CHARS_MAX));
         }
     }
 
     /** Returns the time until the guest's next timer or its automatic restart. */
     private int millisUntilDue() {
         long due = cache.guest().deadlineMillis();
-        if (cache.guest().exit() != null) {
-            due = head.stopping ? Long.MAX_VALUE : head.startedMillis + RESTART_MILLIS;
+        if (cache.guest().exitStatus() != null) {
+            due = progress.stopping ? Long.MAX_VALUE : progress.startedMillis + RESTART_INTERVAL_MILLIS;
         }
         return (int) Math.max(0, Math.min(Integer.MAX_VALUE, due - operation.timeMillis()));
     }
 
     private boolean isSnapshotDue() {
-        return cache.guest().dirtyBytes() >= quota.dirtyLimit(name) || policy.isLogFull(head);
+        return cache.guest().dirtyBytes() >= quota.dirtyLimit(name) || policy.isLogFull(progress);
     }
 
     private void snapshot() {
         // The log occupies the heap too, but it reuses its keys, so an unwritten checkpoint holds at most one log per
         // guest. Charging the sum would count large writes twice, as input and as changed pages.
-        long bytes = Math.max(head.logBytes, cache.snapshot(head));
+        long bytes = Math.max(progress.logBytes, cache.snapshot(progress));
         quota.recordSnapshot(bytes);
         budget.chargeMain(bytes / LogEntry.BYTES_PER_INSTRUCTION);
-        head.snapshotSeq = operation.seq();
-        head.snapshotBatches =
-                policy.batchesAfter(bytes, GuestDefinition.names(state).size());
+        progress.lastSnapshotSeq = operation.seq();
+        progress.snapshotCooldownBatches =
+                policy.cooldownBatches(bytes, GuestDefinition.names(state).size());
     }
 
     /** Notifies the other forwarders that have output waiting. */
-    private void notifyOtherForwarders(int own) {
-        if (head.sessions.all().stream().allMatch(session -> session.serial == own || session.notified)) {
+    private void notifyOtherForwarders(int ownSerial) {
+        if (progress.sessions.all().stream().allMatch(session -> session.serial == ownSerial || session.notified)) {
             return;
         }
         SortedSet<Integer> waiting = new TreeSet<>();
-        cache.guest().pending().forEach(id -> waiting.add(LogEntry.serial(id)));
-        for (Sessions.Session session : head.sessions.all()) {
-            if (session.serial != own && !session.notified && waiting.contains(session.serial)) {
+        cache.guest().connectionsWithOutput().forEach(id -> waiting.add(LogEntry.sessionSerialOf(id)));
+        for (Sessions.Session session : progress.sessions.all()) {
+            if (session.serial != ownSerial && !session.notified && waiting.contains(session.serial)) {
                 try {
-                    state.emit(GuestRequest.wakeKey(session.id), Bytes.EMPTY);
+                    state.emit(GuestRequest.outputEventKey(session.id), Bytes.EMPTY);
                     session.notified = true;
                 } catch (IllegalStateException e) {
                     // The batch has no space for more events. The forwarder's next heartbeat fetches the output.
@@ -250,23 +252,23 @@ final class Supervisor {
         GuestDefinition definition = GuestDefinition.of(state, name);
         LaunchSpec launch = definition.launch();
         Guest guest = guest();
-        GuestStatus.Phase alive = head.stopping ? GuestStatus.Phase.STOPPING : GuestStatus.Phase.RUNNING;
-        GuestStatus.Phase dead = head.stopping ? GuestStatus.Phase.STOPPED : GuestStatus.Phase.EXITED;
+        GuestStatus.Phase alive = progress.stopping ? GuestStatus.Phase.STOPPING : GuestStatus.Phase.RUNNING;
+        GuestStatus.Phase dead = progress.stopping ? GuestStatus.Phase.STOPPED : GuestStatus.Phase.EXITED;
         return new GuestStatus(
                 definition.owner(),
                 new LaunchSpec(launch.image(), launch.argv(), List.of(), launch.memoryBytes()),
-                guest.exit() == null ? alive : dead,
-                head.lastExit,
-                guest.ports(),
-                head.sessions.all().size(),
+                guest.exitStatus() == null ? alive : dead,
+                progress.lastExit,
+                guest.listeningPorts(),
+                progress.sessions.all().size(),
                 guest.connections().size(),
                 guest.memoryBytes(),
-                head.starts,
-                head.steps,
-                head.instructions,
-                head.snapshots,
+                progress.startCount,
+                progress.stepCount,
+                progress.instructions,
+                progress.snapshotCount,
                 guest.unsupportedCalls().entrySet().stream()
-                        .limit(CALLS_SHOWN_MAX)
+                        .limit(UNSUPPORTED_CALLS_MAX)
                         .map(call -> new GuestStatus.CallCount(call.getKey(), call.getValue()))
                         .toList());
     }

@@ -32,8 +32,8 @@ public final class FieldCodec {
     }
 
     /** Rejects invalid UTF-8, because Java versions may differ in how they replace it. */
-    public static String text(WireReader in, String field) {
-        Bytes bytes = in.bytes(field, GuestLimits.WORD_BYTES_MAX);
+    public static String readText(WireReader in, String field) {
+        Bytes bytes = in.bytes(field, GuestLimits.STRING_BYTES_MAX);
         String text = bytes.toUtf8();
         if (text.indexOf('\0') >= 0 || !Bytes.utf8(text).equals(bytes)) {
             throw new IllegalArgumentException("Invalid " + field + ". Use UTF-8 text without NUL characters");
@@ -41,12 +41,12 @@ public final class FieldCodec {
         return text;
     }
 
-    public static void putWords(WireWriter out, List<String> words) {
+    public static void putStrings(WireWriter out, List<String> words) {
         putList(out, words, word -> putText(out, word));
     }
 
-    public static List<String> words(WireReader in, String field) {
-        return list(in, field, GuestLimits.WORDS_MAX, () -> text(in, field));
+    public static List<String> readStrings(WireReader in, String field) {
+        return readList(in, field, GuestLimits.ARGUMENTS_MAX, () -> readText(in, field));
     }
 
     public static <T> void putList(WireWriter out, List<T> elements, Consumer<T> element) {
@@ -54,8 +54,8 @@ public final class FieldCodec {
         elements.forEach(element);
     }
 
-    public static <T> List<T> list(WireReader in, String field, int max, Supplier<T> element) {
-        int count = in.count(field, max, 1);
+    public static <T> List<T> readList(WireReader in, String field, int max, Supplier<T> element) {
+        int count = in.elementCount(field, max, 1);
         List<T> elements = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             elements.add(element.get());
@@ -64,7 +64,7 @@ public final class FieldCodec {
     }
 
     /** Reads any non-negative {@code int}. */
-    public static int number(WireReader in, String field) {
+    public static int readNonNegativeInt(WireReader in, String field) {
         return in.u32(field, Integer.MAX_VALUE);
     }
 }

@@ -28,18 +28,18 @@ public final class GuestLimits {
     public static final int STEP_BYTES_MAX = 200 << 10;
 
     /** The number of arguments, and of environment variables, of a program. */
-    public static final int WORDS_MAX = 256;
+    public static final int ARGUMENTS_MAX = 256;
 
     /** The size of an argument, environment variable or path. */
-    public static final int WORD_BYTES_MAX = 4_096;
+    public static final int STRING_BYTES_MAX = 4_096;
 
-    private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9-]{0,31}");
+    private static final Pattern NAME_PATTERN = Pattern.compile("[a-z0-9][a-z0-9-]{0,31}");
 
     private GuestLimits() {}
 
     /** @throws IllegalArgumentException if {@code name} cannot be the name of a guest */
     public static String requireName(String name) {
-        if (!NAME.matcher(name).matches()) {
+        if (!NAME_PATTERN.matcher(name).matches()) {
             throw new IllegalArgumentException("Invalid guest name. Use 1 to 32 lowercase letters, digits and hyphens,"
                     + " and start with a letter or digit");
         }

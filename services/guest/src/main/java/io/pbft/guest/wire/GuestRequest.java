@@ -12,7 +12,7 @@ public sealed interface GuestRequest {
     String SERVICE = "guest";
 
     /** The key prefix with which administrators permit a client to create guests. All event keys start with it. */
-    Bytes GRANT = Bytes.utf8("pbft/guests");
+    Bytes PERMISSION_PREFIX = Bytes.utf8("pbft/guests");
 
     /** Writes the request's code and fields. */
     void put(WireWriter out);
@@ -22,8 +22,8 @@ public sealed interface GuestRequest {
     }
 
     /** Announces an upload. The result is a flag that is set if the caller has already uploaded the whole image. */
-    record Prepare(Digest image, int chunks) implements GuestRequest {
-        public Prepare {
+    record AnnounceImage(Digest image, int chunks) implements GuestRequest {
+        public AnnounceImage {
             if (chunks < 1) {
                 throw new IllegalArgumentException("An image has at least one chunk");
             }
@@ -38,7 +38,7 @@ public sealed interface GuestRequest {
     }
 
     /** Stores one chunk of an announced image. Chunks may arrive in any order. */
-    record Upload(Digest image, int index, Bytes chunk) implements GuestRequest {
+    record UploadChunk(Digest image, int index, Bytes chunk) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
             out.u8(1);
@@ -55,7 +55,7 @@ public sealed interface GuestRequest {
     record Start(String name, LaunchSpec launch) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
-            begin(out, 2, name);
+            putCodeAndName(out, 2, name);
             launch.put(out);
         }
     }
@@ -67,14 +67,20 @@ public sealed interface GuestRequest {
      * @param session a random number that identifies the session, or 0 to run the guest without connections
      * @param number the position of this step in the session, starting at 0. The first step has no inputs
      * @param inputs at most one input per connection, in the order of their arrival
-     * @param blocked the connections whose clients cannot receive more output now
-     * @param last whether to end the session and close its connections
+     * @param blockedConnections the connections whose clients cannot receive more output now
+     * @param endsSession whether to end the session and close its connections
      */
-    record Step(String name, long session, long number, List<SocketInput> inputs, List<Integer> blocked, boolean last)
+    record Step(
+            String name,
+            long session,
+            long number,
+            List<SocketInput> inputs,
+            List<Integer> blockedConnections,
+            boolean endsSession)
             implements GuestRequest {
         public Step {
             inputs = List.copyOf(inputs);
-            blocked = List.copyOf(blocked);
+            blockedConnections = List.copyOf(blockedConnections);
             if (inputs.stream().mapToInt(SocketInput::connection).distinct().count() < inputs.size()) {
                 throw new IllegalArgumentException("A step has at most one input per connection");
             }
@@ -94,21 +100,25 @@ public sealed interface GuestRequest {
 
         @Override
         public void put(WireWriter out) {
-            begin(out, 3, name);
+            putCodeAndName(out, 3, name);
             out.i64(session);
             out.i64(number);
             FieldCodec.putList(out, inputs, input -> input.put(out));
-            FieldCodec.putList(out, blocked, out::u32);
-            out.bool(last);
+            FieldCodec.putList(out, blockedConnections, out::u32);
+            out.bool(endsSession);
         }
 
         private static Step read(WireReader in) {
             return new Step(
                     readName(in),
-                    in.anyI64("session"),
+                    in.signedI64("session"),
                     in.i64("number"),
-                    FieldCodec.list(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
-                    FieldCodec.list(in, "blocked", GuestLimits.CONNECTIONS_MAX, () -> FieldCodec.number(in, "blocked")),
+                    FieldCodec.readList(in, "inputs", GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketInput.read(in)),
+                    FieldCodec.readList(
+                            in,
+                            "blocked",
+                            GuestLimits.CONNECTIONS_MAX,
+                            () -> FieldCodec.readNonNegativeInt(in, "blocked")),
                     in.bool("last"));
         }
     }
@@ -117,7 +127,7 @@ public sealed interface GuestRequest {
     record Stop(String name) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
-            begin(out, 4, name);
+            putCodeAndName(out, 4, name);
         }
     }
 
@@ -128,7 +138,7 @@ public sealed interface GuestRequest {
     record Restart(String name, LaunchSpec changes) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
-            begin(out, 5, name);
+            putCodeAndName(out, 5, name);
             changes.put(out);
         }
     }
@@ -137,12 +147,12 @@ public sealed interface GuestRequest {
     record Remove(String name) implements GuestRequest {
         @Override
         public void put(WireWriter out) {
-            begin(out, 6, name);
+            putCodeAndName(out, 6, name);
         }
     }
 
     /** Frees some of the space of removed guests and images. The result is a flag that is set if more remains. */
-    record Collect() implements GuestRequest {
+    record CollectGarbage() implements GuestRequest {
         @Override
         public void put(WireWriter out) {
             out.u8(7);
@@ -153,7 +163,7 @@ public sealed interface GuestRequest {
     sealed interface Inspection extends GuestRequest {}
 
     /** Returns the names of all guests. */
-    record Names() implements Inspection {
+    record ListGuests() implements Inspection {
         @Override
         public void put(WireWriter out) {
             out.u8(8);
@@ -164,15 +174,15 @@ public sealed interface GuestRequest {
     record Status(String name) implements Inspection {
         @Override
         public void put(WireWriter out) {
-            begin(out, 9, name);
+            putCodeAndName(out, 9, name);
         }
     }
 
     /** Returns the end of the guest's standard output and standard error. Only for the owner. */
-    record Log(String name) implements Inspection {
+    record ReadLog(String name) implements Inspection {
         @Override
         public void put(WireWriter out) {
-            begin(out, 10, name);
+            putCodeAndName(out, 10, name);
         }
     }
 
@@ -183,43 +193,45 @@ public sealed interface GuestRequest {
     record ReadFile(String name, String path, long position) implements Inspection {
         @Override
         public void put(WireWriter out) {
-            begin(out, 11, name);
+            putCodeAndName(out, 11, name);
             FieldCodec.putText(out, path);
             out.i64(position);
         }
     }
 
     /** Returns the key of the event that notifies a session of output that a step of another session produced. */
-    static Bytes wakeKey(long session) {
-        return GRANT.concat(FieldCodec.encode(out -> out.i64(session)));
+    static Bytes outputEventKey(long session) {
+        return PERMISSION_PREFIX.concat(FieldCodec.encode(out -> out.i64(session)));
     }
 
     /** Decodes untrusted bytes. The request shares memory with them. */
     static GuestRequest decode(Bytes bytes) {
         return FieldCodec.decode(bytes, in -> switch (in.u8("request", 11)) {
-            case 0 -> new Prepare(in.digest("image"), in.u32("chunks", GuestLimits.CHUNKS_MAX));
+            case 0 -> new AnnounceImage(in.digest("image"), in.u32("chunks", GuestLimits.CHUNKS_MAX));
             case 1 ->
-                new Upload(
-                        in.digest("image"), FieldCodec.number(in, "index"), in.bytes("chunk", GuestLimits.CHUNK_BYTES));
+                new UploadChunk(
+                        in.digest("image"),
+                        FieldCodec.readNonNegativeInt(in, "index"),
+                        in.bytes("chunk", GuestLimits.CHUNK_BYTES));
             case 2 -> new Start(readName(in), LaunchSpec.read(in));
             case 3 -> Step.read(in);
             case 4 -> new Stop(readName(in));
             case 5 -> new Restart(readName(in), LaunchSpec.read(in));
             case 6 -> new Remove(readName(in));
-            case 7 -> new Collect();
-            case 8 -> new Names();
+            case 7 -> new CollectGarbage();
+            case 8 -> new ListGuests();
             case 9 -> new Status(readName(in));
-            case 10 -> new Log(readName(in));
-            default -> new ReadFile(readName(in), FieldCodec.text(in, "path"), in.i64("position"));
+            case 10 -> new ReadLog(readName(in));
+            default -> new ReadFile(readName(in), FieldCodec.readText(in, "path"), in.i64("position"));
         });
     }
 
-    private static void begin(WireWriter out, int code, String name) {
+    private static void putCodeAndName(WireWriter out, int code, String name) {
         out.u8(code);
         FieldCodec.putText(out, GuestLimits.requireName(name));
     }
 
     private static String readName(WireReader in) {
-        return GuestLimits.requireName(FieldCodec.text(in, "name"));
+        return GuestLimits.requireName(FieldCodec.readText(in, "name"));
     }
 }

@@ -67,18 +67,19 @@ public record GuestStatus(
 
     private static GuestStatus read(WireReader in) {
         return new GuestStatus(
-                FieldCodec.number(in, "owner"),
+                FieldCodec.readNonNegativeInt(in, "owner"),
                 LaunchSpec.read(in),
-                Phase.valueOf(FieldCodec.text(in, "phase")),
-                FieldCodec.text(in, "exit"),
-                FieldCodec.list(in, "ports", LIST_MAX, () -> FieldCodec.number(in, "port")),
-                FieldCodec.number(in, "forwarders"),
-                FieldCodec.number(in, "connections"),
+                Phase.valueOf(FieldCodec.readText(in, "phase")),
+                FieldCodec.readText(in, "exit"),
+                FieldCodec.readList(in, "ports", LIST_MAX, () -> FieldCodec.readNonNegativeInt(in, "port")),
+                FieldCodec.readNonNegativeInt(in, "forwarders"),
+                FieldCodec.readNonNegativeInt(in, "connections"),
                 in.i64("memory"),
                 in.i64("starts"),
                 in.i64("steps"),
                 in.i64("instructions"),
                 in.i64("snapshots"),
-                FieldCodec.list(in, "calls", LIST_MAX, () -> new CallCount((int) in.anyI64("call"), in.i64("count"))));
+                FieldCodec.readList(
+                        in, "calls", LIST_MAX, () -> new CallCount((int) in.signedI64("call"), in.i64("count"))));
     }
 }

@@ -27,8 +27,8 @@ public record LaunchSpec(Digest image, List<String> argv, List<String> env, long
             throw new IllegalArgumentException(
                     "A guest may have at most " + (GuestLimits.MEMORY_BYTES_MAX >> 20) + " MiB of memory");
         }
-        if (Math.max(argv.size(), env.size()) > GuestLimits.WORDS_MAX || length(argv) + length(env) > CHARS_MAX) {
-            throw new IllegalArgumentException("A guest may have at most " + GuestLimits.WORDS_MAX
+        if (Math.max(argv.size(), env.size()) > GuestLimits.ARGUMENTS_MAX || length(argv) + length(env) > CHARS_MAX) {
+            throw new IllegalArgumentException("A guest may have at most " + GuestLimits.ARGUMENTS_MAX
                     + " arguments and as many environment variables, with " + CHARS_MAX + " characters in total."
                     + " Put long settings into a configuration file in the image");
         }
@@ -49,16 +49,16 @@ public record LaunchSpec(Digest image, List<String> argv, List<String> env, long
 
     public void put(WireWriter out) {
         out.digest(image);
-        FieldCodec.putWords(out, argv);
-        FieldCodec.putWords(out, env);
+        FieldCodec.putStrings(out, argv);
+        FieldCodec.putStrings(out, env);
         out.i64(memoryBytes);
     }
 
     public static LaunchSpec read(WireReader in) {
         return new LaunchSpec(
                 in.digest("image"),
-                FieldCodec.words(in, "argument"),
-                FieldCodec.words(in, "variable"),
+                FieldCodec.readStrings(in, "argument"),
+                FieldCodec.readStrings(in, "variable"),
                 in.i64("memory"));
     }
 }

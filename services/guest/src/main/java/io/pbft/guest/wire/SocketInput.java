@@ -34,7 +34,7 @@ public record SocketInput(int connection, int port, Bytes data, End end) {
 
     public static SocketInput read(WireReader in) {
         return new SocketInput(
-                FieldCodec.number(in, "connection"),
+                FieldCodec.readNonNegativeInt(in, "connection"),
                 in.u32("port", 0xFFFF),
                 in.bytes("data", GuestLimits.STEP_BYTES_MAX),
                 switch (in.u8("end", 2)) {

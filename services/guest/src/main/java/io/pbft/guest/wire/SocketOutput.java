@@ -7,10 +7,10 @@ import io.pbft.protocol.wire.WireWriter;
 /**
  * The outcome of a step for one connection.
  *
- * @param accepted how much of the step's input the guest accepted; the forwarder sends the rest again
- * @param capacity how much further input the guest can accept
+ * @param acceptedBytes how much of the step's input the guest accepted; the forwarder sends the rest again
+ * @param inputCapacity how much further input the guest can accept
  */
-public record SocketOutput(int connection, int accepted, int capacity, Bytes data, End end) {
+public record SocketOutput(int connection, int acceptedBytes, int inputCapacity, Bytes data, End end) {
     /** The encoded size of an output without data. */
     public static final int HEADER_BYTES = 17;
 
@@ -27,8 +27,8 @@ public record SocketOutput(int connection, int accepted, int capacity, Bytes dat
 
     void put(WireWriter out) {
         out.u32(connection);
-        out.u32(accepted);
-        out.u32(capacity);
+        out.u32(acceptedBytes);
+        out.u32(inputCapacity);
         out.bytes(data);
         out.u8(
                 switch (end) {
@@ -41,9 +41,9 @@ public record SocketOutput(int connection, int accepted, int capacity, Bytes dat
 
     static SocketOutput read(WireReader in) {
         return new SocketOutput(
-                FieldCodec.number(in, "connection"),
-                FieldCodec.number(in, "accepted"),
-                FieldCodec.number(in, "capacity"),
+                FieldCodec.readNonNegativeInt(in, "connection"),
+                FieldCodec.readNonNegativeInt(in, "accepted"),
+                FieldCodec.readNonNegativeInt(in, "capacity"),
                 in.bytes("data", GuestLimits.STEP_BYTES_MAX),
                 switch (in.u8("end", 3)) {
                     case 0 -> End.NONE;

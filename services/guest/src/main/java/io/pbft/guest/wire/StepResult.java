@@ -7,10 +7,10 @@ import java.util.List;
  * The result of a {@link GuestRequest.Step}.
  *
  * @param executed false if the step did not run; see {@link #OUT_OF_SEQUENCE} and {@link #DEFERRED}
- * @param busy whether the guest has work or output left, so that the next step should follow immediately
- * @param waitMillis the time until the guest's next timer is due
+ * @param hasMoreWork whether the guest has work or output left, so that the next step should follow immediately
+ * @param millisUntilTimer the time until the guest's next timer is due
  */
-public record StepResult(boolean executed, boolean busy, int waitMillis, List<SocketOutput> outputs) {
+public record StepResult(boolean executed, boolean hasMoreWork, int millisUntilTimer, List<SocketOutput> outputs) {
     /** The session has expired, or the step's number is not the next one. */
     public static final StepResult OUT_OF_SEQUENCE = new StepResult(false, false, 0, List.of());
 
@@ -27,8 +27,8 @@ public record StepResult(boolean executed, boolean busy, int waitMillis, List<So
     public Bytes encode() {
         return FieldCodec.encode(out -> {
             out.bool(executed);
-            out.bool(busy);
-            out.u32(waitMillis);
+            out.bool(hasMoreWork);
+            out.u32(millisUntilTimer);
             FieldCodec.putList(out, outputs, output -> output.put(out));
         });
     }
@@ -39,8 +39,8 @@ public record StepResult(boolean executed, boolean busy, int waitMillis, List<So
                 in -> new StepResult(
                         in.bool("executed"),
                         in.bool("busy"),
-                        FieldCodec.number(in, "wait"),
-                        FieldCodec.list(
+                        FieldCodec.readNonNegativeInt(in, "wait"),
+                        FieldCodec.readList(
                                 in, "outputs", 2 * GuestLimits.STEP_CONNECTIONS_MAX, () -> SocketOutput.read(in))));
     }
 }

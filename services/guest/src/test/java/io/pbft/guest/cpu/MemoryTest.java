@@ -48,23 +48,23 @@ class MemoryTest {
 
     @Test
     void scatteredPagesAreLimitedByTheirPageTables() {
-        memory.limit(Long.MAX_VALUE);
-        memory.map(0, Memory.SIZE / 2, WRITE);
+        memory.setLimitBytes(Long.MAX_VALUE);
+        memory.map(0, Memory.ADDRESS_SPACE_BYTES / 2, WRITE);
         for (int i = 0; i < Pages.TABLES_MAX; i++) {
-            memory.writeLong(i * PageTable.BYTES, 1);
+            memory.writeLong(i * PageTable.COVERED_BYTES, 1);
             if (i % 1_000 == 0) {
                 memory.snapshot(store);
                 memory.evictCleanPages();
                 store.storedPages.clear();
             }
         }
-        assertFault(() -> memory.writeLong(Pages.TABLES_MAX * PageTable.BYTES, 1), Trap.OUT_OF_MEMORY);
-        assertThat(memory.move(0, PAGE, Memory.SIZE / 2)).isFalse();
+        assertFault(() -> memory.writeLong(Pages.TABLES_MAX * PageTable.COVERED_BYTES, 1), Trap.OUT_OF_MEMORY);
+        assertThat(memory.move(0, PAGE, Memory.ADDRESS_SPACE_BYTES / 2)).isFalse();
         memory.writeLong(PAGE, 1);
 
-        memory.discard(0, PageTable.BYTES);
+        memory.discard(0, PageTable.COVERED_BYTES);
         memory.snapshot(store);
-        memory.writeLong(Pages.TABLES_MAX * PageTable.BYTES, 1);
+        memory.writeLong(Pages.TABLES_MAX * PageTable.COVERED_BYTES, 1);
     }
 
     @Test
@@ -121,11 +121,12 @@ class MemoryTest {
     void mappingsSplitAndMerge() {
         memory.map(PAGE, 3 * PAGE, READ, 0, PAGE);
         memory.protect(2 * PAGE, PAGE, 0);
-        assertThat(memory.mappings(0, Memory.SIZE)).hasSize(3);
+        assertThat(memory.mappings(0, Memory.ADDRESS_SPACE_BYTES)).hasSize(3);
         assertFault(() -> memory.readByte(2 * PAGE), Trap.FORBIDDEN);
 
         memory.protect(2 * PAGE, PAGE, READ);
-        assertThat(memory.mappings(0, Memory.SIZE)).containsExactly(new Mapping(PAGE, 4 * PAGE, READ, 0, PAGE));
+        assertThat(memory.mappings(0, Memory.ADDRESS_SPACE_BYTES))
+                .containsExactly(new Mapping(PAGE, 4 * PAGE, READ, 0, PAGE));
         assertThat(memory.protect(0, 2 * PAGE, READ)).isFalse();
         assertThat(memory.findFree(2 * PAGE, 0, 7 * PAGE)).isEqualTo(5 * PAGE);
         assertThat(memory.findFree(PAGE, 0, 3 * PAGE)).isZero();
@@ -140,7 +141,7 @@ class MemoryTest {
         while (memory.map(address, PAGE, READ)) {
             address += 2 * PAGE;
         }
-        assertThat(memory.mappings(0, Memory.SIZE)).hasSize(Memory.MAPPINGS_MAX - 1);
+        assertThat(memory.mappings(0, Memory.ADDRESS_SPACE_BYTES)).hasSize(Memory.MAPPINGS_MAX - 1);
         assertThat(memory.unmap(1L << 30, 1L << 30)).isTrue();
     }
 
@@ -154,7 +155,7 @@ class MemoryTest {
             memory.readByte(i % pages * PAGE);
         }
         assertThat(memory.cachedBytes()).isEqualTo(Memory.RECENT_PAGES_MAX * PAGE);
-        assertThat(memory.takeCharge()).isEqualTo(2L * pages * Memory.READ_CHARGE);
+        assertThat(memory.takeCharge()).isEqualTo(2L * pages * Memory.COLD_READ_CHARGE);
     }
 
     @Test
@@ -168,7 +169,7 @@ class MemoryTest {
                     }
 
                     @Override
-                    public void readStored(long address, byte[] into) {
+                    public void readSnapshotPage(long address, byte[] into) {
                         throw new AssertionError("No page is written");
                     }
                 },
@@ -186,7 +187,9 @@ class MemoryTest {
                     counted.protect(code, size, READ | EXECUTE);
                 }
                 case 1 -> counted.discard(code, size);
-                case 2 -> assertThat(counted.protect(0, Memory.SIZE, READ)).isFalse();
+                case 2 ->
+                    assertThat(counted.protect(0, Memory.ADDRESS_SPACE_BYTES, READ))
+                            .isFalse();
                 case 3 -> counted.snapshot(store);
                 default -> {
                     long start = random.nextInt(16) * size;
@@ -198,7 +201,9 @@ class MemoryTest {
             for (long pc = code; pc < code + size; pc += PAGE) {
                 counted.fetch(pc);
             }
-            assertThat(counted.takeCharge()).as("round %d", i).isGreaterThanOrEqualTo(loads[0] * Memory.READ_CHARGE);
+            assertThat(counted.takeCharge())
+                    .as("round %d", i)
+                    .isGreaterThanOrEqualTo(loads[0] * Memory.COLD_READ_CHARGE);
             assertThat(counted.cachedBytes()).isLessThanOrEqualTo(size + Memory.RECENT_PAGES_MAX * PAGE);
             loads[0] = 0;
         }
@@ -215,7 +220,7 @@ class MemoryTest {
             memory.writeLong(0, 1);
             memory.readLong(0);
         }
-        assertThat(memory.takeCharge()).isEqualTo(20L * Memory.MISS_CHARGE);
+        assertThat(memory.takeCharge()).isEqualTo(20L * Memory.TLB_MISS_CHARGE);
     }
 
     @Test
@@ -230,7 +235,7 @@ class MemoryTest {
     @Test
     void releasedPagesAreDeletedOverSeveralSnapshots() {
         int pages = Pages.DELETES_PER_SNAPSHOT + 100;
-        memory.limit(pages * PAGE);
+        memory.setLimitBytes(pages * PAGE);
         memory.map(0, pages * PAGE, WRITE);
         for (int i = 0; i < pages; i++) {
             memory.writeLong(i * PAGE, 1);
@@ -261,9 +266,9 @@ class MemoryTest {
 
     @Test
     void verificationSkipsTablesWithoutLoadedPages() {
-        memory.map(0, 4 * PageTable.BYTES, WRITE, 0, 0);
+        memory.map(0, 4 * PageTable.COVERED_BYTES, WRITE, 0, 0);
         for (int i = 1; i < 4; i++) {
-            memory.writeLong(i * PageTable.BYTES, 1);
+            memory.writeLong(i * PageTable.COVERED_BYTES, 1);
         }
         for (int round = 0; round < 2; round++) {
             memory.flipBit(5);
@@ -315,7 +320,7 @@ class MemoryTest {
 
     /** Half of the pages share their TLB slots with the other half, and each half spans two page tables. */
     private static long randomPage(Random random) {
-        return PageTable.BYTES + random.nextInt(-4, 4) * PAGE + ((long) random.nextInt(2) << 32);
+        return PageTable.COVERED_BYTES + random.nextInt(-4, 4) * PAGE + ((long) random.nextInt(2) << 32);
     }
 
     private static Object outcome(Function<Memory, Object> operation, Memory memory) {

@@ -5,8 +5,8 @@ import static io.pbft.guest.cpu.assembler.Assembler.A1;
 import static io.pbft.guest.cpu.assembler.Assembler.RA;
 import static io.pbft.guest.cpu.assembler.Assembler.SP;
 import static io.pbft.guest.cpu.assembler.Assembler.ZERO;
-import static io.pbft.guest.cpu.assembler.ElfWriter.CODE;
-import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static io.pbft.guest.cpu.assembler.ElfWriter.CODE_ADDRESS;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -47,7 +47,7 @@ class TranslatorTest {
             }
         }
         assertThat(actual.output()).hasSizeGreaterThan(100_000).isEqualTo(expected.output());
-        assertThat(translating.translations()).isGreaterThan(20);
+        assertThat(translating.translationCount()).isGreaterThan(20);
         assertThat(translating.translationFailures()).isZero();
     }
 
@@ -69,7 +69,7 @@ class TranslatorTest {
             assertThat(state(actual, failing)).isEqualTo(state(expected, interpreting));
         }
         assertThat(actual.output()).isEqualTo(expected.output());
-        assertThat(failing.translations()).isGreaterThan(20);
+        assertThat(failing.translationCount()).isGreaterThan(20);
         assertThat(failing.translationFailures()).isBetween(100L, 2L * TranslationCache.TRANSLATION_BURST_MAX);
     }
 
@@ -94,7 +94,7 @@ class TranslatorTest {
                 bits = random.nextInt();
             }
             if (Instruction.isCompressed(bits)) {
-                asm.half(bits);
+                asm.halfWord(bits);
             } else {
                 asm.word(bits);
             }
@@ -104,9 +104,9 @@ class TranslatorTest {
         BareProcess actual = new BareProcess(code, 1 << 16);
         Processor translating = new Processor(2);
         for (int run = 0; run < 3000; run++) {
-            long pc = CODE + 62L * random.nextInt(code.length / 62);
+            long pc = CODE_ADDRESS + 62L * random.nextInt(code.length / 62);
             for (int register = 1; register < 32; register++) {
-                long value = (random.nextInt(4) == 0 ? CODE : DATA) + random.nextInt(1 << 13);
+                long value = (random.nextInt(4) == 0 ? CODE_ADDRESS : DATA_ADDRESS) + random.nextInt(1 << 13);
                 expected.hart.set(register, value);
                 actual.hart.set(register, value);
             }
@@ -114,7 +114,7 @@ class TranslatorTest {
             actual.hart.setPc(pc);
             compareRun(expected, actual, translating, random.nextInt(40));
         }
-        assertThat(translating.translations()).isGreaterThan(100);
+        assertThat(translating.translationCount()).isGreaterThan(100);
     }
 
     /** The bases lie near the boundaries between writable, read-only and unmapped pages, and are sometimes misaligned. */
@@ -134,10 +134,11 @@ class TranslatorTest {
         BareProcess actual = new BareProcess(asm.assemble(), 1 << 16);
         Processor translating = new Processor(1);
         for (int run = 0; run < 5_000; run++) {
-            long base = DATA + 4096L * random.nextInt(4) + (random.nextInt(-300, 300) & (run % 4 == 0 ? -1 : -8));
-            long pc = CODE + (long) functionBytes * random.nextInt(100);
+            long base =
+                    DATA_ADDRESS + 4096L * random.nextInt(4) + (random.nextInt(-300, 300) & (run % 4 == 0 ? -1 : -8));
+            long pc = CODE_ADDRESS + (long) functionBytes * random.nextInt(100);
             for (BareProcess process : List.of(expected, actual)) {
-                process.memory.protect(DATA + 2 * 4096, 4096, run % 50 < 25 ? Memory.READ : Memory.WRITE);
+                process.memory.protect(DATA_ADDRESS + 2 * 4096, 4096, run % 50 < 25 ? Memory.READ : Memory.WRITE);
                 process.hart.set(SP, base);
                 process.hart.set(A0, base * 0x9e37_79b9_7f4a_7c15L);
                 process.hart.setPc(pc);
@@ -149,7 +150,7 @@ class TranslatorTest {
                         assertThat(actual.storedPages.get(page)).isEqualTo(content));
             }
         }
-        assertThat(translating.translations()).isEqualTo(100);
+        assertThat(translating.translationCount()).isEqualTo(100);
     }
 
     private static void randomAccess(Assembler asm, Random random) {
@@ -158,8 +159,8 @@ class TranslatorTest {
         int register = random.nextInt(30) == 0 ? SP : A0 + random.nextInt(3);
         switch (random.nextInt(5)) {
             case 0 -> asm.addi(register, register, 8);
-            case 1, 2 -> asm.s(0x23, width, register, SP, offset);
-            default -> asm.i(0x03, width < 3 && random.nextBoolean() ? width + 4 : width, register, SP, offset);
+            case 1, 2 -> asm.sType(0x23, width, register, SP, offset);
+            default -> asm.iType(0x03, width < 3 && random.nextBoolean() ? width + 4 : width, register, SP, offset);
         }
     }
 
@@ -172,7 +173,7 @@ class TranslatorTest {
                 asm.add(A0, 2, 16);
             }
             BareProcess process = new BareProcess(asm.ret().assemble(), 1 << 16);
-            assertThat(Translator.generate(new FlowGraph(process.memory, CODE, block -> true)))
+            assertThat(Translator.generate(new FlowGraph(process.memory, CODE_ADDRESS, block -> true)))
                     .hasSizeLessThan(8_000);
         }
     }
@@ -180,7 +181,7 @@ class TranslatorTest {
     @Test
     void deepRecursionNeedsNoDeepJavaStack() {
         Assembler asm = new Assembler()
-                .li(SP, DATA + (1 << 20))
+                .li(SP, DATA_ADDRESS + (1 << 20))
                 .li(A0, 100_000)
                 .call("sum")
                 .ecall();
@@ -203,17 +204,17 @@ class TranslatorTest {
         BareProcess process = new BareProcess(new byte[0], 1 << 16);
         for (int value : new int[] {1, 2, 2}) {
             byte[] code = new Assembler().li(A0, value).ecall().assemble();
-            process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.WRITE);
-            process.memory.write(CODE, code, 0, code.length);
-            process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.EXECUTE);
-            process.hart.setPc(CODE);
+            process.memory.protect(CODE_ADDRESS, Memory.PAGE_SIZE, Memory.WRITE);
+            process.memory.write(CODE_ADDRESS, code, 0, code.length);
+            process.memory.protect(CODE_ADDRESS, Memory.PAGE_SIZE, Memory.EXECUTE);
+            process.hart.setPc(CODE_ADDRESS);
             assertThat(processor.run(process.hart, process.memory, 100, 0)).isEqualTo(Trap.SYSTEM_CALL);
             assertThat(process.hart.get(A0)).isEqualTo(value);
         }
-        assertThat(processor.translations()).as("unchanged code is reused").isEqualTo(2);
+        assertThat(processor.translationCount()).as("unchanged code is reused").isEqualTo(2);
 
-        process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.READ);
-        process.hart.setPc(CODE);
+        process.memory.protect(CODE_ADDRESS, Memory.PAGE_SIZE, Memory.READ);
+        process.hart.setPc(CODE_ADDRESS);
         assertThat(processor.run(process.hart, process.memory, 100, 0)).isEqualTo(Trap.FORBIDDEN);
     }
 
@@ -229,12 +230,12 @@ class TranslatorTest {
                 .addi(A0, A0, 0);
         asm.srli(A1, A1, 20).addi(A1, A1, -100).bne(A1, ZERO, "loop").ecall();
         BareProcess process = new BareProcess(asm.assemble(), 1 << 16);
-        process.memory.protect(CODE, Memory.PAGE_SIZE, Memory.WRITE | Memory.EXECUTE);
+        process.memory.protect(CODE_ADDRESS, Memory.PAGE_SIZE, Memory.WRITE | Memory.EXECUTE);
         Processor processor = new Processor(1);
 
         assertThat(processor.run(process.hart, process.memory, 10_000, 0)).isEqualTo(Trap.SYSTEM_CALL);
         assertThat(process.hart.get(A0)).isEqualTo(5050);
-        assertThat(processor.translations()).isZero();
+        assertThat(processor.translationCount()).isZero();
     }
 
     @Test
@@ -248,7 +249,7 @@ class TranslatorTest {
         for (int i = 0; i < 2000; i++) {
             assertThat(processor.run(process.hart, process.memory, 10, 0)).isEqualTo(Trap.SYSTEM_CALL);
         }
-        assertThat(processor.translations()).isEqualTo(TranslationCache.TRANSLATION_BURST_MAX);
+        assertThat(processor.translationCount()).isEqualTo(TranslationCache.TRANSLATION_BURST_MAX);
     }
 
     private void compareRun(BareProcess expected, BareProcess actual, Processor translating, long budget) {
@@ -260,7 +261,7 @@ class TranslatorTest {
 
     private static List<Object> state(BareProcess process, Processor processor) {
         return List.of(
-                processor.executed(),
+                processor.executedInstructions(),
                 processor.trapAddress(),
                 process.memory.takeCharge(),
                 Arrays.toString(process.hart.save()));

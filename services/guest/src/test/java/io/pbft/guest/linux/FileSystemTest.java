@@ -43,7 +43,7 @@ class FileSystemTest {
         Image right = process.image;
         process.image = TestGuests.image(Map.of());
         process.restart();
-        assertThat(process.guest.exit()).isNotNull();
+        assertThat(process.guest.exitStatus()).isNotNull();
         process.snapshotAndRestore();
         process.image = right;
         process.restart();
@@ -173,10 +173,10 @@ class FileSystemTest {
         files.keySet().forEach(path -> large.writeFile(path, "saved"));
         large.image = TestProcess.image(Map.of());
         large.restart();
-        assertThat(large.guest.exit()).asString().contains("lacks too many");
+        assertThat(large.guest.exitStatus()).asString().contains("lacks too many");
         large.image = TestProcess.image(files);
         large.restart();
-        assertThat(large.guest.exit()).isNull();
+        assertThat(large.guest.exitStatus()).isNull();
         assertThat(files.keySet()).allMatch(path -> "saved".equals(large.readFile(path)));
         // The failed start has not used up the names.
         assertThat(large.call(Call.SYMLINK, "t".repeat(4000), CWD, "/link")).isZero();

@@ -23,7 +23,7 @@ class KernelHeapTest {
         assertRetainsAtMost(15, () -> {
             for (int id = 0; id < 64; id++) {
                 process.guest.connect(id, PORT, 0);
-                process.guest.send(id, new byte[Socket.WINDOW]);
+                process.guest.sendInput(id, new byte[Socket.WINDOW]);
             }
             while (process.call(Call.SOCKETPAIR, 1, 1 | NONBLOCK, 0, BUFFER) == 0) {
                 for (int end = 0; end < 2; end++) {
@@ -59,7 +59,7 @@ class KernelHeapTest {
         String path = directory(4);
         assertRetainsAtMost(2, () -> {
             while (process.call(Call.OPEN, CWD, path, 0) >= 0) {
-                assertThat(process.guest.exit()).isNull();
+                assertThat(process.guest.exitStatus()).isNull();
             }
         });
         process.snapshotAndRestore();

@@ -24,7 +24,7 @@ class NetworkTest {
 
     @Test
     void peerAddressIdentifiesTheClient() {
-        assertThat(process.guest.ports()).containsExactly(PORT);
+        assertThat(process.guest.listeningPorts()).containsExactly(PORT);
         assertThat(process.guest.connect(1, PORT + 1, 0)).isFalse();
         process.call(Call.GETPEERNAME, accept(1), BUFFER, new long[] {16});
         assertThat(process.buffer(8).substring(4).chars()).containsExactly(127, 0, 1, 3);
@@ -34,17 +34,17 @@ class NetworkTest {
     @Test
     void halfClosedConnectionStillCarriesOutput() {
         long fd = accept(1);
-        process.guest.send(1, "ping".getBytes(ISO_8859_1));
-        process.guest.shutdown(1);
+        process.guest.sendInput(1, "ping".getBytes(ISO_8859_1));
+        process.guest.endInput(1);
         assertThat(process.buffer(process.call(Call.READ, fd, BUFFER, 100))).isEqualTo("ping");
         assertThat(process.call(Call.READ, fd, BUFFER, 100)).isZero();
         process.call(Call.WRITE, fd, "pong", 4);
         process.call(Call.CLOSE, fd);
-        assertThat(process.guest.pending()).containsExactly(1L);
-        assertThat(process.guest.closed(1)).isTrue();
-        assertThat(process.guest.ended(1)).isFalse();
-        assertThat(process.guest.receive(1, 100)).asString(ISO_8859_1).isEqualTo("pong");
-        assertThat(process.guest.ended(1)).isTrue();
+        assertThat(process.guest.connectionsWithOutput()).containsExactly(1L);
+        assertThat(process.guest.isSocketClosed(1)).isTrue();
+        assertThat(process.guest.isOutputEnded(1)).isFalse();
+        assertThat(process.guest.takeOutput(1, 100)).asString(ISO_8859_1).isEqualTo("pong");
+        assertThat(process.guest.isOutputEnded(1)).isTrue();
     }
 
     @Test
@@ -56,7 +56,7 @@ class NetworkTest {
         ByteBuffer received = ByteBuffer.allocate(sent.length);
         for (int i = 0; i < 11; i++) {
             process.snapshotAndRestore();
-            received.put(process.guest.receive(1, 100_000));
+            received.put(process.guest.takeOutput(1, 100_000));
             process.run(0);
         }
         assertThat(process.result()).isEqualTo(sent.length);
@@ -69,7 +69,7 @@ class NetworkTest {
         process.guest.close(1);
         assertThat(process.call(Call.WRITE, fd, "x", 1)).isEqualTo(-Errno.EPIPE);
         process.run(0);
-        assertThat(process.guest.exit().status()).isEqualTo(128 + 13);
+        assertThat(process.guest.exitStatus().status()).isEqualTo(128 + 13);
     }
 
     @Test
@@ -80,9 +80,9 @@ class NetworkTest {
         process.call(Call.EPOLL_CTL, epoll, 1, level, new long[] {1, 22});
         process.block(Call.EPOLL_WAIT, epoll, BUFFER, 8, -1);
         process.snapshotAndRestore();
-        assertThat(process.guest.runnable()).isFalse();
-        process.guest.send(1, new byte[1]);
-        process.guest.send(2, new byte[1]);
+        assertThat(process.guest.isRunnable()).isFalse();
+        process.guest.sendInput(1, new byte[1]);
+        process.guest.sendInput(2, new byte[1]);
         process.run(0);
         assertThat(process.result()).isEqualTo(2);
         assertThat(process.call(Call.EPOLL_WAIT, epoll, BUFFER, 8, 0)).isEqualTo(1);
@@ -98,7 +98,7 @@ class NetworkTest {
             process.call(Call.EPOLL_CTL, epoll, 1, accept(id), new long[] {1, id});
         }
         for (long id : new long[] {3, 1, 2}) {
-            process.guest.send(id, new byte[1]);
+            process.guest.sendInput(id, new byte[1]);
         }
         for (long expected : new long[] {3, 1, 2, 3}) {
             process.snapshotAndRestore();
@@ -122,11 +122,11 @@ class NetworkTest {
     void exitEndsConnectionsAndKeepsTheirOutput() {
         process.call(Call.WRITE, accept(1), "bye", 3);
         process.guest.connect(2, PORT, 0);
-        process.guest.signal(Guest.SIGKILL);
+        process.guest.sendSignal(Guest.SIGKILL);
         process.snapshotAndRestore();
-        assertThat(process.guest.pending()).containsExactly(1L, 2L);
-        assertThat(process.guest.receive(1, 10)).asString(ISO_8859_1).isEqualTo("bye");
-        assertThat(process.guest.ports()).isEmpty();
+        assertThat(process.guest.connectionsWithOutput()).containsExactly(1L, 2L);
+        assertThat(process.guest.takeOutput(1, 10)).asString(ISO_8859_1).isEqualTo("bye");
+        assertThat(process.guest.listeningPorts()).isEmpty();
     }
 
     @Test
@@ -134,16 +134,16 @@ class NetworkTest {
         byte[] input = new byte[1 << 20];
         long accepted = 0;
         for (int id = 0; process.guest.connect(id, PORT, 0); id++) {
-            accepted += process.guest.send(id, input);
+            accepted += process.guest.sendInput(id, input);
         }
         assertThat(process.guest.connections()).hasSize(Network.CONNECTIONS_MAX);
         assertThat(accepted).isBetween(2L << 20, 3L << 20);
-        assertThat(process.guest.capacity(Network.CONNECTIONS_MAX - 1)).isZero();
+        assertThat(process.guest.inputCapacity(Network.CONNECTIONS_MAX - 1)).isZero();
         // Once the guest has read its input, every connection has its full window again.
         for (int id = 0; id < Network.CONNECTIONS_MAX; id++) {
             process.call(Call.READ, process.call(Call.ACCEPT, listener, 0, 0), BUFFER, input.length);
         }
-        assertThat(process.guest.send(Network.CONNECTIONS_MAX - 1, input)).isEqualTo(64 << 10);
+        assertThat(process.guest.sendInput(Network.CONNECTIONS_MAX - 1, input)).isEqualTo(64 << 10);
     }
 
     @Test
@@ -158,6 +158,6 @@ class NetworkTest {
         assertThat(result).isEqualTo(-Errno.ENFILE);
         assertThat(buffered).isBetween(4L << 20, 9L << 20);
         process.restart();
-        assertThat(process.guest.kernel.network.writtenBytes).isZero();
+        assertThat(process.guest.kernel.network.bufferedOutputBytes).isZero();
     }
 }

@@ -1,6 +1,6 @@
 package io.pbft.guest.linux;
 
-import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static io.pbft.guest.linux.TestGuests.PORT;
 import static io.pbft.guest.linux.TestProcess.BUFFER;
 import static io.pbft.guest.linux.TestProcess.CREATE;
@@ -63,7 +63,8 @@ class RestoreTest {
         List<Task> ready = guest.kernel.scheduler.tasks.stream()
                 .filter(task -> !task.blocked)
                 .toList();
-        if (ready.isEmpty() || guest.memory().mappings(DATA, 1 << 17).stream().noneMatch(RestoreTest::isScratch)) {
+        if (ready.isEmpty()
+                || guest.memory().mappings(DATA_ADDRESS, 1 << 17).stream().noneMatch(RestoreTest::isScratch)) {
             process.thread = 0;
             process.restart();
             process.listen();
@@ -77,12 +78,12 @@ class RestoreTest {
         int id = random.nextInt(4);
         byte[] received = new byte[0];
         switch (step == 0 ? -1 : random.nextInt(30)) {
-            case -1 -> guest.signal(Guest.SIGKILL);
+            case -1 -> guest.sendSignal(Guest.SIGKILL);
             case 0 -> guest.connect(id, PORT, id);
-            case 1 -> guest.send(id, new byte[random.nextInt(100_000)]);
-            case 2 -> received = guest.receive(id, random.nextInt(100_000));
+            case 1 -> guest.sendInput(id, new byte[random.nextInt(100_000)]);
+            case 2 -> received = guest.takeOutput(id, random.nextInt(100_000));
             case 3 -> guest.close(id);
-            case 4 -> guest.shutdown(id);
+            case 4 -> guest.endInput(id);
             case 5, 6, 7, 8, 9, 10, 11, 12 -> process.begin(17 + random.nextInt(265), arbitrary(random));
             default -> plausibleCall(process, random);
         }
@@ -91,12 +92,12 @@ class RestoreTest {
                 cost,
                 ByteBuffer.wrap(task.hart.save()),
                 ByteBuffer.wrap(received),
-                guest.pending(),
-                guest.capacity(id),
-                guest.runnable(),
+                guest.connectionsWithOutput(),
+                guest.inputCapacity(id),
+                guest.isRunnable(),
                 guest.deadlineMillis(),
                 guest.dirtyBytes(),
-                guest.exit());
+                guest.exitStatus());
     }
 
     private static boolean isScratch(Mapping mapping) {
@@ -159,7 +160,7 @@ class RestoreTest {
             {Call.EPOLL_WAIT, 4, BUFFER, 2, 20},
             {Call.POLL, new long[] {fd | 1L << 32}, 1, time},
             {Call.NANOSLEEP, time},
-            {Call.FUTEX, DATA + (1 << 20), random.nextInt(2), 0, time},
+            {Call.FUTEX, DATA_ADDRESS + (1 << 20), random.nextInt(2), 0, time},
             {Call.CLONE, 0x10f00},
             {Call.MMAP, page, 8192, 3, 0x12, fd, 0},
             {Call.MMAP, page, 8192, 3, 0x32, -1, 0},
@@ -175,19 +176,19 @@ class RestoreTest {
     @Test
     void counterServerContinuesAfterEveryRestore() {
         Image image = TestGuests.image(TestGuests.counterServer());
-        Store store = new TestGuests.MapStore();
+        SnapshotStorage store = new TestGuests.MapStore();
         Guest guest = Guest.create(image, store);
         guest.start(image, TestGuests.PROGRAM, START_MILLIS, SEED);
         guest.run(100_000, START_MILLIS, SEED);
         assertThat(guest.connect(0, PORT, 0) && guest.connect(1, PORT, 0)).isTrue();
         for (long expected = 1; expected <= 20; expected++) {
-            guest.send(expected % 2, new byte[1]);
-            while (guest.runnable()) {
+            guest.sendInput(expected % 2, new byte[1]);
+            while (guest.isRunnable()) {
                 guest.run(300, START_MILLIS, SEED);
                 guest.snapshot();
                 guest = Guest.restore(image, store);
             }
-            byte[] reply = guest.receive(expected % 2, 100);
+            byte[] reply = guest.takeOutput(expected % 2, 100);
             assertThat(reply).hasSize(8).startsWith((byte) expected);
         }
     }

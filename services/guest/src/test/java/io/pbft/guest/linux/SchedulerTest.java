@@ -5,7 +5,7 @@ import static io.pbft.guest.cpu.assembler.Assembler.A1;
 import static io.pbft.guest.cpu.assembler.Assembler.S0;
 import static io.pbft.guest.cpu.assembler.Assembler.T0;
 import static io.pbft.guest.cpu.assembler.Assembler.ZERO;
-import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static io.pbft.guest.linux.TestProcess.BUFFER;
 import static io.pbft.guest.linux.TestProcess.CWD;
 import static io.pbft.guest.linux.TestProcess.SEED;
@@ -33,18 +33,18 @@ class SchedulerTest {
     /** Installs the code at the label "handler". */
     private static Assembler handling(int signal, long flags) {
         Assembler code = new Assembler()
-                .li(S0, DATA)
+                .li(S0, DATA_ADDRESS)
                 .la(T0, "handler")
                 .sd(T0, S0, 0)
                 .li(T0, flags)
                 .sd(T0, S0, 8);
-        return code.syscall(134, signal, DATA, 0, 8);
+        return code.syscall(134, signal, DATA_ADDRESS, 0, 8);
     }
 
     @Test
     void endlessLoopStopsAtTheBudget() {
         assertThat(process.guest.run(1_000_000, START_MILLIS, SEED)).isEqualTo(1_000_000);
-        assertThat(process.guest.runnable()).isTrue();
+        assertThat(process.guest.isRunnable()).isTrue();
     }
 
     @Test
@@ -54,7 +54,7 @@ class SchedulerTest {
             assertThat(process.guest.run(100_000, START_MILLIS, SEED)).isEqualTo(100_000);
             process.snapshotAndRestore();
         }
-        assertThat(process.task().progress).isEqualTo(Descriptors.TRANSFER_MAX);
+        assertThat(process.task().transferredBytes).isEqualTo(Descriptors.TRANSFER_BYTES_MAX);
         process.guest.run(20_000_000, START_MILLIS, SEED);
         assertThat(process.result()).isEqualTo(2 << 20);
     }
@@ -65,7 +65,7 @@ class SchedulerTest {
         process.snapshotAndRestore();
         assertThat(process.guest.deadlineMillis()).isEqualTo(START_MILLIS + 2001);
         process.run(1999);
-        assertThat(process.guest.runnable()).isFalse();
+        assertThat(process.guest.isRunnable()).isFalse();
         process.run(2001);
         assertThat(process.result()).isZero();
         assertThat(process.guest.deadlineMillis()).isEqualTo(Long.MAX_VALUE);
@@ -121,7 +121,7 @@ class SchedulerTest {
         Assembler code =
                 new Assembler().syscall(222, 0, 1L << 32, 3, 0x22, -1, 0).li(T0, 4096);
         Guest guest = run(code.label("loop").sd(T0, A0, 0).add(A0, A0, T0).j("loop"));
-        assertThat(guest.exit()).isEqualTo(new Guest.Exit(137, "The program exceeded its memory limit."));
+        assertThat(guest.exitStatus()).isEqualTo(new Guest.Exit(137, "The program exceeded its memory limit."));
         assertThat(guest.memoryBytes()).isZero();
     }
 
@@ -150,31 +150,31 @@ class SchedulerTest {
     void signalInterruptsABlockedCall() {
         Assembler code = handling(Guest.SIGTERM, 0)
                 .syscall(19, 0, 0)
-                .syscall(63, 3, DATA, 8)
+                .syscall(63, 3, DATA_ADDRESS, 8)
                 .syscall(94);
         Guest guest = run(code.label("handler").li(A0, 99).ret());
-        guest.signal(Guest.SIGTERM);
+        guest.sendSignal(Guest.SIGTERM);
         guest.run(10_000, START_MILLIS, SEED);
-        assertThat(guest.exit().status()).isEqualTo(-Errno.EINTR & 0xff);
+        assertThat(guest.exitStatus().status()).isEqualTo(-Errno.EINTR & 0xff);
     }
 
     @Test
     void restartedCallSeesTheHandlersWrite() {
         Assembler code = handling(Guest.SIGTERM, 0x10000000)
                 .syscall(19, 0, 0)
-                .syscall(63, 3, DATA, 8)
+                .syscall(63, 3, DATA_ADDRESS, 8)
                 .syscall(94);
-        Guest guest = run(code.label("handler").syscall(64, 3, DATA, 8).ret());
-        guest.signal(Guest.SIGTERM);
+        Guest guest = run(code.label("handler").syscall(64, 3, DATA_ADDRESS, 8).ret());
+        guest.sendSignal(Guest.SIGTERM);
         guest.run(10_000, START_MILLIS, SEED);
-        assertThat(guest.exit().status()).isEqualTo(8);
+        assertThat(guest.exitStatus().status()).isEqualTo(8);
     }
 
     @Test
     void faultHandlerReceivesTheAddress() {
         Assembler code =
                 handling(11, 4).ld(T0, ZERO, 42).label("handler").ld(A0, A1, 16).syscall(94);
-        assertThat(run(code).exit().status()).isEqualTo(42);
+        assertThat(run(code).exitStatus().status()).isEqualTo(42);
     }
 
     @Test
@@ -187,7 +187,7 @@ class SchedulerTest {
 
     @Test
     void unhandledFaultNamesTheInstruction() {
-        assertThat(run(new Assembler().ld(T0, ZERO, 0)).exit())
+        assertThat(run(new Assembler().ld(T0, ZERO, 0)).exitStatus())
                 .isEqualTo(new Guest.Exit(139, "The program was terminated by signal 11 at instruction 0x10000."));
     }
 
@@ -196,6 +196,6 @@ class SchedulerTest {
         process.call(Call.SETITIMER, 0, new long[] {0, 0, 1, 0}, 0);
         process.block(Call.POLL, 0, 0, 0, 0);
         process.run(process.guest.deadlineMillis() - START_MILLIS);
-        assertThat(process.guest.exit().status()).isEqualTo(128 + 14);
+        assertThat(process.guest.exitStatus().status()).isEqualTo(128 + 14);
     }
 }

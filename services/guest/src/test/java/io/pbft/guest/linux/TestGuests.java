@@ -9,7 +9,7 @@ import static io.pbft.guest.cpu.assembler.Assembler.S3;
 import static io.pbft.guest.cpu.assembler.Assembler.T0;
 import static io.pbft.guest.cpu.assembler.Assembler.T1;
 import static io.pbft.guest.cpu.assembler.Assembler.ZERO;
-import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 
 import io.pbft.guest.cpu.assembler.Assembler;
 import io.pbft.guest.cpu.assembler.ElfWriter;
@@ -37,14 +37,14 @@ public final class TestGuests {
      * value has 8 bytes in little-endian order and starts at 1. The server also stores it in one of 64 rotating pages.
      */
     public static byte[] counterServer() {
-        long event = DATA + 16;
-        long counter = DATA + 32;
-        Assembler code = new Assembler().li(S0, DATA);
+        long event = DATA_ADDRESS + 16;
+        long counter = DATA_ADDRESS + 32;
+        Assembler code = new Assembler().li(S0, DATA_ADDRESS);
         code.li(T0, 2 | Short.toUnsignedLong(Short.reverseBytes((short) PORT)) << 16)
                 .sd(T0, S0, 0);
         // The listener is descriptor 3 and the epoll instance is descriptor 4.
         code.syscall(198, 2, 1, 0)
-                .syscall(200, 3, DATA, 16)
+                .syscall(200, 3, DATA_ADDRESS, 16)
                 .syscall(201, 3, 128)
                 .syscall(20, 0)
                 .li(A0, 3);
@@ -58,7 +58,7 @@ public final class TestGuests {
         code.syscall(202, 3, 0, 0).j("watch");
         code.label("serve")
                 .mv(A0, S1)
-                .li(A1, DATA + 40)
+                .li(A1, DATA_ADDRESS + 40)
                 .li(Assembler.A2, 1)
                 .syscall(63)
                 .blt(ZERO, A0, "count");
@@ -106,7 +106,7 @@ public final class TestGuests {
         };
     }
 
-    public static final class MapStore implements Store {
+    public static final class MapStore implements SnapshotStorage {
         public final TreeMap<byte[], byte[]> entries = new TreeMap<>(Arrays::compare);
 
         @Override

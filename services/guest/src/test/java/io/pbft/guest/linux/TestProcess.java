@@ -1,6 +1,6 @@
 package io.pbft.guest.linux;
 
-import static io.pbft.guest.cpu.assembler.ElfWriter.DATA;
+import static io.pbft.guest.cpu.assembler.ElfWriter.DATA_ADDRESS;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,7 +13,7 @@ final class TestProcess {
     static final long START_MILLIS = 1_700_000_000_000L;
     static final byte[] SEED = {1};
     /** A writable area of 2 MiB. */
-    static final long BUFFER = DATA + (2 << 20);
+    static final long BUFFER = DATA_ADDRESS + (2 << 20);
 
     static final int CWD = -100;
     static final int CREATE = 0x42;
@@ -124,14 +124,14 @@ final class TestProcess {
 
     long result() {
         assertThat(task().blocked).as("blocked").isFalse();
-        return task().argument(0);
+        return task().systemCallArgument(0);
     }
 
     /** Makes a call that must complete without waiting. */
     long call(Call call, Object... arguments) {
         begin(call.number, arguments);
-        while (task().blocked && task().waiting == Task.Wait.NONE) {
-            guest.kernel.calls.execute(task());
+        while (task().blocked && task().waitKind == Task.Wait.NONE) {
+            guest.kernel.systemCalls.execute(task());
         }
         guest.kernel.advanceClockByCost();
         return result();
@@ -151,8 +151,8 @@ final class TestProcess {
             task.hart.set(Hart.A0 + i, i < arguments.length ? value(arguments[i]) : 0);
         }
         task.hart.set(Hart.A7, number);
-        guest.kernel.calls.execute(task);
-        guest.kernel.scheduler.deadlineChanged();
+        guest.kernel.systemCalls.execute(task);
+        guest.kernel.scheduler.onDeadlineChanged();
     }
 
     private long value(Object argument) {
@@ -160,7 +160,7 @@ final class TestProcess {
             return number.longValue();
         }
         scratch = (scratch + 1) % 16;
-        long address = DATA + 8192 * scratch;
+        long address = DATA_ADDRESS + 8192 * scratch;
         if (argument instanceof long[] longs) {
             guest.kernel.addressSpace.writeLongs(address, longs);
         } else {

@@ -25,7 +25,7 @@ class GuestCacheTest {
     private static final String NAME = "counter";
 
     /** The address of the counter in {@link TestGuests#counterServer}. */
-    private static final long COUNTER = ElfWriter.DATA + 32;
+    private static final long COUNTER = ElfWriter.DATA_ADDRESS + 32;
 
     private final TestReplica steady = new TestReplica(TestReplica.EAGER);
     private final TestReplica disturbed = new TestReplica(TestReplica.EAGER);
@@ -81,7 +81,7 @@ class GuestCacheTest {
         return switch (random.nextInt(50)) {
             case 0 -> new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED);
             case 1 -> new GuestRequest.Status(NAME);
-            case 2 -> new GuestRequest.Log(NAME);
+            case 2 -> new GuestRequest.ReadLog(NAME);
             case 3 -> new GuestRequest.ReadFile(NAME, TestGuests.PATH, random.nextInt(100));
             default -> {
                 List<SocketInput> inputs = new ArrayList<>();
@@ -132,7 +132,7 @@ class GuestCacheTest {
             assertThat(disturbed.increment(NAME, step)).isEqualTo(steady.increment(NAME, step));
         }
         // The server has written this page once, before the last snapshot.
-        flipBit(ElfWriter.DATA + 2 * 4_096 + 100);
+        flipBit(ElfWriter.DATA_ADDRESS + 2 * 4_096 + 100);
         for (int i = 0; i < 40; i++) {
             assertThat(disturbed.idle(NAME)).isEqualTo(steady.idle(NAME));
         }
@@ -153,7 +153,7 @@ class GuestCacheTest {
     private Digest chainAfterStart(long timeMillis, String seed) {
         return steady.transact(false, state -> {
             CachedGuest cache = new CachedGuest(NAME, GuestListener.NONE);
-            cache.attach(state, 0);
+            cache.attachState(state, 0);
             GuestProgress head = new GuestProgress();
             cache.start(
                     head,

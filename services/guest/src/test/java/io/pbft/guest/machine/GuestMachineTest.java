@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 class GuestMachineTest {
     private static final String NAME = "counter";
 
-    private static final Rights GRANTED = new Rights(false, List.of(GuestRequest.GRANT));
+    private static final Rights GRANTED = new Rights(false, List.of(GuestRequest.PERMISSION_PREFIX));
 
     private final TestReplica replica = new TestReplica(SnapshotPolicy.DEFAULT);
 
@@ -52,7 +52,7 @@ class GuestMachineTest {
         assertThat(replica.step(NAME, 1, 2, TestReplica.oneByte()).executed()).isFalse();
         replica.step(NAME, 1, 0);
         assertThat(replica.step(NAME, 1, 1, TestReplica.oneByte()).outputs())
-                .allSatisfy(output -> assertThat(output.accepted()).isZero());
+                .allSatisfy(output -> assertThat(output.acceptedBytes()).isZero());
         replica.client = 0;
         assertThat(replica.increment(NAME, 2)).isEqualTo(1);
     }
@@ -97,7 +97,7 @@ class GuestMachineTest {
                 new GuestRequest.Stop(NAME),
                 new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED),
                 new GuestRequest.Remove(NAME),
-                new GuestRequest.Log(NAME),
+                new GuestRequest.ReadLog(NAME),
                 new GuestRequest.ReadFile(NAME, TestGuests.PATH, 0))) {
             assertThatThrownBy(() -> replica.call(request)).hasMessageContaining("Only client 0");
         }
@@ -121,13 +121,13 @@ class GuestMachineTest {
     void storedImageCannotBeOverwrittenOrUsedByAnotherClient() {
         LaunchSpec launch = replica.status(NAME).launch();
         GuestRequest overwrite =
-                new GuestRequest.Upload(launch.image(), 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES]));
+                new GuestRequest.UploadChunk(launch.image(), 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES]));
         replica.call(overwrite);
         replica.client = 1;
         replica.rights = GRANTED;
         assertThatThrownBy(() -> replica.call(new GuestRequest.Start("copy", launch)))
                 .hasMessageContaining("Upload it again");
-        replica.call(new GuestRequest.Prepare(launch.image(), 1));
+        replica.call(new GuestRequest.AnnounceImage(launch.image(), 1));
         replica.call(overwrite);
         replica.client = 0;
         replica.dropCache(Long.MAX_VALUE);
@@ -139,8 +139,8 @@ class GuestMachineTest {
     @Test
     void invalidImageIsDiscardedWhenItsUploadEnds() {
         Digest image = Digest.of(Bytes.utf8("invalid"));
-        replica.call(new GuestRequest.Prepare(image, 1));
-        replica.call(new GuestRequest.Upload(image, 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
+        replica.call(new GuestRequest.AnnounceImage(image, 1));
+        replica.call(new GuestRequest.UploadChunk(image, 0, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
         assertThatThrownBy(() -> replica.call(
                         new GuestRequest.Start("other", new LaunchSpec(image, List.of("/a"), List.of(), 0))))
                 .hasMessageContaining("Upload it again");
@@ -178,7 +178,7 @@ class GuestMachineTest {
         SocketInput open = new SocketInput(0, TestGuests.PORT, Bytes.utf8("+"), SocketInput.End.NONE);
         assertThat(replica.step(NAME, 2, 1, open).outputs().get(0).data()).isEqualTo(Bytes.fromHex("0200000000000000"));
         replica.step(NAME, 2, 2, TestReplica.oneByte());
-        assertThat(replica.eventKeys).containsExactly(GuestRequest.wakeKey(1));
+        assertThat(replica.eventKeys).containsExactly(GuestRequest.outputEventKey(1));
         assertThat(replica.step(NAME, 1, 3).outputs().get(0).data()).isEqualTo(Bytes.fromHex("0100000000000000"));
     }
 
@@ -197,7 +197,7 @@ class GuestMachineTest {
         assertThat(replica.step(NAME, 1, 3).outputs())
                 .extracting(SocketOutput::end)
                 .containsExactly(SocketOutput.End.CLOSE);
-        replica.timeMillis += 10 * Supervisor.RESTART_MILLIS;
+        replica.timeMillis += 10 * Supervisor.RESTART_INTERVAL_MILLIS;
         replica.idle(NAME);
         assertThat(replica.status(NAME).phase()).isEqualTo(GuestStatus.Phase.STOPPED);
         assertThat(replica.status(NAME).lastExit()).startsWith("status 143");
@@ -211,9 +211,9 @@ class GuestMachineTest {
     @Test
     void removalAndExpiryFreeAllSpace() {
         Digest abandoned = Digest.of(Bytes.utf8("abandoned"));
-        replica.call(new GuestRequest.Prepare(abandoned, 200));
+        replica.call(new GuestRequest.AnnounceImage(abandoned, 200));
         for (int i = 0; i < 199; i++) {
-            replica.call(new GuestRequest.Upload(abandoned, i, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
+            replica.call(new GuestRequest.UploadChunk(abandoned, i, Bytes.wrap(new byte[GuestLimits.CHUNK_BYTES])));
         }
         replica.timeMillis += Images.RETENTION_MILLIS;
         assertThat(collect()).as("operations that free 12 MiB").isGreaterThan(2);
@@ -224,13 +224,13 @@ class GuestMachineTest {
         collect();
         assertThat(replica.entries())
                 .extracting(StateView.Entry::key)
-                .containsExactly(Keys.BUDGET, Keys.NEXT_SPACE, Keys.QUOTA);
+                .containsExactly(Keys.BATCH_BUDGET, Keys.NEXT_KEY_SPACE_ID, Keys.HEAP_QUOTA);
         assertThatThrownBy(() -> replica.idle(NAME)).hasMessage("There is no guest named counter");
     }
 
     private int collect() {
         int operations = 1;
-        while (replica.call(new GuestRequest.Collect()).get(0) == 1) {
+        while (replica.call(new GuestRequest.CollectGarbage()).get(0) == 1) {
             operations++;
         }
         return operations;
@@ -266,7 +266,7 @@ class GuestMachineTest {
     @Test
     void corruptRequestsFailCleanlyAndKeepTheCache() {
         List<GuestRequest> valid = new ArrayList<>(TestReplica.startRequests("other", TestGuests.endlessLoop(), 0));
-        valid.removeIf(request -> request instanceof GuestRequest.Upload);
+        valid.removeIf(request -> request instanceof GuestRequest.UploadChunk);
         valid.add(new GuestRequest.Step(NAME, 1, 2, List.of(TestReplica.oneByte()), List.of(3), false));
         valid.add(new GuestRequest.ReadFile(NAME, "/../program", 5));
         Random random = new Random(1);

@@ -34,15 +34,15 @@ class HostWorkTest {
             // The image is invalid, so its last chunk discards it.
             int chunks = image == 0 ? 200 : 1;
             Digest digest = Digest.of(Bytes.utf8("image " + image));
-            metered(new GuestRequest.Prepare(digest, chunks));
+            metered(new GuestRequest.AnnounceImage(digest, chunks));
             for (int i = 0; i < chunks; i++) {
-                metered(new GuestRequest.Upload(digest, i, chunk));
+                metered(new GuestRequest.UploadChunk(digest, i, chunk));
             }
         }
         for (boolean more = true; more; ) {
-            more = metered(new GuestRequest.Collect()).get(0) == 1;
+            more = metered(new GuestRequest.CollectGarbage()).get(0) == 1;
         }
-        assertThat(counter.deleted).hasSizeGreaterThan(250);
+        assertThat(counter.deletedKeys).hasSizeGreaterThan(250);
         assertThat(counter.deletedEntriesScanned).isZero();
     }
 
@@ -59,7 +59,7 @@ class HostWorkTest {
     void floodOfAnnouncementsIsLimited() {
         replica.sameBatch = true;
         assertThatThrownBy(() -> IntStream.range(0, 200)
-                        .forEach(i -> replica.call(new GuestRequest.Prepare(Digest.of(Bytes.EMPTY), 1))))
+                        .forEach(i -> replica.call(new GuestRequest.AnnounceImage(Digest.of(Bytes.EMPTY), 1))))
                 .hasMessageContaining("Try again");
     }
 
@@ -134,28 +134,29 @@ class HostWorkTest {
         long logBytes = exact.transact(false, state -> GuestProgress.of(state, NAME).logBytes);
         exact.seq += 10_000_000;
         exact.call(new GuestRequest.Restart(NAME, LaunchSpec.UNCHANGED));
-        long charge = exact.transact(false, state -> GuestProgress.of(state, NAME).snapshotBatches);
+        long charge = exact.transact(false, state -> GuestProgress.of(state, NAME).snapshotCooldownBatches);
         assertThat(charge).isEqualTo(logBytes);
     }
 
     @Test
     void fullSocketBuffersCountSeveralTimesTowardsTheSnapshotRate() {
         // Fills a socket pair with 256 KiB.
-        Assembler code = new Assembler().syscall(199, 1, 0x801, 0, ElfWriter.DATA);
-        code.syscall(64, 3, ElfWriter.DATA, 1 << 20).label("loop").j("loop");
+        Assembler code = new Assembler().syscall(199, 1, 0x801, 0, ElfWriter.DATA_ADDRESS);
+        code.syscall(64, 3, ElfWriter.DATA_ADDRESS, 1 << 20).label("loop").j("loop");
         TestReplica eager = new TestReplica(TestReplica.EAGER);
         eager.start(NAME, TestGuests.executable(code));
         while (eager.snapshots < 2) {
             eager.idle(NAME);
         }
-        long batches = eager.transact(false, state -> GuestProgress.of(state, NAME).snapshotBatches);
+        long batches = eager.transact(false, state -> GuestProgress.of(state, NAME).snapshotCooldownBatches);
         assertThat(batches * TestReplica.EAGER.bytesPerBatch()).isGreaterThan(2 * (256 << 10));
     }
 
     /** Executes a request in a new batch, and returns how much of the main budget it has used. */
     private long costOf(GuestRequest request) {
         replica.call(request);
-        return BatchBudget.MAIN - replica.transact(false, state -> new BatchBudget(state, replica.seq, "").grant());
+        return BatchBudget.MAIN_INSTRUCTIONS
+                - replica.transact(false, state -> new BatchBudget(state, replica.seq, "").availableInstructions());
     }
 
     private Bytes metered(GuestRequest request) {

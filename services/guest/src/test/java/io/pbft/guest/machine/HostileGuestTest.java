@@ -50,11 +50,13 @@ class HostileGuestTest {
         long before = replica.status(HOSTILE).instructions();
         replica.sameBatch = true;
         for (int i = 0; i < 200; i++) {
-            assertThat(replica.idle(HOSTILE).busy()).isTrue();
+            assertThat(replica.idle(HOSTILE).hasMoreWork()).isTrue();
         }
         assertThat(replica.increment(NEIGHBOR, 2)).isEqualTo(1);
         assertThat(replica.status(HOSTILE).instructions() - before)
-                .isBetween(BatchBudget.MAIN, BatchBudget.MAIN + BatchBudget.RESERVE + BatchBudget.RESERVE_GRANT);
+                .isBetween(
+                        BatchBudget.MAIN_INSTRUCTIONS,
+                        BatchBudget.MAIN_INSTRUCTIONS + BatchBudget.RESERVE_INSTRUCTIONS + BatchBudget.RESERVE_GRANT);
         replica.sameBatch = false;
         assertThat(replica.idle(HOSTILE).executed()).isTrue();
     }
@@ -65,7 +67,8 @@ class HostileGuestTest {
         replica.sameBatch = true;
         int number = 2;
         while (replica.step(NEIGHBOR, 1, number).executed()) {
-            assertThat((number++ - 2) * Supervisor.STEP_CHARGE).isLessThan(BatchBudget.MAIN + BatchBudget.RESERVE);
+            assertThat((number++ - 2) * Supervisor.STEP_CHARGE)
+                    .isLessThan(BatchBudget.MAIN_INSTRUCTIONS + BatchBudget.RESERVE_INSTRUCTIONS);
         }
         Digest root = replica.root();
         assertThat(replica.step(NEIGHBOR, 1, number, TestReplica.oneByte())).isEqualTo(StepResult.DEFERRED);
@@ -82,7 +85,8 @@ class HostileGuestTest {
             replica.timeMillis += 1_000;
             assertThat(replica.idle(NEIGHBOR).executed()).isTrue();
             replica.transact(true, state -> {
-                new BatchBudget(state, replica.seq, NEIGHBOR).charge(BatchBudget.MAIN + BatchBudget.RESERVE);
+                new BatchBudget(state, replica.seq, NEIGHBOR)
+                        .charge(BatchBudget.MAIN_INSTRUCTIONS + BatchBudget.RESERVE_INSTRUCTIONS);
                 return true;
             });
             assertThat(replica.step(NEIGHBOR, 1, 2, TestReplica.oneByte())).isEqualTo(StepResult.DEFERRED);
@@ -144,9 +148,9 @@ class HostileGuestTest {
         int share = 1 << 20;
         SnapshotPolicy policy = new SnapshotPolicy(share, Long.MAX_VALUE, Long.MAX_VALUE, Integer.MAX_VALUE, 128 << 10);
         TestReplica busy = new TestReplica(policy);
-        Assembler writer = new Assembler().li(T0, 4_096).li(T1, ElfWriter.DATA + TestGuests.DATA_BYTES);
+        Assembler writer = new Assembler().li(T0, 4_096).li(T1, ElfWriter.DATA_ADDRESS + TestGuests.DATA_BYTES);
         writer.label("all")
-                .li(A0, ElfWriter.DATA)
+                .li(A0, ElfWriter.DATA_ADDRESS)
                 .label("next")
                 .sd(A0, A0, 0)
                 .add(A0, A0, T0)
@@ -189,8 +193,8 @@ class HostileGuestTest {
     void malformedExecutableExitsAndRestartsAtALimitedRate() {
         replica.start(HOSTILE, Arrays.copyOf(TestGuests.counterServer(), 70));
         for (int i = 0; i < 50; i++) {
-            replica.timeMillis += Supervisor.RESTART_MILLIS / 10;
-            assertThat(replica.idle(HOSTILE).busy()).isFalse();
+            replica.timeMillis += Supervisor.RESTART_INTERVAL_MILLIS / 10;
+            assertThat(replica.idle(HOSTILE).hasMoreWork()).isFalse();
         }
         GuestStatus status = replica.status(HOSTILE);
         assertThat(status.phase()).isEqualTo(GuestStatus.Phase.EXITED);
@@ -227,7 +231,7 @@ class HostileGuestTest {
     @Test
     void emulatorFailureKillsTheProcessInsteadOfFailingEveryStep() {
         // After a snapshot and an eviction, the emulator reads the state while it runs, and so passes the exception on.
-        for (int i = 0; i < SnapshotPolicy.DEFAULT.logEntries(); i++) {
+        for (int i = 0; i < SnapshotPolicy.DEFAULT.logEntriesMax(); i++) {
             replica.idle(NEIGHBOR);
         }
         replica.transact(true, state -> {
@@ -243,7 +247,7 @@ class HostileGuestTest {
                 .containsExactly(SocketOutput.End.CLOSE);
         assertThat(replica.status(NEIGHBOR).lastExit()).contains("defect in the emulator");
         replica.dropCache(0);
-        replica.timeMillis += Supervisor.RESTART_MILLIS;
+        replica.timeMillis += Supervisor.RESTART_INTERVAL_MILLIS;
         replica.idle(NEIGHBOR);
         assertThat(replica.status(NEIGHBOR).ports()).containsExactly(TestGuests.PORT);
         assertThat(replica.notes).contains("failed").doesNotContain("differed");
@@ -259,7 +263,7 @@ class HostileGuestTest {
 
         @Override
         public Optional<Bytes> get(Bytes key) {
-            if (key.get(0) == Keys.space(0).get(0) && !failed) {
+            if (key.get(0) == Keys.keySpacePrefix(0).get(0) && !failed) {
                 failed = true;
                 throw new ArithmeticException("injected");
             }

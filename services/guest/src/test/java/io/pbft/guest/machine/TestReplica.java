@@ -64,7 +64,7 @@ final class TestReplica implements GuestListener {
     }
 
     @Override
-    public void replayDiffered(String guest, long step) {
+    public void replayDiverged(String guest, long step) {
         notes.add("differed");
     }
 
@@ -113,9 +113,9 @@ final class TestReplica implements GuestListener {
                 .addFile(TestGuests.PATH, 0755, Bytes.wrap(executable))
                 .pack();
         Digest image = Digest.of(executable);
-        List<GuestRequest> requests = new ArrayList<>(List.of(new GuestRequest.Prepare(image, chunks.size())));
+        List<GuestRequest> requests = new ArrayList<>(List.of(new GuestRequest.AnnounceImage(image, chunks.size())));
         for (int i = 0; i < chunks.size(); i++) {
-            requests.add(new GuestRequest.Upload(image, i, chunks.get(i)));
+            requests.add(new GuestRequest.UploadChunk(image, i, chunks.get(i)));
         }
         requests.add(
                 new GuestRequest.Start(name, new LaunchSpec(image, List.of(TestGuests.PATH), List.of(), memoryBytes)));
@@ -169,7 +169,7 @@ final class TestReplica implements GuestListener {
     }
 
     Digest root() {
-        store.checkpoint(store.seq() + 1, Map.of(), durable -> {});
-        return store.root();
+        store.takeCheckpoint(store.durableSeq() + 1, Map.of(), durable -> {});
+        return store.durableRoot();
     }
 }

@@ -23,7 +23,7 @@ final class AclLimit {
                 .sum();
     }
 
-    Write enforce(Write write) {
+    Write clearOversizedAcls(Write write) {
         if (write instanceof Write.Create create && isTooLarge(create.acl())) {
             return new Write.Create(
                     create.opcode(), create.path(), create.data(), List.of(), create.flags(), create.ttl());
@@ -32,7 +32,8 @@ final class AclLimit {
             return new Write.SetAcl(set.path(), List.of(), set.version());
         }
         if (write instanceof Write.Multi multi) {
-            return new Write.Multi(multi.parts().stream().map(this::enforce).toList());
+            return new Write.Multi(
+                    multi.parts().stream().map(this::clearOversizedAcls).toList());
         }
         return write;
     }

@@ -40,7 +40,7 @@ final class ClientHandler {
             @Nullable ConnectRequest connect) {}
 
     private final FrontEnd.Settings settings;
-    private final FrontEnd.Secrets secrets;
+    private final FrontEnd.PasswordGenerator passwordGenerator;
     private final Effects effects;
     private final WriteQueue writes;
     private final Watches watches = new Watches();
@@ -48,13 +48,13 @@ final class ClientHandler {
     private final TreeMap<Long, Connection> connections;
     private final TreeMap<Long, LocalSession> sessions = new TreeMap<>();
     private final TreeMap<Long, PendingWrite> pendingWrites = new TreeMap<>();
-    private final List<Request> syncs = new ArrayList<>();
+    private final List<Request> unsentSyncs = new ArrayList<>();
 
     /** The IDs of the connections that have an outstanding sync. */
     private final TreeSet<Long> syncingConnections = new TreeSet<>();
 
     private final ReadRequests reads;
-    private final Traffic traffic;
+    private final TrafficStats traffic;
     private final TreeMirror mirror;
     private long lastWriteId;
     private long zxid;
@@ -70,17 +70,17 @@ final class ClientHandler {
      */
     ClientHandler(
             FrontEnd.Settings settings,
-            FrontEnd.Secrets secrets,
+            FrontEnd.PasswordGenerator passwordGenerator,
             Effects effects,
             WriteQueue writes,
             TreeMap<Long, Connection> connections,
-            Traffic traffic,
+            TrafficStats traffic,
             TreeMirror mirror,
             long lastWriteId,
             long zxid,
             long nowMillis) {
         this.settings = settings;
-        this.secrets = secrets;
+        this.passwordGenerator = passwordGenerator;
         this.effects = effects;
         this.writes = writes;
         this.connections = connections;
@@ -115,7 +115,7 @@ final class ClientHandler {
         return mirror;
     }
 
-    void now(long millis) {
+    void setTime(long millis) {
         nowMillis = millis;
     }
 
@@ -124,10 +124,10 @@ final class ClientHandler {
         sessions.values().forEach(session -> session.lastSeenMillis = nowMillis);
     }
 
-    void onDisconnected(Connection gone) {
-        watches.removeAll(gone.number);
-        LocalSession session = sessions.get(gone.session);
-        if (session != null && session.connection == gone.number) {
+    void onDisconnected(Connection closed) {
+        watches.removeAll(closed.number);
+        LocalSession session = sessions.get(closed.session);
+        if (session != null && session.connection == closed.number) {
             session.connection = -1;
         }
     }
@@ -141,9 +141,9 @@ final class ClientHandler {
             if (!connection.connectReceived) {
                 handleConnect(connection, frame);
             } else if (connection.session == 0) {
-                connection.inbox.add(frame);
+                connection.deferredFrames.add(frame);
             } else if (!connection.closing && session != null) {
-                request(connection, session, frame);
+                handleRequest(connection, session, frame);
             }
         } catch (JuteReader.Malformed e) {
             effects.log("Closed the connection from " + connection.address + " after a malformed ZooKeeper request: "
@@ -155,14 +155,14 @@ final class ClientHandler {
     private void handleConnect(Connection connection, byte[] frame) {
         ConnectRequest connect = ConnectRequest.read(frame);
         connection.connectReceived = true;
-        Bytes password = connect.session() == 0 ? secrets.password() : connect.password();
-        Signer key = Sessions.key(password);
+        Bytes password = connect.session() == 0 ? passwordGenerator.password() : connect.password();
+        Signer key = Sessions.deriveSigner(password);
         Write write = connect.session() == 0
                 ? new Write.OpenSession(connect.timeoutMillis(), key.publicKey().encoded())
                 : new Write.MoveSession(
                         connect.timeoutMillis(),
                         key.publicKey().encoded(),
-                        key.sign(Sessions.proofOf(connect.session(), settings.client())));
+                        key.sign(Sessions.movePayload(connect.session(), settings.client())));
         PendingWrite pending = new PendingWrite(connection.number, null, connect.withPassword(password));
         submit(new SessionWrite(++lastWriteId, connect.session(), 0, List.of(), write), pending);
     }
@@ -176,14 +176,14 @@ final class ClientHandler {
         writes.add(write, bytes);
     }
 
-    private void request(Connection connection, LocalSession session, byte[] frame) {
+    private void handleRequest(Connection connection, LocalSession session, byte[] frame) {
         JuteReader in = new JuteReader(frame);
         Request request = new Request(in.i32(), in.i32(), frame, nowMillis);
         switch (request.opcode) {
-            case Opcodes.PING -> reply(connection, request, Replies.header(Replies.PING_XID, zxid, Errors.OK));
+            case Opcodes.PING -> reply(connection, request, Replies.headerOnly(Replies.PING_XID, zxid, Errors.OK));
             case Opcodes.AUTH -> authenticate(connection, in);
             case Opcodes.SASL -> {
-                send(connection, Replies.header(request.xid, zxid, Errors.AUTH_FAILED));
+                send(connection, Replies.headerOnly(request.xid, zxid, Errors.AUTH_FAILED));
                 close(connection);
             }
             default -> {
@@ -197,15 +197,15 @@ final class ClientHandler {
     private void dispatch(Connection connection, LocalSession session, Request request) {
         try {
             if (request.opcode == Opcodes.SYNC) {
-                request.syncPath = request.content().string();
-                syncs.add(request);
+                request.syncPath = request.bodyReader().string();
+                unsentSyncs.add(request);
                 syncingConnections.add(connection.number);
             } else if (WriteRequests.isWrite(request.opcode)) {
-                Write write =
-                        new AclLimit(connection.ids).enforce(WriteRequests.read(request.opcode, request.content()));
+                Write write = new AclLimit(connection.authIds)
+                        .clearOversizedAcls(WriteRequests.read(request.opcode, request.bodyReader()));
                 submit(
                         new SessionWrite(
-                                ++lastWriteId, session.id, session.generation, List.copyOf(connection.ids), write),
+                                ++lastWriteId, session.id, session.generation, List.copyOf(connection.authIds), write),
                         new PendingWrite(connection.number, request, null));
             } else {
                 request.isRead = true;
@@ -223,12 +223,12 @@ final class ClientHandler {
         Bytes secret = in.buffer().orElse(Bytes.EMPTY);
         boolean known = scheme.equals(Id.DIGEST) || scheme.equals(Id.IP);
         if (scheme.equals(Id.DIGEST)) {
-            Id id = Digests.id(secret);
-            if (!connection.ids.contains(id)) {
-                connection.ids.add(id);
+            Id id = DigestAuth.id(secret);
+            if (!connection.authIds.contains(id)) {
+                connection.authIds.add(id);
             }
         }
-        send(connection, Replies.header(Replies.AUTH_XID, zxid, known ? Errors.OK : Errors.AUTH_FAILED));
+        send(connection, Replies.headerOnly(Replies.AUTH_XID, zxid, known ? Errors.OK : Errors.AUTH_FAILED));
         if (!known) {
             close(connection);
         }
@@ -239,10 +239,10 @@ final class ClientHandler {
         while (!connection.requests.isEmpty() && !connection.closing) {
             Request first = connection.requests.element();
             if (first.error != Errors.OK) {
-                first.reply = Replies.header(first.xid, zxid, first.error);
+                first.reply = Replies.headerOnly(first.xid, zxid, first.error);
             } else if (first.isRead) {
                 first.reply = read(connection, first);
-            } else if (first.opcode == Opcodes.SYNC && first.zxid >= 0 && first.zxid <= zxid) {
+            } else if (first.opcode == Opcodes.SYNC && first.syncZxid >= 0 && first.syncZxid <= zxid) {
                 first.reply = Replies.begin(first.xid, zxid, Errors.OK)
                         .string(first.syncPath)
                         .frame();
@@ -252,7 +252,7 @@ final class ClientHandler {
             }
             connection.requests.remove();
             reply(connection, first, first.reply);
-            if (first.isRead && !ReadRequests.isKnown(first.opcode)) {
+            if (first.isRead && !ReadRequests.isKnownOpcode(first.opcode)) {
                 close(connection);
             }
         }
@@ -261,24 +261,24 @@ final class ClientHandler {
     private ByteBuffer read(Connection connection, Request request) {
         JuteWriter out = Replies.begin(request.xid, zxid, Errors.OK);
         try {
-            reads.respond(connection, request.opcode, request.content(), out);
+            reads.respond(connection, request.opcode, request.bodyReader(), out);
             return out.frame();
         } catch (TreeError e) {
-            return Replies.header(request.xid, zxid, e.code());
+            return Replies.headerOnly(request.xid, zxid, e.code());
         } catch (JuteReader.Malformed e) {
-            return Replies.header(request.xid, zxid, Errors.MARSHALLING_ERROR);
+            return Replies.headerOnly(request.xid, zxid, Errors.MARSHALLING_ERROR);
         }
     }
 
     /** Removes and returns the syncs for which no query has been sent yet. */
     List<Request> takeSyncs() {
-        List<Request> taken = List.copyOf(syncs);
-        syncs.clear();
+        List<Request> taken = List.copyOf(unsentSyncs);
+        unsentSyncs.clear();
         return taken;
     }
 
     /** Fails syncs whose query to the replicas failed. */
-    void failed(List<Request> requests) {
+    void failSyncs(List<Request> requests) {
         requests.forEach(request -> request.error = Errors.CONNECTION_LOSS);
     }
 
@@ -299,16 +299,16 @@ final class ClientHandler {
      * Applies the next event. As in ZooKeeper, watch notifications precede the reply to the write and to any later
      * read.
      */
-    void apply(TreeEvent event) {
-        boolean own = event.frontEndId() == settings.frontEndId();
-        PendingWrite pending = own ? pendingWrites.remove(event.writeId()) : null;
+    void applyEvent(TreeEvent event) {
+        boolean isLocal = event.frontEndId() == settings.frontEndId();
+        PendingWrite pending = isLocal ? pendingWrites.remove(event.writeId()) : null;
         if (pending != null && pending.request() != null) {
             replyBeforeWrite(pending.request(), connections.get(pending.connection()));
         }
         zxid = event.zxid();
         notifier.apply(event, mirror);
         boolean done = event.error() == Errors.OK;
-        if (done && own && (event.opcode() == Write.OPEN_SESSION || event.opcode() == Write.MOVE_SESSION)) {
+        if (done && isLocal && (event.opcode() == Write.OPEN_SESSION || event.opcode() == Write.MOVE_SESSION)) {
             adoptSession(event.session(), mirror.session(event.session()).orElseThrow());
         }
         if (pending != null && pending.connect() != null) {
@@ -316,7 +316,7 @@ final class ClientHandler {
         } else if (pending != null && pending.request() != null) {
             completeWrite(connections.get(pending.connection()), pending.request(), event);
         }
-        boolean moved = event.opcode() == Write.MOVE_SESSION && !own;
+        boolean moved = event.opcode() == Write.MOVE_SESSION && !isLocal;
         if (done && (moved || event.opcode() == Write.CLOSE_SESSION)) {
             dropSession(event.session());
         }
@@ -337,7 +337,7 @@ final class ClientHandler {
                 break;
             }
             if (earlier.opcode == Opcodes.SYNC) {
-                earlier.zxid = zxid;
+                earlier.syncZxid = zxid;
             }
         }
         sendReadyReplies(connection);
@@ -372,7 +372,9 @@ final class ClientHandler {
         Connection connection = connections.get(number);
         if (event.error() != Errors.OK) {
             if (connection != null && event.error() == Errors.SESSION_EXPIRED) {
-                send(connection, Replies.connectResponse(0, 0, ConnectRequest.noPassword(), connect.readOnly()));
+                send(
+                        connection,
+                        Replies.connectResponse(0, 0, ConnectRequest.zeroPassword(), connect.hasReadOnlyFlag()));
             }
             if (connection != null) {
                 close(connection);
@@ -408,9 +410,10 @@ final class ClientHandler {
         connection.lastReplyMillis = nowMillis;
         send(
                 connection,
-                Replies.connectResponse(session.timeoutMillis, session.id, connect.password(), connect.readOnly()));
-        while (!connection.inbox.isEmpty()) {
-            onFrame(connection, connection.inbox.remove());
+                Replies.connectResponse(
+                        session.timeoutMillis, session.id, connect.password(), connect.hasReadOnlyFlag()));
+        while (!connection.deferredFrames.isEmpty()) {
+            onFrame(connection, connection.deferredFrames.remove());
         }
     }
 
@@ -431,7 +434,7 @@ final class ClientHandler {
     }
 
     /** Closes the connections of writes whose outcome is unknown. ZooKeeper clients report this as ConnectionLoss. */
-    void outcomeUnknown(List<SessionWrite> lost) {
+    void closeOnUnknownOutcome(List<SessionWrite> lost) {
         for (SessionWrite write : lost) {
             PendingWrite pending = pendingWrites.remove(write.number());
             Connection connection = pending == null ? null : connections.get(pending.connection());
@@ -465,8 +468,8 @@ final class ClientHandler {
 
     private void send(Connection connection, ByteBuffer frame) {
         if (!connection.closing) {
-            connection.traffic.sent++;
-            traffic.sent++;
+            connection.traffic.packetsSent++;
+            traffic.packetsSent++;
             effects.send(connection.number, frame);
         }
     }
@@ -475,12 +478,12 @@ final class ClientHandler {
         for (long each : watchers) {
             Connection connection = connections.get(each);
             if (connection != null && connection.caller(settings.client()).hasPermission(Acl.READ, acl)) {
-                send(connection, Replies.event(zxid, type, path));
+                send(connection, Replies.watchEvent(zxid, type, path));
             }
         }
     }
 
     private void sendMissedEvent(Connection connection, int type, String path) {
-        send(connection, Replies.event(-1, type, path));
+        send(connection, Replies.watchEvent(-1, type, path));
     }
 }

@@ -11,9 +11,9 @@ import java.util.Optional;
  * @param lastZxidSeen the newest zxid that the client has received
  * @param timeoutMillis the requested session timeout, clamped to the permitted range
  * @param session the session to resume, or 0 to create a session
- * @param readOnly whether the request contained the read-only flag, which old clients omit
+ * @param hasReadOnlyFlag whether the request contained the read-only flag, which old clients omit
  */
-record ConnectRequest(long lastZxidSeen, int timeoutMillis, long session, Bytes password, boolean readOnly) {
+record ConnectRequest(long lastZxidSeen, int timeoutMillis, long session, Bytes password, boolean hasReadOnlyFlag) {
     static final int TIMEOUT_MILLIS_MIN = 4_000;
     static final int TIMEOUT_MILLIS_MAX = 40_000;
 
@@ -29,10 +29,10 @@ record ConnectRequest(long lastZxidSeen, int timeoutMillis, long session, Bytes 
     }
 
     ConnectRequest withPassword(Bytes other) {
-        return new ConnectRequest(lastZxidSeen, timeoutMillis, session, other, readOnly);
+        return new ConnectRequest(lastZxidSeen, timeoutMillis, session, other, hasReadOnlyFlag);
     }
 
-    static Bytes noPassword() {
+    static Bytes zeroPassword() {
         return Bytes.wrap(new byte[Sessions.PASSWORD_BYTES]);
     }
 }

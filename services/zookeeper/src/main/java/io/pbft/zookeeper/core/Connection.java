@@ -15,7 +15,7 @@ final class Connection {
     static final int REQUESTS_MAX = 1_000;
 
     /** How long a client may take to send its connect request, or to read the last replies of a closing connection. */
-    static final int SESSIONLESS_MILLIS = 10_000;
+    static final int SESSIONLESS_TIMEOUT_MILLIS = 10_000;
 
     /** An outstanding request. Replies are sent in the order of the requests. */
     static final class Request {
@@ -36,7 +36,7 @@ final class Connection {
         boolean isRead;
 
         /** For a sync, the zxid that the mirror must reach. It is negative until the replicas have responded. */
-        long zxid = -1;
+        long syncZxid = -1;
 
         String syncPath = "";
 
@@ -48,7 +48,7 @@ final class Connection {
         }
 
         /** Returns a reader that is positioned after the request header. */
-        JuteReader content() {
+        JuteReader bodyReader() {
             JuteReader in = new JuteReader(frame);
             in.i64();
             return in;
@@ -59,13 +59,13 @@ final class Connection {
     final String address;
     final int port;
     final long connectedMillis;
-    final Traffic traffic = new Traffic();
+    final TrafficStats traffic = new TrafficStats();
 
     /** Frames that arrived while the front end had no lease, or before the session was established. */
-    final ArrayDeque<byte[]> inbox = new ArrayDeque<>();
+    final ArrayDeque<byte[]> deferredFrames = new ArrayDeque<>();
 
     final ArrayDeque<Request> requests = new ArrayDeque<>();
-    final List<Id> ids = new ArrayList<>();
+    final List<Id> authIds = new ArrayList<>();
 
     /** Whether the connect request has been processed. */
     boolean connectReceived;
@@ -88,22 +88,22 @@ final class Connection {
     Connection(long number, String address, int port, long nowMillis) {
         this.port = port;
         this.connectedMillis = nowMillis;
-        this.deadlineMillis = nowMillis + SESSIONLESS_MILLIS;
+        this.deadlineMillis = nowMillis + SESSIONLESS_TIMEOUT_MILLIS;
         this.number = number;
         this.address = address;
-        ids.add(new Id(Id.IP, address));
+        authIds.add(new Id(Id.IP, address));
     }
 
     void beginClosing(long nowMillis) {
         closing = true;
-        deadlineMillis = nowMillis + SESSIONLESS_MILLIS;
+        deadlineMillis = nowMillis + SESSIONLESS_TIMEOUT_MILLIS;
     }
 
     Caller caller(int client) {
-        return new Caller(List.copyOf(ids), client);
+        return new Caller(List.copyOf(authIds), client);
     }
 
     boolean isFull() {
-        return requests.size() + inbox.size() >= REQUESTS_MAX;
+        return requests.size() + deferredFrames.size() >= REQUESTS_MAX;
     }
 }

@@ -2,7 +2,7 @@ package io.pbft.zookeeper.core;
 
 import io.pbft.checkpoint.StateView;
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.mirror.LogPages;
+import io.pbft.zookeeper.mirror.LogEventAssembler;
 import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.TreeEvent;
 import io.pbft.zookeeper.tree.TreeRequest;
@@ -27,7 +27,7 @@ final class EventFeed {
     private static final int BUFFERED_EVENTS_MAX = 10_000;
 
     /** The estimated memory overhead of one entry. */
-    private static final int ENTRY_BYTES = 150;
+    private static final int ENTRY_OVERHEAD_BYTES = 150;
 
     /** Queries the replicas. The response arrives through {@link #onPage}. */
     interface Reader {
@@ -39,24 +39,24 @@ final class EventFeed {
     private final TreeMap<Bytes, Bytes> entries = new TreeMap<>();
     private final TreeMap<Long, TreeEvent> bufferedEvents = new TreeMap<>();
     /** The estimated memory use of {@link #entries}. */
-    private long bytes;
+    private long entryBytes;
 
     private boolean started;
-    private boolean reading;
+    private boolean queryInFlight;
 
     /** Whether the last query failed and must be retried. */
-    private boolean stalled;
+    private boolean queryFailed;
 
-    private boolean paging;
+    private boolean loadingEntries;
     private boolean loaded;
 
     /** The zxid of the last delivered event. During the initial load, it is the zxid of the oldest page. */
-    private long position;
+    private long deliveredZxid;
 
     /** The highest zxid that is known to exist. */
     private long highestKnownZxid;
 
-    private LogPages pages = new LogPages(0);
+    private LogEventAssembler pages = new LogEventAssembler(0);
 
     EventFeed(Reader reader) {
         this.reader = reader;
@@ -65,12 +65,12 @@ final class EventFeed {
     /** Starts loading the tree. After a restart, the caller must discard all earlier entries and events. */
     void start() {
         entries.clear();
-        bytes = 0;
+        entryBytes = 0;
         bufferedEvents.clear();
         started = true;
-        paging = true;
+        loadingEntries = true;
         loaded = false;
-        position = Long.MAX_VALUE;
+        deliveredZxid = Long.MAX_VALUE;
         highestKnownZxid = 0;
         query(new TreeRequest.Entries(Bytes.EMPTY));
     }
@@ -85,20 +85,20 @@ final class EventFeed {
     }
 
     /** Returns the estimated memory use of the entries that have not been taken yet. */
-    long bytes() {
-        return bytes;
+    long entryBytes() {
+        return entryBytes;
     }
 
-    long position() {
-        return position;
+    long deliveredZxid() {
+        return deliveredZxid;
     }
 
-    /** Removes and returns the loaded entries, which reflect the state at {@link #position}. */
+    /** Removes and returns the loaded entries, which reflect the state at {@link #deliveredZxid}. */
     Collection<StateView.Entry> takeEntries() {
         List<StateView.Entry> taken = new ArrayList<>(entries.size());
         entries.forEach((key, value) -> taken.add(new StateView.Entry(key, value)));
         entries.clear();
-        bytes = 0;
+        entryBytes = 0;
         return taken;
     }
 
@@ -111,15 +111,15 @@ final class EventFeed {
     }
 
     /** Records that a zxid exists, so that {@link #next} fetches the events up to it. */
-    void observe(long zxid) {
+    void observeZxid(long zxid) {
         highestKnownZxid = Math.max(highestKnownZxid, zxid);
     }
 
     /** Checks for writes of other front ends, or retries a failed query. */
     void poll() {
-        if (stalled && paging) {
+        if (queryFailed && loadingEntries) {
             start();
-        } else if (stalled || (loaded && !reading)) {
+        } else if (queryFailed || (loaded && !queryInFlight)) {
             readLog();
         }
     }
@@ -130,76 +130,78 @@ final class EventFeed {
      * @return false if the log no longer contains the next event, in which case the caller must reload the tree
      */
     boolean onPage(TreeResult.Page page) {
-        reading = false;
+        queryInFlight = false;
         highestKnownZxid = Math.max(highestKnownZxid, page.zxid());
-        if (paging) {
+        if (loadingEntries) {
             addEntries(page);
             return true;
         }
-        if (page.oldestZxid() > position + 1) {
+        if (page.oldestZxid() > deliveredZxid + 1) {
             return false;
         }
-        for (TreeEvent event : pages.take(page)) {
+        for (TreeEvent event : pages.addPage(page)) {
             bufferedEvents.put(event.zxid(), event);
         }
         if (page.more()) {
-            query(pages.next());
+            query(pages.nextRequest());
         }
         return true;
     }
 
     private void addEntries(TreeResult.Page page) {
-        position = Math.min(position, page.zxid());
+        deliveredZxid = Math.min(deliveredZxid, page.zxid());
         for (StateView.Entry entry : page.entries()) {
             if (TreeMirror.isMirrored(entry.key())) {
                 entries.put(entry.key(), entry.value());
-                bytes += ENTRY_BYTES + entry.key().size() + entry.value().size();
+                entryBytes += ENTRY_OVERHEAD_BYTES
+                        + entry.key().size()
+                        + entry.value().size();
             }
         }
         if (page.more()) {
             Bytes last = page.entries().get(page.entries().size() - 1).key();
             query(new TreeRequest.Entries(last.concat(Bytes.wrap(new byte[1]))));
         } else {
-            paging = false;
+            loadingEntries = false;
         }
     }
 
     /** Records that the query failed. The next {@link #poll} retries it. */
-    void failed() {
-        stalled = true;
+    void onQueryFailed() {
+        queryFailed = true;
     }
 
-    boolean isStalled() {
-        return stalled;
+    boolean hasQueryFailed() {
+        return queryFailed;
     }
 
     /** Returns the next event if it is available. If it exists but is missing here, starts reading the log. */
     Optional<TreeEvent> next() {
-        if (!started || paging) {
+        if (!started || loadingEntries) {
             return Optional.empty();
         }
-        while (!bufferedEvents.isEmpty() && bufferedEvents.firstKey() <= position + 1) {
+        while (!bufferedEvents.isEmpty() && bufferedEvents.firstKey() <= deliveredZxid + 1) {
             TreeEvent event = bufferedEvents.pollFirstEntry().getValue();
-            if (event.zxid() <= position) {
+            if (event.zxid() <= deliveredZxid) {
                 continue;
             }
-            position++;
+            deliveredZxid++;
             if (loaded) {
                 return Optional.of(event);
             }
             event.changes().forEach(this::apply);
         }
-        if (position >= highestKnownZxid) {
+        if (deliveredZxid >= highestKnownZxid) {
             loaded = true;
-        } else if (!reading) {
+        } else if (!queryInFlight) {
             readLog();
         }
         return Optional.empty();
     }
 
     private void readLog() {
-        pages = new LogPages(position);
-        query(pages.next());
+        pages = new LogEventAssembler(deliveredZxid);
+        query(pages.nextRequest());
     }
 
     private void apply(TreeEvent.Change change) {
@@ -211,8 +213,8 @@ final class EventFeed {
     }
 
     private void query(TreeRequest request) {
-        reading = true;
-        stalled = false;
+        queryInFlight = true;
+        queryFailed = false;
         reader.read(request);
     }
 }

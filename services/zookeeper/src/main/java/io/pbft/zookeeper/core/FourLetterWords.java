@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
 record FourLetterWords(
         @Nullable ClientHandler handler,
         Collection<Connection> connections,
-        Traffic total,
+        TrafficStats totalTraffic,
         ProcessInfo process,
         int client,
         long zxid,
-        int outstanding,
+        int pendingWriteCount,
         long nowMillis) {
     /** The ZooKeeper version whose protocol is implemented. Some clients enable features based on it. */
     private static final String VERSION = "3.9.6-pbft, built on 2026-12-18 00:00 UTC";
@@ -40,42 +40,44 @@ record FourLetterWords(
 
     private String report(String word, ClientHandler serving) {
         return switch (word) {
-            case "srvr" -> "Zookeeper version: " + VERSION + "\n" + server(serving);
-            case "stat" -> "Zookeeper version: " + VERSION + "\nClients:\n" + clients(false) + server(serving);
-            case "cons" -> clients(true);
+            case "srvr" -> "Zookeeper version: " + VERSION + "\n" + serverSummary(serving);
+            case "stat" ->
+                "Zookeeper version: " + VERSION + "\nClients:\n" + connectionList(false) + serverSummary(serving);
+            case "cons" -> connectionList(true);
             case "mntr" -> metrics(serving);
             default -> configuration();
         };
     }
 
-    private String server(ClientHandler serving) {
-        return "Latency min/avg/max: " + total.minLatency + "/" + total.averageLatency() + "/" + total.maxLatency
-                + "\nReceived: " + total.received
-                + "\nSent: " + total.sent
+    private String serverSummary(ClientHandler serving) {
+        return "Latency min/avg/max: " + totalTraffic.minLatency + "/" + totalTraffic.averageLatency() + "/"
+                + totalTraffic.maxLatency
+                + "\nReceived: " + totalTraffic.packetsReceived
+                + "\nSent: " + totalTraffic.packetsSent
                 + "\nConnections: " + connections.size()
-                + "\nOutstanding: " + outstanding
+                + "\nOutstanding: " + pendingWriteCount
                 + "\nZxid: 0x" + Long.toHexString(zxid)
                 + "\nMode: observer"
-                + "\nNode count: " + serving.mirror().nodes() + "\n";
+                + "\nNode count: " + serving.mirror().nodeCount() + "\n";
     }
 
-    private String clients(boolean withSessions) {
+    private String connectionList(boolean withSessions) {
         StringBuilder text = new StringBuilder();
         for (Connection connection : connections) {
             String host = connection.address.contains(":") ? "[" + connection.address + "]" : connection.address;
             text.append(" /" + host + ":" + connection.port + (connection.isFull() ? "[0]" : "[1]"))
                     .append("(queued=" + connection.requests.size())
-                    .append(",recved=" + connection.traffic.received)
-                    .append(",sent=" + connection.traffic.sent)
-                    .append(withSessions && connection.session != 0 ? session(connection) : "")
+                    .append(",recved=" + connection.traffic.packetsReceived)
+                    .append(",sent=" + connection.traffic.packetsSent)
+                    .append(withSessions && connection.session != 0 ? sessionDetails(connection) : "")
                     .append(")\n");
         }
         return text.append('\n').toString();
     }
 
-    private String session(Connection connection) {
+    private String sessionDetails(Connection connection) {
         long toWallClock = process.wallMillis() - nowMillis;
-        Traffic traffic = connection.traffic;
+        TrafficStats traffic = connection.traffic;
         return ",sid=0x" + Long.toHexString(connection.session)
                 + ",lop=" + Opcodes.abbreviation(connection.lastOpcode)
                 + ",est=" + (connection.connectedMillis + toWallClock)
@@ -92,17 +94,17 @@ record FourLetterWords(
     private String metrics(ClientHandler serving) {
         TreeMirror mirror = serving.mirror();
         Map<String, Number> metrics = new TreeMap<>();
-        metrics.put("avg_latency", total.averageLatency());
-        metrics.put("min_latency", total.minLatency);
-        metrics.put("max_latency", total.maxLatency);
-        metrics.put("packets_received", total.received);
-        metrics.put("packets_sent", total.sent);
+        metrics.put("avg_latency", totalTraffic.averageLatency());
+        metrics.put("min_latency", totalTraffic.minLatency);
+        metrics.put("max_latency", totalTraffic.maxLatency);
+        metrics.put("packets_received", totalTraffic.packetsReceived);
+        metrics.put("packets_sent", totalTraffic.packetsSent);
         metrics.put("num_alive_connections", connections.size());
-        metrics.put("outstanding_requests", outstanding);
-        metrics.put("znode_count", mirror.nodes());
+        metrics.put("outstanding_requests", pendingWriteCount);
+        metrics.put("znode_count", mirror.nodeCount());
         metrics.put("ephemerals_count", mirror.ephemeralCount());
         metrics.put("approximate_data_size", mirror.contentBytes());
-        metrics.put("global_sessions", mirror.sessions());
+        metrics.put("global_sessions", mirror.sessionCount());
         metrics.put("watch_count", serving.watches().size());
         metrics.put("open_file_descriptor_count", process.openFiles().getAsLong());
         metrics.put("max_file_descriptor_count", process.maxFiles());

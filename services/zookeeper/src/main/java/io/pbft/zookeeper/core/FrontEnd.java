@@ -51,14 +51,14 @@ public final class FrontEnd {
     }
 
     /** Generates session passwords. */
-    public interface Secrets {
+    public interface PasswordGenerator {
         /** Returns 16 cryptographically random bytes. */
         Bytes password();
     }
 
     private enum RequestKind {
         WRITES,
-        BEAT,
+        HEARTBEAT,
         PAGE,
         SYNC
     }
@@ -69,7 +69,7 @@ public final class FrontEnd {
     private record PendingRequest(RequestKind kind, List<Request> syncs) {}
 
     private final Settings settings;
-    private final Secrets secrets;
+    private final PasswordGenerator passwordGenerator;
     private final Effects effects;
     private final OutputGate gate;
     private final EventFeed feed = new EventFeed(this::query);
@@ -77,12 +77,12 @@ public final class FrontEnd {
     private final WriteQueue writes;
     private final TreeMap<Long, Connection> connections = new TreeMap<>();
     private final TreeMap<Long, PendingRequest> inFlight = new TreeMap<>();
-    private final Traffic traffic = new Traffic();
+    private final TrafficStats traffic = new TrafficStats();
     private long timeoutsCheckedMillis = Long.MIN_VALUE / 2;
     private long lastRequestId;
     private long lastWriteId;
     private int frontEndCount = 1;
-    private boolean notifications;
+    private boolean subscribed;
     private long polledMillis = Long.MIN_VALUE / 2;
     private long sessionsCheckedMillis = Long.MIN_VALUE / 2;
     private String lastFailure = "";
@@ -90,9 +90,9 @@ public final class FrontEnd {
     /** Null while the tree is being loaded. */
     private @Nullable ClientHandler clients;
 
-    public FrontEnd(Settings settings, Secrets secrets, Effects effects) {
+    public FrontEnd(Settings settings, PasswordGenerator passwordGenerator, Effects effects) {
         this.settings = settings;
-        this.secrets = secrets;
+        this.passwordGenerator = passwordGenerator;
         this.effects = effects;
         this.gate = new OutputGate(effects);
         this.writes = new WriteQueue(settings.frontEndId());
@@ -104,10 +104,10 @@ public final class FrontEnd {
     }
 
     public void onDisconnected(long connection, long nowMillis) {
-        Connection gone = connections.remove(connection);
-        if (gone != null && clients != null) {
-            clients.now(nowMillis);
-            clients.onDisconnected(gone);
+        Connection closed = connections.remove(connection);
+        if (closed != null && clients != null) {
+            clients.setTime(nowMillis);
+            clients.onDisconnected(closed);
         }
     }
 
@@ -117,22 +117,22 @@ public final class FrontEnd {
         if (from == null) {
             return;
         }
-        if (from.traffic.received == 0 && !from.closing) {
+        if (from.traffic.packetsReceived == 0 && !from.closing) {
             // The session now depends on the cluster. No client waits for it longer than its session timeout.
             from.deadlineMillis = nowMillis + ConnectRequest.TIMEOUT_MILLIS_MAX;
         }
-        from.traffic.received++;
-        traffic.received++;
+        from.traffic.packetsReceived++;
+        traffic.packetsReceived++;
         updateGate(nowMillis);
         if (gate.isOpen() && clients != null) {
             clients.onFrame(from, frame);
         } else {
-            from.inbox.add(frame);
+            from.deferredFrames.add(frame);
         }
     }
 
     /** Returns whether reading from a connection should pause, because it has too many outstanding requests. */
-    public boolean isFull(long connection) {
+    public boolean isConnectionFull(long connection) {
         Connection from = connections.get(connection);
         return from != null && from.isFull();
     }
@@ -146,10 +146,10 @@ public final class FrontEnd {
         updateGate(nowMillis);
         switch (pending.kind()) {
             case WRITES -> {
-                writes.done();
+                writes.onCompleted();
                 feed.onWriteResult(TreeResult.WriteResult.decode(result));
             }
-            case BEAT -> {
+            case HEARTBEAT -> {
                 TreeResult.WriteResult written = TreeResult.WriteResult.decode(result);
                 frontEndCount = written.frontEndCount();
                 lease.onHeartbeatExecuted(written.zxid());
@@ -165,15 +165,15 @@ public final class FrontEnd {
             }
             case SYNC -> {
                 long zxid = TreeResult.Page.decode(result).zxid();
-                feed.observe(zxid);
-                pending.syncs().forEach(request -> request.zxid = zxid);
+                feed.observeZxid(zxid);
+                pending.syncs().forEach(request -> request.syncZxid = zxid);
             }
         }
     }
 
     /** Sets whether {@link #onTreeChanged} is called for every change. If it is not, the front end polls the replicas. */
-    public void setNotifications(boolean available) {
-        notifications = available;
+    public void setSubscribed(boolean available) {
+        subscribed = available;
         if (available) {
             // The subscription does not cover changes from before it started.
             feed.poll();
@@ -183,7 +183,7 @@ public final class FrontEnd {
     /** Processes a change notification from the cluster. */
     public void onTreeChanged(ChangeNotice notice) {
         if (notice.frontEndId() != settings.frontEndId()) {
-            feed.observe(notice.zxid());
+            feed.observeZxid(notice.zxid());
         }
     }
 
@@ -200,16 +200,16 @@ public final class FrontEnd {
         }
         switch (pending.kind()) {
             case WRITES -> {
-                List<SessionWrite> lost = writes.failed();
+                List<SessionWrite> lost = writes.onFailed();
                 if (clients != null) {
-                    clients.outcomeUnknown(lost);
+                    clients.closeOnUnknownOutcome(lost);
                 }
             }
-            case BEAT -> lease.onHeartbeatFailed();
-            case PAGE -> feed.failed();
+            case HEARTBEAT -> lease.onHeartbeatFailed();
+            case PAGE -> feed.onQueryFailed();
             case SYNC -> {
                 if (clients != null) {
-                    clients.failed(pending.syncs());
+                    clients.failSyncs(pending.syncs());
                 }
             }
         }
@@ -218,12 +218,12 @@ public final class FrontEnd {
     /** Runs the timers. Call it every few milliseconds. */
     public void tick(long nowMillis) {
         updateGate(nowMillis);
-        if (lease.isDue(nowMillis)) {
+        if (lease.isHeartbeatDue(nowMillis)) {
             lease.onHeartbeatSent(nowMillis);
-            submit(RequestKind.BEAT, new TreeRequest.Beat(settings.frontEndId(), nowMillis));
+            submit(RequestKind.HEARTBEAT, new TreeRequest.Beat(settings.frontEndId(), nowMillis));
         }
-        long pause = feed.isStalled() ? RETRY_MILLIS : POLL_MILLIS;
-        if (((frontEndCount > 1 && !notifications) || feed.isStalled()) && nowMillis - polledMillis >= pause) {
+        long pause = feed.hasQueryFailed() ? RETRY_MILLIS : POLL_MILLIS;
+        if (((frontEndCount > 1 && !subscribed) || feed.hasQueryFailed()) && nowMillis - polledMillis >= pause) {
             polledMillis = nowMillis;
             feed.poll();
         }
@@ -233,12 +233,12 @@ public final class FrontEnd {
         }
         if (nowMillis - timeoutsCheckedMillis >= TIMEOUT_CHECK_MILLIS) {
             timeoutsCheckedMillis = nowMillis;
-            abortOverdue(nowMillis);
+            abortOverdueConnections(nowMillis);
         }
     }
 
     /** Bypasses the gate, so that connections without a session cannot accumulate during an outage. */
-    private void abortOverdue(long nowMillis) {
+    private void abortOverdueConnections(long nowMillis) {
         for (Connection connection : List.copyOf(connections.values())) {
             if (nowMillis >= connection.deadlineMillis) {
                 onDisconnected(connection.number, nowMillis);
@@ -253,7 +253,8 @@ public final class FrontEnd {
      * @throws TreeTooLarge if the tree exceeds the memory limit, in which case the front end must stop
      */
     public void processPending(long nowMillis) {
-        if (Math.max(feed.bytes(), clients == null ? 0 : clients.mirror().bytes()) > settings.treeBytesMax()) {
+        if (Math.max(feed.entryBytes(), clients == null ? 0 : clients.mirror().estimatedHeapBytes())
+                > settings.treeBytesMax()) {
             throw new TreeTooLarge(settings.treeBytesMax());
         }
         Optional<TreeEvent> event = feed.next();
@@ -265,25 +266,34 @@ public final class FrontEnd {
             return;
         }
         while (event.isPresent()) {
-            clients.apply(event.get());
+            clients.applyEvent(event.get());
             event = feed.next();
         }
-        lease.onZxidReached(feed.position());
+        lease.onZxidReached(feed.deliveredZxid());
         updateGate(nowMillis);
         clients.completeSyncs();
         List<Request> syncs = clients.takeSyncs();
         if (!syncs.isEmpty()) {
-            long requestId = register(new PendingRequest(RequestKind.SYNC, syncs));
+            long requestId = trackInFlight(new PendingRequest(RequestKind.SYNC, syncs));
             effects.read(requestId, new TreeRequest.Log(Long.MAX_VALUE, 0).encode(), true);
         }
-        writes.next().ifPresent(next -> submit(RequestKind.WRITES, next));
+        writes.nextOperation().ifPresent(next -> submit(RequestKind.WRITES, next));
     }
 
     private void startServing(long nowMillis) {
         TreeMirror mirror = new TreeMirror(feed.takeEntries());
         clients = new ClientHandler(
-                settings, secrets, gate, writes, connections, traffic, mirror, lastWriteId, feed.position(), nowMillis);
-        effects.log("Loaded the tree with " + mirror.nodes() + " nodes and " + mirror.sessions() + " sessions");
+                settings,
+                passwordGenerator,
+                gate,
+                writes,
+                connections,
+                traffic,
+                mirror,
+                lastWriteId,
+                feed.deliveredZxid(),
+                nowMillis);
+        effects.log("Loaded the tree with " + mirror.nodeCount() + " nodes and " + mirror.sessionCount() + " sessions");
     }
 
     /**
@@ -296,7 +306,7 @@ public final class FrontEnd {
             lastWriteId = clients.lastWriteId();
         }
         clients = null;
-        gate.set(false);
+        gate.setOpen(false);
         for (Connection connection : connections.values()) {
             connection.beginClosing(nowMillis);
             effects.close(connection.number);
@@ -312,16 +322,16 @@ public final class FrontEnd {
         if (clients == null) {
             return;
         }
-        clients.now(nowMillis);
+        clients.setTime(nowMillis);
         boolean opens = lease.isValid(nowMillis) && !gate.isOpen();
-        gate.set(lease.isValid(nowMillis));
+        gate.setOpen(lease.isValid(nowMillis));
         if (opens) {
             clients.resetSessionTimers();
             for (Connection connection : new ArrayList<>(connections.values())) {
                 boolean waits = connection.connectReceived && connection.session == 0;
-                List<byte[]> frames = waits ? List.of() : List.copyOf(connection.inbox);
+                List<byte[]> frames = waits ? List.of() : List.copyOf(connection.deferredFrames);
                 if (!waits) {
-                    connection.inbox.clear();
+                    connection.deferredFrames.clear();
                 }
                 for (byte[] frame : frames) {
                     clients.onFrame(connection, frame);
@@ -331,19 +341,19 @@ public final class FrontEnd {
     }
 
     /** Returns the zxid of the last applied event. */
-    long position() {
-        return feed.position();
+    long appliedZxid() {
+        return feed.deliveredZxid();
     }
 
     private void query(TreeRequest request) {
-        effects.read(register(new PendingRequest(RequestKind.PAGE, List.of())), request.encode(), false);
+        effects.read(trackInFlight(new PendingRequest(RequestKind.PAGE, List.of())), request.encode(), false);
     }
 
     private void submit(RequestKind kind, TreeRequest request) {
-        effects.submit(register(new PendingRequest(kind, List.of())), request.encode());
+        effects.submit(trackInFlight(new PendingRequest(kind, List.of())), request.encode());
     }
 
-    private long register(PendingRequest pending) {
+    private long trackInFlight(PendingRequest pending) {
         inFlight.put(++lastRequestId, pending);
         return lastRequestId;
     }
@@ -357,7 +367,7 @@ public final class FrontEnd {
                         traffic,
                         process,
                         settings.client(),
-                        feed.position(),
+                        feed.deliveredZxid(),
                         writes.size(),
                         nowMillis)
                 .respond(word);

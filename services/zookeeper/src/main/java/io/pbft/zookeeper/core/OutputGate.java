@@ -18,7 +18,7 @@ final class OutputGate implements Effects {
         return open;
     }
 
-    void set(boolean opened) {
+    void setOpen(boolean opened) {
         open = opened;
         while (open && !bufferedOutput.isEmpty()) {
             bufferedOutput.remove().run();

@@ -47,8 +47,8 @@ final class ReadRequests {
             case Opcodes.GET_ACL -> getAcl(connection, in, out);
             case Opcodes.GET_ALL_CHILDREN_NUMBER -> {
                 String path = in.string();
-                require(connection, mirror.node(path), Acl.READ);
-                out.i32(mirror.countBelow(path));
+                requirePermission(connection, mirror.node(path), Acl.READ);
+                out.i32(mirror.countDescendants(path));
             }
             case Opcodes.GET_EPHEMERALS -> {
                 String prefix = in.string().strip();
@@ -57,27 +57,27 @@ final class ReadRequests {
                         .toList());
             }
             case Opcodes.WHO_AM_I -> {
-                out.i32(connection.ids.size());
-                connection.ids.forEach(id -> out.string(id.scheme()).string(user(id)));
+                out.i32(connection.authIds.size());
+                connection.authIds.forEach(id -> out.string(id.scheme()).string(userName(id)));
             }
-            case Opcodes.MULTI_READ -> multi(connection, in, out);
+            case Opcodes.MULTI_READ -> multiRead(connection, in, out);
             case Opcodes.SET_WATCHES -> setWatches(connection, in, false);
             case Opcodes.SET_WATCHES_2 -> setWatches(connection, in, true);
             case Opcodes.ADD_WATCH -> addWatch(connection, in, out);
             case Opcodes.CHECK_WATCHES -> {
                 String path = in.string();
-                requireWatch(watches.has(connection.number, path, kinds(in.i32())));
+                requireWatch(watches.has(connection.number, path, watchKindsOf(in.i32())));
             }
             case Opcodes.REMOVE_WATCHES -> {
                 String path = in.string();
-                requireWatch(watches.remove(connection.number, path, kinds(in.i32())));
+                requireWatch(watches.remove(connection.number, path, watchKindsOf(in.i32())));
             }
             case Opcodes.RECONFIG -> throw new TreeError(Errors.RECONFIG_DISABLED);
             default -> throw new TreeError(Errors.UNIMPLEMENTED);
         }
     }
 
-    static boolean isKnown(int opcode) {
+    static boolean isKnownOpcode(int opcode) {
         return switch (opcode) {
             case Opcodes.EXISTS,
                     Opcodes.GET_DATA,
@@ -98,7 +98,7 @@ final class ReadRequests {
         };
     }
 
-    private void require(Connection connection, Node node, int perms) {
+    private void requirePermission(Connection connection, Node node, int perms) {
         connection.caller(client).require(perms, node.acl());
     }
 
@@ -110,7 +110,7 @@ final class ReadRequests {
 
     private void exists(Connection connection, JuteReader in, JuteWriter out) {
         String path = in.string();
-        mirror.find(path).ifPresent(node -> require(connection, node, Acl.READ));
+        mirror.find(path).ifPresent(node -> requirePermission(connection, node, Acl.READ));
         if (in.bool()) {
             watches.add(connection.number, path, Watches.DATA);
         }
@@ -120,7 +120,7 @@ final class ReadRequests {
     private void getData(Connection connection, JuteReader in, JuteWriter out) {
         String path = in.string();
         Node node = mirror.node(path);
-        require(connection, node, Acl.READ);
+        requirePermission(connection, node, Acl.READ);
         if (in.remaining() > 0 && in.bool()) {
             watches.add(connection.number, path, Watches.DATA);
         }
@@ -130,7 +130,7 @@ final class ReadRequests {
     private void getChildren(Connection connection, JuteReader in, JuteWriter out, boolean withStat) {
         String path = in.string();
         Node node = mirror.node(path);
-        require(connection, node, Acl.READ);
+        requirePermission(connection, node, Acl.READ);
         if (in.remaining() > 0 && in.bool()) {
             watches.add(connection.number, path, Watches.CHILDREN);
         }
@@ -143,25 +143,25 @@ final class ReadRequests {
     /** Masks password hashes unless the client has ADMIN permission, as ZooKeeper does. */
     private void getAcl(Connection connection, JuteReader in, JuteWriter out) {
         Node node = mirror.node(in.string());
-        require(connection, node, Acl.READ | Acl.ADMIN);
+        requirePermission(connection, node, Acl.READ | Acl.ADMIN);
         Caller caller = connection.caller(client);
-        List<Acl> shown = caller.hasPermission(Acl.ADMIN, node.acl())
+        List<Acl> visibleAcl = caller.hasPermission(Acl.ADMIN, node.acl())
                 ? node.acl()
                 : node.acl().stream().map(ReadRequests::withoutDigest).toList();
-        out.acl(shown).stat(node);
+        out.acl(visibleAcl).stat(node);
     }
 
     private static Acl withoutDigest(Acl entry) {
         Id id = entry.id();
-        return id.scheme().equals(Id.DIGEST) ? new Acl(entry.perms(), new Id(Id.DIGEST, user(id) + ":x")) : entry;
+        return id.scheme().equals(Id.DIGEST) ? new Acl(entry.perms(), new Id(Id.DIGEST, userName(id) + ":x")) : entry;
     }
 
-    private static String user(Id id) {
+    private static String userName(Id id) {
         return id.scheme().equals(Id.DIGEST) ? id.id().split(":", 2)[0] : id.id();
     }
 
     /** Serves a read-only multi. Its parts succeed or fail independently. */
-    private void multi(Connection connection, JuteReader in, JuteWriter out) {
+    private void multiRead(Connection connection, JuteReader in, JuteWriter out) {
         int opcode = in.i32();
         boolean done = in.bool();
         in.i32();
@@ -169,15 +169,15 @@ final class ReadRequests {
             if (opcode != Opcodes.GET_DATA && opcode != Opcodes.GET_CHILDREN) {
                 throw new TreeError(Errors.UNIMPLEMENTED);
             }
-            part(connection, opcode, in, out);
+            multiReadPart(connection, opcode, in, out);
             opcode = in.i32();
             done = in.bool();
             in.i32();
         }
-        WriteRequests.endOfMulti(out);
+        WriteRequests.writeEndOfMulti(out);
     }
 
-    private void part(Connection connection, int opcode, JuteReader in, JuteWriter out) {
+    private void multiReadPart(Connection connection, int opcode, JuteReader in, JuteWriter out) {
         String path = in.string();
         in.bool();
         Optional<Node> node = mirror.find(path);
@@ -204,7 +204,7 @@ final class ReadRequests {
         out.i32(Errors.OK);
     }
 
-    private static int kinds(int type) {
+    private static int watchKindsOf(int type) {
         return switch (type) {
             case 1 -> Watches.CHILDREN;
             case 2 -> Watches.DATA;
@@ -229,7 +229,7 @@ final class ReadRequests {
                     path,
                     Watches.DATA,
                     same,
-                    node.isPresent() ? WatchNotifier.DATA : WatchNotifier.DELETED);
+                    node.isPresent() ? WatchNotifier.DATA_CHANGED : WatchNotifier.DELETED);
         }
         for (String path : in.strings()) {
             boolean same = mirror.find(path).isEmpty();
@@ -243,7 +243,7 @@ final class ReadRequests {
                     path,
                     Watches.CHILDREN,
                     same,
-                    node.isPresent() ? WatchNotifier.CHILDREN : WatchNotifier.DELETED);
+                    node.isPresent() ? WatchNotifier.CHILDREN_CHANGED : WatchNotifier.DELETED);
         }
         Collection<String> persistentPaths = persistent ? in.strings() : new TreeSet<>();
         persistentPaths.forEach(path -> watches.add(connection.number, path, Watches.PERSISTENT));

@@ -11,12 +11,12 @@ final class Replies {
     static final int AUTH_XID = -4;
 
     private static final int EVENT_XID = -1;
-    private static final int CONNECTED = 3;
+    private static final int STATE_SYNC_CONNECTED = 3;
 
     private Replies() {}
 
     /** Returns a reply without a body. */
-    static ByteBuffer header(int xid, long zxid, int error) {
+    static ByteBuffer headerOnly(int xid, long zxid, int error) {
         return begin(xid, zxid, error).frame();
     }
 
@@ -25,8 +25,12 @@ final class Replies {
     }
 
     /** @param type one of the event types in {@link WatchNotifier} */
-    static ByteBuffer event(long zxid, int type, String path) {
-        return begin(EVENT_XID, zxid, 0).i32(type).i32(CONNECTED).string(path).frame();
+    static ByteBuffer watchEvent(long zxid, int type, String path) {
+        return begin(EVENT_XID, zxid, 0)
+                .i32(type)
+                .i32(STATE_SYNC_CONNECTED)
+                .string(path)
+                .frame();
     }
 
     /**

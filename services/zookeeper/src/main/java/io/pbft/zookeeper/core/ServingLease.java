@@ -13,29 +13,29 @@ final class ServingLease {
     private static final long HEARTBEAT_MILLIS = 1_000;
 
     private boolean heartbeatInFlight;
-    private long sentAt = Long.MIN_VALUE / 2;
+    private long heartbeatSentMillis = Long.MIN_VALUE / 2;
 
     /** The zxid that the mirror must reach before the last heartbeat extends the lease. */
     private long requiredZxid;
 
-    private long next = Long.MIN_VALUE / 2;
+    private long pendingExpiryMillis = Long.MIN_VALUE / 2;
     private long expiryMillis = Long.MIN_VALUE / 2;
 
     /** Returns whether a heartbeat should be sent. At most one is in flight. */
-    boolean isDue(long nowMillis) {
-        return !heartbeatInFlight && nowMillis - sentAt >= HEARTBEAT_MILLIS;
+    boolean isHeartbeatDue(long nowMillis) {
+        return !heartbeatInFlight && nowMillis - heartbeatSentMillis >= HEARTBEAT_MILLIS;
     }
 
     void onHeartbeatSent(long nowMillis) {
         heartbeatInFlight = true;
-        sentAt = nowMillis;
+        heartbeatSentMillis = nowMillis;
     }
 
     /** Records that the replicas executed the heartbeat when the tree was at {@code zxid}. */
     void onHeartbeatExecuted(long zxid) {
         heartbeatInFlight = false;
         requiredZxid = zxid;
-        next = sentAt + DURATION_MILLIS;
+        pendingExpiryMillis = heartbeatSentMillis + DURATION_MILLIS;
     }
 
     void onHeartbeatFailed() {
@@ -45,7 +45,7 @@ final class ServingLease {
     /** Records that the mirror has reached {@code zxid}. */
     void onZxidReached(long zxid) {
         if (zxid >= requiredZxid) {
-            expiryMillis = Math.max(expiryMillis, next);
+            expiryMillis = Math.max(expiryMillis, pendingExpiryMillis);
         }
     }
 

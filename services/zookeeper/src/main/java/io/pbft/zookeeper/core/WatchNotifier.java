@@ -17,8 +17,8 @@ final class WatchNotifier {
     static final int CREATED = 1;
 
     static final int DELETED = 2;
-    static final int DATA = 3;
-    static final int CHILDREN = 4;
+    static final int DATA_CHANGED = 3;
+    static final int CHILDREN_CHANGED = 4;
 
     /** Sends a watch event to each of the connections to which the ACL grants READ permission. */
     interface Notifier {
@@ -44,23 +44,23 @@ final class WatchNotifier {
             String path = outcome.path();
             List<Acl> acl = mirror.find(path).map(Node::acl).orElse(former.getOrDefault(path, List.of()));
             if (outcome.isSuccess(Write.CREATE) || outcome.isSuccess(Write.CREATE_2)) {
-                notifier.send(watches.changed(path), CREATED, path, acl);
-                childrenChanged(path, mirror);
+                notifier.send(watches.triggerDataChanged(path), CREATED, path, acl);
+                notifyParentWatchers(path, mirror);
             } else if (outcome.isSuccess(Write.SET_DATA)) {
-                notifier.send(watches.changed(path), DATA, path, acl);
+                notifier.send(watches.triggerDataChanged(path), DATA_CHANGED, path, acl);
             } else if (outcome.isSuccess(Write.DELETE)) {
-                notifier.send(watches.deleted(path), DELETED, path, acl);
-                childrenChanged(path, mirror);
+                notifier.send(watches.triggerDeleted(path), DELETED, path, acl);
+                notifyParentWatchers(path, mirror);
             }
         }
     }
 
-    private void childrenChanged(String path, TreeMirror mirror) {
+    private void notifyParentWatchers(String path, TreeMirror mirror) {
         String parent = path.substring(0, Math.max(1, path.lastIndexOf('/')));
         Optional<Node> node = mirror.find(parent);
         notifier.send(
-                watches.childrenChanged(parent),
-                CHILDREN,
+                watches.triggerChildrenChanged(parent),
+                CHILDREN_CHANGED,
                 parent,
                 node.map(Node::acl).orElse(List.of()));
     }

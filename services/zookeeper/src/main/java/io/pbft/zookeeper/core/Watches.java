@@ -24,7 +24,7 @@ final class Watches {
     private final TreeMap<Long, TreeSet<String>> pathsOfConnection = new TreeMap<>();
 
     /** The number of recursive watches. If it is 0, a change need not check the ancestors of its path. */
-    private int recursive;
+    private int recursiveWatchCount;
 
     void add(long connection, String path, int kind) {
         set(connection, path, get(connection, path) | kind);
@@ -49,12 +49,12 @@ final class Watches {
     }
 
     /** Returns the connections to notify of a creation or data change, and removes the one-time watches that fire. */
-    SortedSet<Long> changed(String path) {
+    SortedSet<Long> triggerDataChanged(String path) {
         return trigger(path, DATA);
     }
 
     /** Returns the connections to notify of a deletion, and removes the one-time watches that fire. */
-    SortedSet<Long> deleted(String path) {
+    SortedSet<Long> triggerDeleted(String path) {
         return trigger(path, DATA | CHILDREN);
     }
 
@@ -62,7 +62,7 @@ final class Watches {
      * Returns the connections to notify of a changed child list, and removes the one-time watches that fire. Recursive
      * watches do not fire, because they receive the child's own event.
      */
-    SortedSet<Long> childrenChanged(String path) {
+    SortedSet<Long> triggerChildrenChanged(String path) {
         SortedSet<Long> notified = new TreeSet<>();
         for (Map.Entry<Long, Integer> entry : watchers(path)) {
             if ((entry.getValue() & (CHILDREN | PERSISTENT)) != 0) {
@@ -81,7 +81,7 @@ final class Watches {
                 set(entry.getKey(), path, entry.getValue() & ~once);
             }
         }
-        for (String ancestor = path; recursive > 0 && ancestor.length() > 1; ) {
+        for (String ancestor = path; recursiveWatchCount > 0 && ancestor.length() > 1; ) {
             ancestor = ancestor.substring(0, Math.max(1, ancestor.lastIndexOf('/')));
             for (Map.Entry<Long, Integer> entry : watchers(ancestor)) {
                 if ((entry.getValue() & RECURSIVE) != 0) {
@@ -109,7 +109,7 @@ final class Watches {
 
     private void set(long connection, String path, int kinds) {
         int before = get(connection, path);
-        recursive += Integer.signum(kinds & RECURSIVE) - Integer.signum(before & RECURSIVE);
+        recursiveWatchCount += Integer.signum(kinds & RECURSIVE) - Integer.signum(before & RECURSIVE);
         if (kinds != 0) {
             kindsOfPath.computeIfAbsent(path, missing -> new TreeMap<>()).put(connection, kinds);
             pathsOfConnection

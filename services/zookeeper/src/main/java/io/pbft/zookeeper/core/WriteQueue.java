@@ -18,14 +18,14 @@ final class WriteQueue {
     private record QueuedWrite(SessionWrite write, int bytes) {}
 
     private final long frontEndId;
-    private final ArrayDeque<QueuedWrite> waiting = new ArrayDeque<>();
-    private List<SessionWrite> outstanding = List.of();
+    private final ArrayDeque<QueuedWrite> queuedWrites = new ArrayDeque<>();
+    private List<SessionWrite> writesInFlight = List.of();
 
     /** The encoded write that is being uploaded in parts. */
     private Bytes largeWrite = Bytes.EMPTY;
 
-    private int parts;
-    private boolean partOutstanding;
+    private int sentPartCount;
+    private boolean partInFlight;
 
     WriteQueue(long frontEndId) {
         this.frontEndId = frontEndId;
@@ -33,69 +33,69 @@ final class WriteQueue {
 
     /** @param bytes the size that {@link TreeRequest#sizeOf} returned */
     void add(SessionWrite write, int bytes) {
-        waiting.add(new QueuedWrite(write, bytes));
+        queuedWrites.add(new QueuedWrite(write, bytes));
     }
 
     /** Returns the next operation, or empty if the queue is empty or an operation is in flight. */
-    Optional<TreeRequest> next() {
-        if (partOutstanding || !outstanding.isEmpty() || waiting.isEmpty()) {
+    Optional<TreeRequest> nextOperation() {
+        if (partInFlight || !writesInFlight.isEmpty() || queuedWrites.isEmpty()) {
             return Optional.empty();
         }
-        if (waiting.element().bytes() > TreeRequest.WRITE_BYTES_MAX) {
-            return Optional.of(nextPart(waiting.element().write()));
+        if (queuedWrites.element().bytes() > TreeRequest.WRITE_BYTES_MAX) {
+            return Optional.of(nextPart(queuedWrites.element().write()));
         }
         List<SessionWrite> writes = new ArrayList<>();
         int capacity = TreeRequest.WRITE_BYTES_MAX;
-        while (!waiting.isEmpty()
+        while (!queuedWrites.isEmpty()
                 && writes.size() < TreeRequest.WRITES_MAX
-                && waiting.element().bytes() <= capacity) {
-            QueuedWrite first = waiting.remove();
+                && queuedWrites.element().bytes() <= capacity) {
+            QueuedWrite first = queuedWrites.remove();
             writes.add(first.write());
             capacity -= first.bytes();
         }
-        outstanding = writes;
+        writesInFlight = writes;
         return Optional.of(new TreeRequest.Writes(frontEndId, writes));
     }
 
     private TreeRequest nextPart(SessionWrite write) {
-        if (parts == 0) {
+        if (sentPartCount == 0) {
             largeWrite = TreeRequest.encode(write);
         }
-        int from = parts * TreeRequest.WRITE_BYTES_MAX;
+        int from = sentPartCount * TreeRequest.WRITE_BYTES_MAX;
         if (from < largeWrite.size()) {
-            partOutstanding = true;
+            partInFlight = true;
             Bytes part = largeWrite.slice(from, Math.min(largeWrite.size(), from + TreeRequest.WRITE_BYTES_MAX));
-            return new TreeRequest.Part(frontEndId, parts++, part);
+            return new TreeRequest.Part(frontEndId, sentPartCount++, part);
         }
-        TreeRequest whole = new TreeRequest.Whole(frontEndId, parts);
-        outstanding = List.of(waiting.remove().write());
+        TreeRequest whole = new TreeRequest.Whole(frontEndId, sentPartCount);
+        writesInFlight = List.of(queuedWrites.remove().write());
         resetUpload();
         return whole;
     }
 
     private void resetUpload() {
         largeWrite = Bytes.EMPTY;
-        parts = 0;
+        sentPartCount = 0;
     }
 
     /** Records that the operation in flight has completed. */
-    void done() {
-        partOutstanding = false;
-        outstanding = List.of();
+    void onCompleted() {
+        partInFlight = false;
+        writesInFlight = List.of();
     }
 
     /** Records that the operation in flight has failed, and returns its writes. */
-    List<SessionWrite> failed() {
-        List<SessionWrite> lost = outstanding;
-        if (partOutstanding) {
-            lost = List.of(waiting.remove().write());
+    List<SessionWrite> onFailed() {
+        List<SessionWrite> lost = writesInFlight;
+        if (partInFlight) {
+            lost = List.of(queuedWrites.remove().write());
             resetUpload();
         }
-        done();
+        onCompleted();
         return lost;
     }
 
     int size() {
-        return waiting.size() + outstanding.size();
+        return queuedWrites.size() + writesInFlight.size();
     }
 }

@@ -33,24 +33,24 @@ final class WriteRequests {
     /** @throws TreeError if the opcode is not a supported write */
     static Write read(int opcode, JuteReader in) {
         return switch (opcode) {
-            case Opcodes.CREATE -> create(Write.CREATE, in, false);
-            case Opcodes.CREATE_2, Opcodes.CREATE_CONTAINER -> create(Write.CREATE_2, in, false);
-            case Opcodes.CREATE_TTL -> create(Write.CREATE_2, in, true);
+            case Opcodes.CREATE -> readCreate(Write.CREATE, in, false);
+            case Opcodes.CREATE_2, Opcodes.CREATE_CONTAINER -> readCreate(Write.CREATE_2, in, false);
+            case Opcodes.CREATE_TTL -> readCreate(Write.CREATE_2, in, true);
             case Opcodes.DELETE -> new Write.Delete(in.string(), in.i32());
             case Opcodes.SET_DATA -> new Write.SetData(in.string(), in.buffer(), in.i32());
             case Opcodes.SET_ACL -> new Write.SetAcl(in.string(), in.acl(), in.i32());
             case Opcodes.CHECK -> new Write.Check(in.string(), in.i32());
-            case Opcodes.MULTI -> multi(in);
+            case Opcodes.MULTI -> readMulti(in);
             case Opcodes.CLOSE_SESSION -> new Write.CloseSession();
             default -> throw new TreeError(Errors.UNIMPLEMENTED);
         };
     }
 
-    private static Write create(int opcode, JuteReader in, boolean hasTtl) {
+    private static Write readCreate(int opcode, JuteReader in, boolean hasTtl) {
         return new Write.Create(opcode, in.string(), in.buffer(), in.acl(), in.i32(), hasTtl ? in.i64() : -1);
     }
 
-    private static Write multi(JuteReader in) {
+    private static Write readMulti(JuteReader in) {
         List<Write> parts = new ArrayList<>();
         int opcode = in.i32();
         boolean done = in.bool();
@@ -78,13 +78,13 @@ final class WriteRequests {
                     encodeReply(outcome, mirror, out);
                 }
             }
-            endOfMulti(out);
+            writeEndOfMulti(out);
         } else if (event.opcode() != Write.CLOSE_SESSION) {
             encodeReply(event.outcomes().get(0), mirror, out);
         }
     }
 
-    static void endOfMulti(JuteWriter out) {
+    static void writeEndOfMulti(JuteWriter out) {
         out.i32(-1).bool(true).i32(-1);
     }
 

@@ -56,7 +56,7 @@ public final class JuteReader {
     }
 
     public String string() {
-        int length = length(1);
+        int length = readLength(1);
         String text = new String(source, position, length, StandardCharsets.UTF_8);
         position += length;
         return text;
@@ -75,7 +75,7 @@ public final class JuteReader {
     }
 
     public List<String> strings() {
-        int count = length(Integer.BYTES);
+        int count = readLength(Integer.BYTES);
         List<String> strings = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             strings.add(string());
@@ -84,7 +84,7 @@ public final class JuteReader {
     }
 
     public List<Acl> acl() {
-        int count = length(3 * Integer.BYTES);
+        int count = readLength(3 * Integer.BYTES);
         List<Acl> acl = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             acl.add(new Acl(i32(), new Id(string(), string())));
@@ -93,7 +93,7 @@ public final class JuteReader {
     }
 
     /** Reads the length of a sequence whose elements have at least {@code elementBytes} each. Null has the length 0. */
-    private int length(int elementBytes) {
+    private int readLength(int elementBytes) {
         int length = i32();
         if (length > remaining() / elementBytes) {
             throw new Malformed("length " + length + " exceeds the remaining " + remaining() + " bytes");

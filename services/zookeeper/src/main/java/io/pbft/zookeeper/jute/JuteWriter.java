@@ -55,7 +55,7 @@ public final class JuteWriter {
 
     @CanIgnoreReturnValue
     public JuteWriter string(String value) {
-        return raw(value.getBytes(StandardCharsets.UTF_8));
+        return lengthPrefixed(value.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Writes a buffer. An empty {@code Optional} is encoded as null. */
@@ -73,7 +73,7 @@ public final class JuteWriter {
     }
 
     @CanIgnoreReturnValue
-    private JuteWriter raw(byte[] content) {
+    private JuteWriter lengthPrefixed(byte[] content) {
         i32(content.length);
         ensureCapacity(content.length);
         System.arraycopy(content, 0, buffer, size, content.length);
@@ -101,7 +101,10 @@ public final class JuteWriter {
     public JuteWriter stat(Node node) {
         i64(node.czxid()).i64(node.mzxid()).i64(node.ctime()).i64(node.mtime());
         i32(node.version()).i32(node.cversion()).i32(node.aversion());
-        return i64(node.session()).i32(node.dataBytes()).i32(node.children()).i64(node.pzxid());
+        return i64(node.ephemeralOwner())
+                .i32(node.dataBytes())
+                .i32(node.childCount())
+                .i64(node.pzxid());
     }
 
     private void ensureCapacity(int bytes) {

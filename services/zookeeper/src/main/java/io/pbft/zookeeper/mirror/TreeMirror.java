@@ -43,10 +43,11 @@ public final class TreeMirror {
      * The order in which entries are applied. A node must exist before its data, and the first part of the data must
      * precede the remaining parts.
      */
-    private static final List<Bytes> KINDS = List.of(Keys.NODES, Keys.DATA, Keys.DATA_CONTINUATION, Keys.SESSIONS);
+    private static final List<Bytes> PREFIXES_IN_APPLY_ORDER =
+            List.of(Keys.NODES, Keys.DATA, Keys.DATA_CONTINUATION, Keys.SESSIONS);
 
     /** The estimated memory use of a node, excluding its path and data. */
-    private static final int NODE_BYTES = 500;
+    private static final int NODE_OVERHEAD_BYTES = 500;
 
     private final Map<String, TreeNode> nodes = new HashMap<>();
     private final TreeMap<Long, SessionRecord> sessions = new TreeMap<>();
@@ -57,7 +58,7 @@ public final class TreeMirror {
 
     /** Creates a mirror from the entries of a consistent state, which must be sorted by key. */
     public TreeMirror(Collection<StateView.Entry> entries) {
-        for (Bytes kind : KINDS) {
+        for (Bytes kind : PREFIXES_IN_APPLY_ORDER) {
             for (StateView.Entry entry : entries) {
                 if (entry.key().startsWith(kind)) {
                     apply(entry.key(), Optional.of(entry.value()));
@@ -73,7 +74,7 @@ public final class TreeMirror {
 
     /** Applies the state changes of one write. */
     public void apply(TreeEvent event) {
-        for (Bytes kind : KINDS) {
+        for (Bytes kind : PREFIXES_IN_APPLY_ORDER) {
             for (TreeEvent.Change change : event.changes()) {
                 if (change.key().startsWith(kind)) {
                     apply(change.key(), change.value());
@@ -84,26 +85,26 @@ public final class TreeMirror {
 
     private void apply(Bytes key, Optional<Bytes> value) {
         if (key.startsWith(Keys.SESSIONS)) {
-            long session = Keys.number(key, 0);
+            long session = Keys.decodeNumber(key, 0);
             value.ifPresentOrElse(
-                    present -> sessions.put(session, TreeCodec.session(present)), () -> sessions.remove(session));
+                    present -> sessions.put(session, TreeCodec.decodeSession(present)), () -> sessions.remove(session));
             return;
         }
         if (key.startsWith(Keys.DATA_CONTINUATION)) {
-            TreeNode treeNode = nodes.get(Keys.path(key.slice(0, key.size() - 2), 1));
+            TreeNode treeNode = nodes.get(Keys.decodePath(key.slice(0, key.size() - 2), 1));
             if (treeNode != null && value.isPresent()) {
                 setData(treeNode, Optional.of(treeNode.data.orElse(Bytes.EMPTY).concat(value.get())));
             }
             return;
         }
-        String path = Keys.path(key, 1);
+        String path = Keys.decodePath(key, 1);
         if (key.startsWith(Keys.DATA)) {
             TreeNode treeNode = nodes.get(path);
             if (treeNode != null && treeNode.node.hasExternalData()) {
                 setData(treeNode, value);
             }
         } else if (value.isPresent()) {
-            put(path, TreeCodec.node(value.get()));
+            put(path, TreeCodec.decodeNode(value.get()));
         } else {
             remove(path);
         }
@@ -137,7 +138,7 @@ public final class TreeMirror {
                 if (parent.children == null) {
                     parent.children = new TreeSet<>();
                 }
-                parent.children.add(name(path));
+                parent.children.add(lastPathComponent(path));
             }
         }
         if (node.isEphemeral()) {
@@ -154,7 +155,7 @@ public final class TreeMirror {
         dataBytes -= size(removed.data);
         TreeNode parent = nodes.get(Paths.parent(path));
         if (parent != null && parent.children != null) {
-            parent.children.remove(name(path));
+            parent.children.remove(lastPathComponent(path));
         }
         removeEphemeral(path, removed.node);
     }
@@ -166,7 +167,7 @@ public final class TreeMirror {
         }
     }
 
-    private static String name(String path) {
+    private static String lastPathComponent(String path) {
         return path.substring(path.lastIndexOf('/') + 1);
     }
 
@@ -199,10 +200,10 @@ public final class TreeMirror {
     }
 
     /** Returns the number of descendants of a node. */
-    public int countBelow(String path) {
+    public int countDescendants(String path) {
         int count = 0;
         for (String child : children(path)) {
-            count += 1 + countBelow((path.equals(Paths.ROOT) ? "" : path) + Paths.ROOT + child);
+            count += 1 + countDescendants((path.equals(Paths.ROOT) ? "" : path) + Paths.ROOT + child);
         }
         return count;
     }
@@ -220,19 +221,19 @@ public final class TreeMirror {
     }
 
     /** Returns the sessions that belong to a speaker, by session ID. */
-    public SortedMap<Long, SessionRecord> sessionsOf(long speaker) {
+    public SortedMap<Long, SessionRecord> sessionsOf(long frontEndId) {
         TreeMap<Long, SessionRecord> found = new TreeMap<>(sessions);
-        found.values().removeIf(session -> session.frontEndId() != speaker);
+        found.values().removeIf(session -> session.frontEndId() != frontEndId);
         return found;
     }
 
-    public int sessions() {
+    public int sessionCount() {
         return sessions.size();
     }
 
     /** Returns the estimated memory use. */
-    public long bytes() {
-        return (long) NODE_BYTES * nodes.size() + 2 * pathChars + dataBytes;
+    public long estimatedHeapBytes() {
+        return (long) NODE_OVERHEAD_BYTES * nodes.size() + 2 * pathChars + dataBytes;
     }
 
     /** Returns the total length of all paths and data, which ZooKeeper calls the approximate data size. */
@@ -244,7 +245,7 @@ public final class TreeMirror {
         return ephemerals.values().stream().mapToInt(TreeSet::size).sum();
     }
 
-    public int nodes() {
+    public int nodeCount() {
         return nodes.size();
     }
 

@@ -26,28 +26,28 @@ import java.util.function.Consumer;
  * continue in the next epoch, so fencing tokens that are derived from zxids keep increasing.
  */
 public final class ImportedTree {
-    private static final String CONFIG = "/zookeeper/config";
+    private static final String CONFIG_PATH = "/zookeeper/config";
     private static final Set<String> SUPPORTED_SCHEMES = Set.of(Id.WORLD, Id.DIGEST, Id.IP);
 
     private final SourceTree tree;
     private final Path snapshot;
-    private final long transactions;
+    private final long transactionCount;
     private final long lastZxid;
-    private final long epochStart;
+    private final long nextEpochZxid;
     private final int droppedEphemerals;
 
-    ImportedTree(SourceTree tree, Path snapshot, long transactions, long lastZxid, Consumer<String> warnings)
+    ImportedTree(SourceTree tree, Path snapshot, long transactionCount, long lastZxid, Consumer<String> warnings)
             throws ImportException {
         this.tree = tree;
         this.snapshot = snapshot;
-        this.transactions = transactions;
+        this.transactionCount = transactionCount;
         this.lastZxid = lastZxid;
         if (lastZxid >>> 32 >= Integer.MAX_VALUE) {
             throw new ImportException("The last zxid, " + ImportException.hex(lastZxid) + ", has no next epoch.");
         }
-        epochStart = ((lastZxid >>> 32) + 1) << 32;
+        nextEpochZxid = ((lastZxid >>> 32) + 1) << 32;
         int before = tree.nodes.size();
-        tree.closeAllSessions(epochStart);
+        tree.closeAllSessions(nextEpochZxid);
         droppedEphemerals = before - tree.nodes.size();
         resetBuiltInNodes();
         validateAndCountChildren();
@@ -55,14 +55,14 @@ public final class ImportedTree {
     }
 
     private void resetBuiltInNodes() {
-        for (String path : List.of("/", "/zookeeper", "/zookeeper/quota", CONFIG)) {
+        for (String path : List.of("/", "/zookeeper", "/zookeeper/quota", CONFIG_PATH)) {
             SourceNode node = tree.nodes.computeIfAbsent(path, missing -> {
                 SourceNode added = new SourceNode();
                 added.data = Optional.of(Bytes.EMPTY);
-                added.acl = missing.equals(CONFIG) ? Acl.READ_ONLY : Acl.OPEN;
+                added.acl = missing.equals(CONFIG_PATH) ? Acl.READ_ONLY : Acl.OPEN;
                 return added;
             });
-            if (path.equals(CONFIG)) {
+            if (path.equals(CONFIG_PATH)) {
                 // This node lists the old servers. Curator watches it, and would reconnect to them.
                 node.data = Optional.of(Bytes.EMPTY);
             }
@@ -79,12 +79,12 @@ public final class ImportedTree {
                         + " is missing. The snapshot was taken during writes, so it needs all transaction logs.");
             }
             Optional<String> violation =
-                    TreeBuilder.violation(path, node.data.map(Bytes::size).orElse(0), node.acl);
+                    TreeBuilder.rejectionReason(path, node.data.map(Bytes::size).orElse(0), node.acl);
             if (violation.isPresent()) {
                 throw new ImportException("The node " + printable(path) + " cannot be stored, because "
                         + violation.get() + ". Change or delete it in ZooKeeper and retry.");
             }
-            parent.ifPresent(found -> found.children++);
+            parent.ifPresent(found -> found.childCount++);
         }
     }
 
@@ -105,7 +105,7 @@ public final class ImportedTree {
         Bytes prefix = Service.prefix(TreeRequest.SERVICE);
         TreeBuilder builder = new TreeBuilder((key, value) -> entries.accept(prefix.concat(key), value));
         tree.nodes.forEach((path, node) -> builder.add(path, metadata(node), node.data));
-        builder.finish(epochStart);
+        builder.finish(nextEpochZxid);
     }
 
     private static Node metadata(SourceNode node) {
@@ -119,7 +119,7 @@ public final class ImportedTree {
                 node.childrenCreated,
                 node.aversion,
                 node.owner,
-                node.children,
+                node.childCount,
                 0,
                 Optional.empty(),
                 Objects.requireNonNull(node.acl));
@@ -131,8 +131,8 @@ public final class ImportedTree {
     }
 
     /** Returns the number of transactions that were replayed. */
-    public long transactions() {
-        return transactions;
+    public long transactionCount() {
+        return transactionCount;
     }
 
     /** Returns the zxid of the last ZooKeeper transaction that the tree includes. */
@@ -140,7 +140,7 @@ public final class ImportedTree {
         return lastZxid;
     }
 
-    public int nodes() {
+    public int nodeCount() {
         return tree.nodes.size();
     }
 

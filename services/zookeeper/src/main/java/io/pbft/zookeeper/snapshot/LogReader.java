@@ -21,7 +21,7 @@ final class LogReader implements Closeable {
 
     private final Path file;
     private final DataInputStream in;
-    private int records;
+    private int recordCount;
     private boolean torn;
 
     LogReader(Path file) throws IOException {
@@ -34,24 +34,24 @@ final class LogReader implements Closeable {
         long expected;
         int length;
         try {
-            if (records == 0 && (in.readInt() != MAGIC || in.readInt() != VERSION)) {
+            if (recordCount == 0 && (in.readInt() != MAGIC || in.readInt() != VERSION)) {
                 throw new ImportException(file + " is not a ZooKeeper transaction log of format version 2.");
             }
-            in.skipNBytes(records == 0 ? Long.BYTES : 0);
+            in.skipNBytes(recordCount == 0 ? Long.BYTES : 0);
             expected = in.readLong();
             length = in.readInt();
         } catch (EOFException e) {
             return null;
         }
-        records++;
+        recordCount++;
         if (length < 0 || length > SnapshotReader.FIELD_BYTES_MAX) {
-            throw corrupt();
+            throw corruptRecordException();
         }
         byte[] transaction = in.readNBytes(length);
         int marker = in.read();
         if (marker != END_OF_RECORD) {
             if (marker > 0 || !onlyZerosRemain()) {
-                throw corrupt();
+                throw corruptRecordException();
             }
             torn = length > 0;
             return null;
@@ -59,7 +59,7 @@ final class LogReader implements Closeable {
         Adler32 checksum = new Adler32();
         checksum.update(transaction);
         if (checksum.getValue() != expected) {
-            throw corrupt();
+            throw corruptRecordException();
         }
         return transaction;
     }
@@ -81,9 +81,9 @@ final class LogReader implements Closeable {
         return true;
     }
 
-    private ImportException corrupt() {
+    private ImportException corruptRecordException() {
         return new ImportException(
-                "Record " + records + " of " + file + " is corrupt. Import the files of another ZooKeeper server.");
+                "Record " + recordCount + " of " + file + " is corrupt. Import the files of another ZooKeeper server.");
     }
 
     @Override

@@ -14,7 +14,7 @@ final class LogReplay {
     private final long snapshotZxid;
     private final Consumer<String> warnings;
     private long lastZxid;
-    private long count;
+    private long replayedCount;
 
     LogReplay(SourceTree tree, long snapshotZxid, Consumer<String> warnings) {
         this.tree = tree;
@@ -38,10 +38,10 @@ final class LogReplay {
             for (byte[] encoded = log.next(); encoded != null; encoded = log.next()) {
                 Transaction transaction = Transaction.decode(encoded);
                 if (transaction.zxid() > lastZxid) {
-                    requireNext(transaction.zxid(), file);
+                    requireConsecutiveZxid(transaction.zxid(), file);
                     transaction.applyTo(tree);
                     lastZxid = transaction.zxid();
-                    count++;
+                    replayedCount++;
                 }
             }
             if (log.isTorn()) {
@@ -55,7 +55,7 @@ final class LogReplay {
     }
 
     /** The upper half of a zxid is the leader's epoch. The lower half counts from 1 within each epoch. */
-    private void requireNext(long zxid, Path file) throws ImportException {
+    private void requireConsecutiveZxid(long zxid, Path file) throws ImportException {
         boolean startsEpoch = zxid >>> 32 > lastZxid >>> 32 && (int) zxid == 1;
         if (zxid != lastZxid + 1 && !startsEpoch) {
             throw new ImportException("The transactions between " + hex(lastZxid) + " and " + hex(zxid) + " in " + file
@@ -67,7 +67,7 @@ final class LogReplay {
         return lastZxid;
     }
 
-    long count() {
-        return count;
+    long replayedCount() {
+        return replayedCount;
     }
 }

@@ -45,7 +45,7 @@ final class SnapshotReader {
     static SourceTree read(Path file) throws IOException, ImportException {
         try (InputStream raw = new BufferedInputStream(Files.newInputStream(file));
                 InputStream content = isGzip(raw) ? new BufferedInputStream(new GZIPInputStream(raw)) : raw) {
-            return new SnapshotReader(file, content).tree();
+            return new SnapshotReader(file, content).readTree();
         } catch (EOFException e) {
             throw new ImportException(file + " is truncated or corrupt.", e);
         } catch (ZipException e) {
@@ -60,16 +60,16 @@ final class SnapshotReader {
         return magic == GZIPInputStream.GZIP_MAGIC;
     }
 
-    private SourceTree tree() throws IOException, ImportException {
-        header();
+    private SourceTree readTree() throws IOException, ImportException {
+        readHeader();
         for (int sessions = in.readInt(); sessions > 0; sessions--) {
             in.skipNBytes(Long.BYTES + Integer.BYTES);
         }
-        Map<Long, List<Acl>> acls = acls();
+        Map<Long, List<Acl>> acls = readAcls();
         SourceTree tree = new SourceTree();
         // The root has the empty path, and "/" marks the end of the nodes.
-        for (String path = string(); !path.equals("/"); path = string()) {
-            tree.put(path.isEmpty() ? "/" : path, node(acls));
+        for (String path = readString(); !path.equals("/"); path = readString()) {
+            tree.put(path.isEmpty() ? "/" : path, readNode(acls));
         }
         long computed = checksum.getValue();
         if (in.readLong() != computed) {
@@ -78,7 +78,7 @@ final class SnapshotReader {
         return tree;
     }
 
-    private void header() throws IOException, ImportException {
+    private void readHeader() throws IOException, ImportException {
         int magic = in.readInt();
         if (magic == SNAPPY_MAGIC) {
             throw new ImportException(file + " is compressed with Snappy, which is not supported. Set"
@@ -94,22 +94,22 @@ final class SnapshotReader {
         in.skipNBytes(Long.BYTES);
     }
 
-    private Map<Long, List<Acl>> acls() throws IOException, ImportException {
+    private Map<Long, List<Acl>> readAcls() throws IOException, ImportException {
         Map<Long, List<Acl>> acls = new HashMap<>(Map.of(OPEN_ACL_ID, Acl.OPEN));
         for (int count = in.readInt(); count > 0; count--) {
             long id = in.readLong();
             List<Acl> acl = new ArrayList<>();
             for (int entries = in.readInt(); entries > 0; entries--) {
-                acl.add(new Acl(in.readInt(), new Id(string(), string())));
+                acl.add(new Acl(in.readInt(), new Id(readString(), readString())));
             }
             acls.put(id, acl);
         }
         return acls;
     }
 
-    private SourceNode node(Map<Long, List<Acl>> acls) throws IOException, ImportException {
+    private SourceNode readNode(Map<Long, List<Acl>> acls) throws IOException, ImportException {
         SourceNode node = new SourceNode();
-        node.data = buffer();
+        node.data = readBuffer();
         node.acl = acls.get(in.readLong());
         node.czxid = in.readLong();
         node.mzxid = in.readLong();
@@ -123,11 +123,11 @@ final class SnapshotReader {
         return node;
     }
 
-    private String string() throws IOException, ImportException {
-        return buffer().map(Bytes::toUtf8).orElse("");
+    private String readString() throws IOException, ImportException {
+        return readBuffer().map(Bytes::toUtf8).orElse("");
     }
 
-    private Optional<Bytes> buffer() throws IOException, ImportException {
+    private Optional<Bytes> readBuffer() throws IOException, ImportException {
         int length = in.readInt();
         if (length < -1 || length > FIELD_BYTES_MAX) {
             throw new ImportException(file + " is corrupt, because it contains a field of " + length + " bytes.");

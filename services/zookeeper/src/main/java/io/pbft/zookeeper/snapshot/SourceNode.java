@@ -27,14 +27,14 @@ final class SourceNode {
     int childrenCreated;
     int aversion;
     long owner;
-    int children;
+    int childCount;
 
     static long ttlOwner(long ttlMillis) {
         return TTL_PREFIX << 40 | ttlMillis;
     }
 
     boolean isEphemeral() {
-        return owner != 0 && owner != Node.CONTAINER && owner >>> 40 != TTL_PREFIX;
+        return owner != 0 && owner != Node.CONTAINER_OWNER && owner >>> 40 != TTL_PREFIX;
     }
 
     long newestZxid() {

@@ -58,7 +58,7 @@ record Transaction(long session, long zxid, long timeMillis, int opcode, JuteRea
         node.data = body.buffer();
         node.acl = body.acl();
         if (opcode == Opcodes.CREATE_CONTAINER) {
-            node.owner = Node.CONTAINER;
+            node.owner = Node.CONTAINER_OWNER;
         } else if (opcode != Opcodes.CREATE_TTL && body.bool()) {
             node.owner = session;
         }

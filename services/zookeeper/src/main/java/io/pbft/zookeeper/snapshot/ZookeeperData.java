@@ -23,7 +23,7 @@ public final class ZookeeperData {
      */
     public static ImportedTree recover(Path source, Optional<Path> logDirectory, Consumer<String> warnings)
             throws IOException, ImportException {
-        List<DataFile> snapshots = Files.isDirectory(source) ? snapshotsIn(source) : List.of(named(source));
+        List<DataFile> snapshots = Files.isDirectory(source) ? snapshotsIn(source) : List.of(parseSnapshotName(source));
         DataFile newest = snapshots.get(snapshots.size() - 1);
         Path logsIn = logDirectory.orElse(
                 Objects.requireNonNull(newest.path().toAbsolutePath().getParent()));
@@ -54,7 +54,7 @@ public final class ZookeeperData {
                         + ", but the snapshots reach " + hex(expected)
                         + ". Stop ZooKeeper, copy all of its files and retry.");
             }
-            return new ImportedTree(tree, snapshot.path(), replay.count(), replay.lastZxid(), warnings);
+            return new ImportedTree(tree, snapshot.path(), replay.replayedCount(), replay.lastZxid(), warnings);
         }
     }
 
@@ -83,7 +83,7 @@ public final class ZookeeperData {
         return snapshots;
     }
 
-    private static DataFile named(Path file) throws ImportException {
+    private static DataFile parseSnapshotName(Path file) throws ImportException {
         Optional<DataFile> snapshot = DataFile.parse(file, DataFile.SNAPSHOT);
         if (snapshot.isEmpty()) {
             throw new ImportException("The name of " + file

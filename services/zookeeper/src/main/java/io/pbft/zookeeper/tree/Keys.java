@@ -28,7 +28,7 @@ public final class Keys {
     static final Bytes UPLOADS = Bytes.utf8("P");
     public static final Bytes DATA_CONTINUATION = Bytes.utf8("Q");
     public static final Bytes SESSIONS = Bytes.utf8("S");
-    static final Bytes EXPIRING = Bytes.utf8("X");
+    static final Bytes EXPIRABLE_NODES = Bytes.utf8("X");
     static final Bytes LOG = Bytes.utf8("Z");
 
     private Keys() {}
@@ -46,8 +46,8 @@ public final class Keys {
         return DATA_CONTINUATION.concat(Bytes.utf8(path)).concat(Bytes.wrap(new byte[] {0, (byte) part}));
     }
 
-    static Bytes ephemerals(long session) {
-        return numbered('E', session);
+    static Bytes ephemeralsPrefix(long session) {
+        return encodeKey('E', session);
     }
 
     public static Bytes node(String path) {
@@ -55,23 +55,23 @@ public final class Keys {
     }
 
     public static Bytes session(long session) {
-        return numbered('S', session);
+        return encodeKey('S', session);
     }
 
-    static Bytes timeouts(long speaker) {
-        return numbered('T', speaker);
+    static Bytes sessionTimeoutPrefix(long frontEndId) {
+        return encodeKey('T', frontEndId);
     }
 
-    static Bytes timeout(long speaker, int timeoutMillis, long session) {
-        return numbered('T', speaker, timeoutMillis, session);
+    static Bytes sessionTimeout(long frontEndId, int timeoutMillis, long session) {
+        return encodeKey('T', frontEndId, timeoutMillis, session);
     }
 
-    static Bytes expiring(String path) {
-        return EXPIRING.concat(Bytes.utf8(path));
+    static Bytes expirableNode(String path) {
+        return EXPIRABLE_NODES.concat(Bytes.utf8(path));
     }
 
     static Bytes log(long block, int part) {
-        return numbered('Z', block, part);
+        return encodeKey('Z', block, part);
     }
 
     /** Returns whether front ends mirror this entry. Only replicas use the other entries. */
@@ -83,16 +83,16 @@ public final class Keys {
     }
 
     /** Returns the path that starts at offset {@code from} of a key. */
-    public static String path(Bytes key, int from) {
+    public static String decodePath(Bytes key, int from) {
         return key.slice(from, key.size()).toUtf8();
     }
 
     /** Returns the numeric field of a key at the given index. */
-    public static long number(Bytes key, int index) {
+    public static long decodeNumber(Bytes key, int index) {
         return key.asReadOnlyBuffer().getLong(1 + index * Long.BYTES);
     }
 
-    private static Bytes numbered(char kind, long... numbers) {
+    private static Bytes encodeKey(char kind, long... numbers) {
         WireWriter out = new WireWriter();
         out.u8(kind);
         for (long number : numbers) {

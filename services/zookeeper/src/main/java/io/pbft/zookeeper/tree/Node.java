@@ -15,8 +15,8 @@ import java.util.Optional;
  * @param version the number of data changes
  * @param childrenCreated the number of children ever created, which is the next sequence number
  * @param aversion the number of ACL changes
- * @param owner the session ID of an ephemeral node, {@link #CONTAINER}, an encoded TTL, or 0 for a persistent node
- * @param children the current number of children
+ * @param owner the session ID of an ephemeral node, {@link #CONTAINER_OWNER}, an encoded TTL, or 0 for a persistent node
+ * @param childCount the current number of children
  * @param dataBytes the length of the data
  * @param data the inline data, or empty if the data is null or large. Large data has separate entries, because every
  *     creation or deletion of a child rewrites the node
@@ -31,7 +31,7 @@ public record Node(
         int childrenCreated,
         int aversion,
         long owner,
-        int children,
+        int childCount,
         int dataBytes,
         Optional<Bytes> data,
         List<Acl> acl) {
@@ -39,7 +39,7 @@ public record Node(
     static final int INLINE_DATA_BYTES_MAX = 128;
 
     /** The owner of a container, which is deleted automatically after its last child. */
-    public static final long CONTAINER = Long.MIN_VALUE;
+    public static final long CONTAINER_OWNER = Long.MIN_VALUE;
 
     /** The maximum TTL in milliseconds. */
     static final long TTL_MAX = 0xff_ffff_ffffL;
@@ -56,7 +56,7 @@ public record Node(
     }
 
     private static Optional<Bytes> ifInline(Optional<Bytes> data) {
-        return data.filter(some -> some.size() <= INLINE_DATA_BYTES_MAX);
+        return data.filter(content -> content.size() <= INLINE_DATA_BYTES_MAX);
     }
 
     public boolean hasExternalData() {
@@ -72,12 +72,12 @@ public record Node(
         return withChildren(pzxid, 0, count);
     }
 
-    Node withChild(long zxid) {
-        return withChildren(zxid, childrenCreated + 1, children + 1);
+    Node withChildAdded(long zxid) {
+        return withChildren(zxid, childrenCreated + 1, childCount + 1);
     }
 
-    Node withoutChild(long zxid) {
-        return withChildren(zxid, childrenCreated, children - 1);
+    Node withChildRemoved(long zxid) {
+        return withChildren(zxid, childrenCreated, childCount - 1);
     }
 
     private Node withChildren(long zxid, int created, int left) {
@@ -88,7 +88,7 @@ public record Node(
     /** @param newData the complete data, which the node contains only if it is small */
     Node withData(long zxid, long timeMillis, int newVersion, Optional<Bytes> newData) {
         int bytes = sizeOf(newData);
-        Optional<Bytes> own = ifInline(newData);
+        Optional<Bytes> inlineData = ifInline(newData);
         return new Node(
                 czxid,
                 zxid,
@@ -99,9 +99,9 @@ public record Node(
                 childrenCreated,
                 aversion,
                 owner,
-                children,
+                childCount,
                 bytes,
-                own,
+                inlineData,
                 acl);
     }
 
@@ -116,7 +116,7 @@ public record Node(
                 childrenCreated,
                 newAversion,
                 owner,
-                children,
+                childCount,
                 dataBytes,
                 data,
                 newAcl);
@@ -124,7 +124,7 @@ public record Node(
 
     /** Returns the number of child creations plus the number of child deletions. */
     public int cversion() {
-        return 2 * childrenCreated - children;
+        return 2 * childrenCreated - childCount;
     }
 
     /** Relies on session IDs being positive, and on container and TTL owners being negative. */
@@ -133,7 +133,7 @@ public record Node(
     }
 
     /** Returns the Stat's {@code ephemeralOwner}, which is 0 unless the node is ephemeral. */
-    public long session() {
+    public long ephemeralOwner() {
         return isEphemeral() ? owner : 0;
     }
 
@@ -142,9 +142,9 @@ public record Node(
      * expired.
      */
     boolean isExpired(long timeMillis) {
-        if (children > 0 || owner >= 0) {
+        if (childCount > 0 || owner >= 0) {
             return false;
         }
-        return owner == CONTAINER ? childrenCreated > 0 : timeMillis - mtime > (owner & TTL_MAX);
+        return owner == CONTAINER_OWNER ? childrenCreated > 0 : timeMillis - mtime > (owner & TTL_MAX);
     }
 }

@@ -43,11 +43,11 @@ public final class Paths {
         int begin = 1;
         for (int i = 1; i <= path.length(); i++) {
             if (i == path.length() || path.charAt(i) == '/') {
-                if (i == begin || isDots(path, begin, i)) {
+                if (i == begin || isDotOrDotDot(path, begin, i)) {
                     return false;
                 }
                 begin = i + 1;
-            } else if (!isAllowed(path.charAt(i))) {
+            } else if (!isAllowedChar(path.charAt(i))) {
                 return false;
             }
         }
@@ -55,11 +55,11 @@ public final class Paths {
     }
 
     /** Returns whether a name is {@code .} or {@code ..}. */
-    private static boolean isDots(String path, int from, int to) {
+    private static boolean isDotOrDotDot(String path, int from, int to) {
         return to - from <= 2 && path.charAt(from) == '.' && path.charAt(to - 1) == '.';
     }
 
-    private static boolean isAllowed(int c) {
+    private static boolean isAllowedChar(int c) {
         return c > 0x1f && !(c >= 0x7f && c <= 0x9f) && !(c >= 0xd800 && c <= 0xf8ff) && c < 0xfff0;
     }
 }

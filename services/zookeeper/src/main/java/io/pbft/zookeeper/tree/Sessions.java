@@ -24,7 +24,7 @@ public final class Sessions {
     public static final int PASSWORD_BYTES = 16;
 
     /** The high byte of every session ID. It distinguishes session IDs from the special owners of a {@link Node}. */
-    private static final long ID = 1L << 56;
+    private static final long SESSION_ID_PREFIX = 1L << 56;
 
     /**
      * How long a front end may respond to clients after it sent a heartbeat. This is added to each session timeout, so
@@ -33,20 +33,20 @@ public final class Sessions {
     private static final int LEASE_MILLIS = 2_000;
 
     private static final Ed25519 SCHEME = new Ed25519();
-    private static final Bytes NO_KEY = Bytes.EMPTY;
+    private static final Bytes EMPTY_VALUE = Bytes.EMPTY;
 
-    private final StateBuffer draft;
+    private final StateBuffer stateBuffer;
     private final SessionClock clock;
     private final Tree tree;
 
-    Sessions(StateBuffer draft, SessionClock clock, Tree tree) {
-        this.draft = draft;
+    Sessions(StateBuffer stateBuffer, SessionClock clock, Tree tree) {
+        this.stateBuffer = stateBuffer;
         this.clock = clock;
         this.tree = tree;
     }
 
     /** Derives a session's signing key from its password. */
-    public static Signer key(Bytes password) {
+    public static Signer deriveSigner(Bytes password) {
         WireWriter seed = new WireWriter();
         seed.bytes(Bytes.utf8("pbft zookeeper session"));
         seed.bytes(password);
@@ -54,7 +54,7 @@ public final class Sessions {
     }
 
     /** Returns the message that a session's key signs to move the session to a cluster client. */
-    public static byte[] proofOf(long session, int client) {
+    public static byte[] movePayload(long session, int client) {
         WireWriter out = new WireWriter();
         out.bytes(Bytes.utf8("pbft zookeeper move"));
         out.i64(session);
@@ -63,93 +63,96 @@ public final class Sessions {
     }
 
     /** Opens a session and returns its ID. */
-    long open(Write.OpenSession open, long speaker, int client, long zxid) {
-        requireFrontEnd(speaker, client);
-        long id = ID | zxid;
-        store(id, new SessionRecord(client, speaker, 1, open.timeoutMillis(), open.key()));
+    long open(Write.OpenSession open, long frontEndId, int client, long zxid) {
+        requireFrontEnd(frontEndId, client);
+        long id = SESSION_ID_PREFIX | zxid;
+        store(id, new SessionRecord(client, frontEndId, 1, open.timeoutMillis(), open.key()));
         return id;
     }
 
     /** @throws TreeError if the session does not exist or the caller has not proved that it may own it */
-    void move(Write.MoveSession move, long id, long speaker, int client) {
-        requireFrontEnd(speaker, client);
+    void move(Write.MoveSession move, long id, long frontEndId, int client) {
+        requireFrontEnd(frontEndId, client);
         SessionRecord session = get(id);
-        boolean allowed = session.key().equals(move.key())
-                && (session.client() == client || isProven(move, session.key(), id, client));
+        boolean allowed = session.publicKey().equals(move.key())
+                && (session.client() == client || hasValidMoveProof(move, session.publicKey(), id, client));
         if (!allowed) {
             throw new TreeError(Errors.SESSION_EXPIRED);
         }
-        draft.delete(Keys.timeout(session.frontEndId(), session.timeoutMillis(), id));
-        store(id, new SessionRecord(client, speaker, session.generation() + 1, move.timeoutMillis(), session.key()));
+        stateBuffer.delete(Keys.sessionTimeout(session.frontEndId(), session.timeoutMillis(), id));
+        store(
+                id,
+                new SessionRecord(
+                        client, frontEndId, session.generation() + 1, move.timeoutMillis(), session.publicKey()));
     }
 
-    private static boolean isProven(Write.MoveSession move, Bytes key, long id, int client) {
-        return key.size() == PublicKey.SIZE && SCHEME.verify(new PublicKey(key), proofOf(id, client), move.proof());
+    private static boolean hasValidMoveProof(Write.MoveSession move, Bytes key, long id, int client) {
+        return key.size() == PublicKey.SIZE && SCHEME.verify(new PublicKey(key), movePayload(id, client), move.proof());
     }
 
-    private void requireFrontEnd(long speaker, int client) {
-        if (!clock.isRegistered(speaker, client)) {
+    private void requireFrontEnd(long frontEndId, int client) {
+        if (!clock.isRegistered(frontEndId, client)) {
             throw new TreeError(Errors.SESSION_MOVED);
         }
     }
 
     private void store(long id, SessionRecord session) {
-        draft.put(Keys.session(id), TreeCodec.encode(session));
-        draft.put(Keys.timeout(session.frontEndId(), session.timeoutMillis(), id), NO_KEY);
+        stateBuffer.put(Keys.session(id), TreeCodec.encode(session));
+        stateBuffer.put(Keys.sessionTimeout(session.frontEndId(), session.timeoutMillis(), id), EMPTY_VALUE);
     }
 
     /**
      * @throws TreeError if the session has ended, has a different owner, or has reconnected since the write was sent
      */
-    void require(TreeRequest.SessionWrite write, long speaker, int client) {
+    void requireOwner(TreeRequest.SessionWrite write, long frontEndId, int client) {
         SessionRecord session = get(write.session());
-        if (session.client() != client || session.frontEndId() != speaker || session.generation() != write.turn()) {
+        if (session.client() != client || session.frontEndId() != frontEndId || session.generation() != write.turn()) {
             throw new TreeError(Errors.SESSION_MOVED);
         }
     }
 
     private SessionRecord get(long id) {
-        Optional<Bytes> known = draft.get(Keys.session(id));
-        return TreeCodec.session(known.orElseThrow(() -> new TreeError(Errors.SESSION_EXPIRED)));
+        Optional<Bytes> known = stateBuffer.get(Keys.session(id));
+        return TreeCodec.decodeSession(known.orElseThrow(() -> new TreeError(Errors.SESSION_EXPIRED)));
     }
 
     /** Closes a session and deletes its ephemeral nodes. */
     List<WriteOutcome> end(long id, Tree.WriteStamp now) {
         SessionRecord session = get(id);
-        List<WriteOutcome> gone = new ArrayList<>();
-        Bytes prefix = Keys.ephemerals(id);
-        for (Bytes key : draft.keys(prefix, prefix, Integer.MAX_VALUE)) {
-            String path = Keys.path(key, prefix.size());
-            gone.add(tree.remove(path, tree.node(path), now));
+        List<WriteOutcome> outcomes = new ArrayList<>();
+        Bytes prefix = Keys.ephemeralsPrefix(id);
+        for (Bytes key : stateBuffer.keys(prefix, prefix, Integer.MAX_VALUE)) {
+            String path = Keys.decodePath(key, prefix.size());
+            outcomes.add(tree.remove(path, tree.node(path), now));
         }
-        draft.delete(Keys.session(id));
-        draft.delete(Keys.timeout(session.frontEndId(), session.timeoutMillis(), id));
-        return gone;
+        stateBuffer.delete(Keys.session(id));
+        stateBuffer.delete(Keys.sessionTimeout(session.frontEndId(), session.timeoutMillis(), id));
+        return outcomes;
     }
 
     /**
      * Returns up to {@code limit} expired sessions. A session's idle time is that of its speaker. Also evicts speakers
      * that have no sessions and have been idle for a minute.
      */
-    List<Long> expired(int limit) {
+    List<Long> findExpiredAndEvict(int limit) {
         List<Long> expired = new ArrayList<>();
-        for (SessionClock.FrontEndIdleTime idle : clock.frontEnds()) {
+        for (SessionClock.FrontEndIdleTime idle : clock.frontEndIdleTimes()) {
             if (idle.idleMillis() <= LEASE_MILLIS) {
                 continue;
             }
-            Bytes timeouts = Keys.timeouts(idle.frontEndId());
-            List<Bytes> next = draft.keys(timeouts, timeouts, 1);
+            Bytes timeouts = Keys.sessionTimeoutPrefix(idle.frontEndId());
+            List<Bytes> next = stateBuffer.keys(timeouts, timeouts, 1);
             boolean hasSessions = !next.isEmpty();
             // The shortest timeout sorts first, so the first session that has not expired ends the search.
             while (!next.isEmpty()
                     && expired.size() < limit
-                    && idle.idleMillis() > Keys.number(next.get(0), 1) + LEASE_MILLIS) {
-                expired.add(Keys.number(next.get(0), 2));
-                next = draft.keys(timeouts, StateBuffer.successor(next.get(0)), 1);
+                    && idle.idleMillis() > Keys.decodeNumber(next.get(0), 1) + LEASE_MILLIS) {
+                expired.add(Keys.decodeNumber(next.get(0), 2));
+                next = stateBuffer.keys(timeouts, StateBuffer.keyPlusZeroByte(next.get(0)), 1);
             }
             if (idle.idleMillis() > SessionClock.EVICTION_MILLIS && !hasSessions) {
-                clock.evict(idle.frontEndId());
-                new Upload(draft, Keys.UPLOADS, idle.frontEndId()).discard();
+                clock.evictFrontEnd(idle.frontEndId());
+                new Upload(stateBuffer, Keys.UPLOADS, idle.frontEndId()).discard();
             }
         }
         return expired;

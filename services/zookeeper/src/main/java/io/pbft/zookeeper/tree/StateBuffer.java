@@ -123,13 +123,13 @@ final class StateBuffer implements State {
             if (chunk.size() < wanted) {
                 break;
             }
-            next = successor(chunk.get(chunk.size() - 1).key());
+            next = keyPlusZeroByte(chunk.get(chunk.size() - 1).key());
         }
         return found.stream().limit(limit).toList();
     }
 
     /** Returns the smallest key that is greater than {@code key}. */
-    static Bytes successor(Bytes key) {
+    static Bytes keyPlusZeroByte(Bytes key) {
         return key.concat(Bytes.wrap(new byte[1]));
     }
 

@@ -13,9 +13,9 @@ final class Tree {
     /** Large data is split into state entries of at most this size. */
     static final int PART_BYTES = 200 << 10;
 
-    private static final String RESERVED = "/zookeeper";
+    private static final String RESERVED_PATH = "/zookeeper";
     private static final List<String> BUILT_IN_PATHS =
-            List.of(Paths.ROOT, RESERVED, RESERVED + "/config", RESERVED + "/quota");
+            List.of(Paths.ROOT, RESERVED_PATH, RESERVED_PATH + "/config", RESERVED_PATH + "/quota");
 
     private static final int SEQUENTIAL = 2;
     private static final int SEQUENCE_DIGITS = 10;
@@ -27,19 +27,19 @@ final class Tree {
     /** The zxid and agreed time of the current write. */
     record WriteStamp(long zxid, long timeMillis) {}
 
-    private final StateBuffer draft;
+    private final StateBuffer stateBuffer;
 
-    Tree(StateBuffer draft) {
-        this.draft = draft;
+    Tree(StateBuffer stateBuffer) {
+        this.stateBuffer = stateBuffer;
     }
 
     /** Creates the nodes that exist in an empty ZooKeeper. */
     void createBuiltInNodes() {
         Node open = Node.created(0, 0, 0, Optional.of(Bytes.EMPTY), Acl.OPEN);
         put(Paths.ROOT, open.withBuiltInChildren(1));
-        put(RESERVED, open.withBuiltInChildren(2));
-        put(RESERVED + "/config", open.withAcl(-1, Acl.READ_ONLY));
-        put(RESERVED + "/quota", open);
+        put(RESERVED_PATH, open.withBuiltInChildren(2));
+        put(RESERVED_PATH + "/config", open.withAcl(-1, Acl.READ_ONLY));
+        put(RESERVED_PATH + "/quota", open);
     }
 
     /**
@@ -73,16 +73,17 @@ final class Tree {
         List<Acl> acl = caller.resolveAcl(create.acl());
         Node parent = node(parentPath);
         caller.require(Acl.CREATE, parent.acl());
-        String path =
-                isSequential(create.flags()) ? create.path() + tenDigits(parent.childrenCreated()) : create.path();
+        String path = isSequential(create.flags())
+                ? create.path() + formatSequenceNumber(parent.childrenCreated())
+                : create.path();
         Paths.check(path);
-        if (draft.get(Keys.node(path)).isPresent()) {
+        if (stateBuffer.get(Keys.node(path)).isPresent()) {
             throw new TreeError(Errors.NODE_EXISTS);
         }
         if (parent.isEphemeral()) {
             throw new TreeError(Errors.NO_CHILDREN_FOR_EPHEMERALS);
         }
-        put(parentPath, parent.withChild(now.zxid()));
+        put(parentPath, parent.withChildAdded(now.zxid()));
         Node created = Node.created(now.zxid(), now.timeMillis(), owner, create.data(), acl);
         insert(path, created, create.data());
         return new WriteOutcome(create.opcode(), Errors.OK, path, Optional.of(created));
@@ -93,9 +94,9 @@ final class Tree {
         put(path, node);
         putExternalData(path, 0, data);
         if (node.isEphemeral()) {
-            draft.put(Keys.ephemerals(node.owner()).concat(Bytes.utf8(path)), Bytes.EMPTY);
+            stateBuffer.put(Keys.ephemeralsPrefix(node.owner()).concat(Bytes.utf8(path)), Bytes.EMPTY);
         } else if (node.owner() != 0) {
-            draft.put(Keys.expiring(path), Bytes.EMPTY);
+            stateBuffer.put(Keys.expirableNode(path), Bytes.EMPTY);
         }
     }
 
@@ -111,7 +112,7 @@ final class Tree {
             return Node.ownerOfTtl(create.ttl());
         }
         if (create.flags() == MODE_CONTAINER) {
-            return Node.CONTAINER;
+            return Node.CONTAINER_OWNER;
         }
         return (create.flags() & EPHEMERAL) != 0 ? session : 0;
     }
@@ -119,7 +120,7 @@ final class Tree {
     /**
      * Formats a sequence number like {@code %010d}. As in ZooKeeper, the number turns negative after 2^31 creations.
      */
-    static String tenDigits(int number) {
+    static String formatSequenceNumber(int number) {
         String sign = number < 0 ? "-" : "";
         String digits = Long.toString(Math.abs((long) number));
         return sign + "0".repeat(Math.max(0, SEQUENCE_DIGITS - sign.length() - digits.length())) + digits;
@@ -136,8 +137,8 @@ final class Tree {
         }
         caller.require(Acl.DELETE, node(Paths.parent(path)).acl());
         Node node = node(path);
-        nextVersion(node.version(), delete.version());
-        if (node.children() > 0) {
+        checkAndIncrementVersion(node.version(), delete.version());
+        if (node.childCount() > 0) {
             throw new TreeError(Errors.NOT_EMPTY);
         }
         return remove(path, node, now);
@@ -146,13 +147,13 @@ final class Tree {
     /** Deletes a node without checking permissions. */
     WriteOutcome remove(String path, Node node, WriteStamp now) {
         String parentPath = Paths.parent(path);
-        put(parentPath, node(parentPath).withoutChild(now.zxid()));
-        draft.delete(Keys.node(path));
+        put(parentPath, node(parentPath).withChildRemoved(now.zxid()));
+        stateBuffer.delete(Keys.node(path));
         putExternalData(path, node.dataBytes(), Optional.empty());
         if (node.isEphemeral()) {
-            draft.delete(Keys.ephemerals(node.owner()).concat(Bytes.utf8(path)));
+            stateBuffer.delete(Keys.ephemeralsPrefix(node.owner()).concat(Bytes.utf8(path)));
         } else if (node.owner() != 0) {
-            draft.delete(Keys.expiring(path));
+            stateBuffer.delete(Keys.expirableNode(path));
         }
         return new WriteOutcome(Write.DELETE, Errors.OK, path, Optional.empty());
     }
@@ -161,7 +162,7 @@ final class Tree {
         Paths.check(set.path());
         Node node = node(set.path());
         caller.require(Acl.WRITE, node.acl());
-        int version = nextVersion(node.version(), set.version());
+        int version = checkAndIncrementVersion(node.version(), set.version());
         Node changed = node.withData(now.zxid(), now.timeMillis(), version, set.data());
         put(set.path(), changed);
         putExternalData(set.path(), node.dataBytes(), set.data());
@@ -173,7 +174,7 @@ final class Tree {
         List<Acl> acl = caller.resolveAcl(set.acl());
         Node node = node(set.path());
         caller.require(Acl.ADMIN, node.acl());
-        Node changed = node.withAcl(nextVersion(node.aversion(), set.version()), acl);
+        Node changed = node.withAcl(checkAndIncrementVersion(node.aversion(), set.version()), acl);
         put(set.path(), changed);
         return new WriteOutcome(Write.SET_ACL, Errors.OK, set.path(), Optional.of(changed));
     }
@@ -182,14 +183,14 @@ final class Tree {
         Paths.check(check.path());
         Node node = node(check.path());
         caller.require(Acl.READ, node.acl());
-        nextVersion(node.version(), check.version());
+        checkAndIncrementVersion(node.version(), check.version());
         return new WriteOutcome(Write.CHECK, Errors.OK, check.path(), Optional.empty());
     }
 
     /**
      * Checks the expected version and returns the next version. An overflow skips -1, because -1 matches any version.
      */
-    private static int nextVersion(int version, int expected) {
+    private static int checkAndIncrementVersion(int version, int expected) {
         if (expected != -1 && expected != version) {
             throw new TreeError(Errors.BAD_VERSION);
         }
@@ -201,13 +202,13 @@ final class Tree {
      * the previous call.
      */
     List<String> findExpiredNodes(TreeCounters counters, long timeMillis, int limit) {
-        Bytes from = counters.expiryScanKey.isEmpty() ? Keys.EXPIRING : counters.expiryScanKey;
-        List<Bytes> candidates = draft.keys(Keys.EXPIRING, from, limit);
+        Bytes from = counters.expiryScanKey.isEmpty() ? Keys.EXPIRABLE_NODES : counters.expiryScanKey;
+        List<Bytes> candidates = stateBuffer.keys(Keys.EXPIRABLE_NODES, from, limit);
         counters.expiryScanKey =
-                candidates.size() < limit ? Bytes.EMPTY : StateBuffer.successor(candidates.get(limit - 1));
+                candidates.size() < limit ? Bytes.EMPTY : StateBuffer.keyPlusZeroByte(candidates.get(limit - 1));
         List<String> due = new ArrayList<>();
         for (Bytes key : candidates) {
-            String path = Keys.path(key, 1);
+            String path = Keys.decodePath(key, 1);
             if (node(path).isExpired(timeMillis)) {
                 due.add(path);
             }
@@ -223,28 +224,28 @@ final class Tree {
     private void putExternalData(String path, int before, Optional<Bytes> data) {
         int bytes = data.map(Bytes::size).orElse(0);
         if (bytes > Node.INLINE_DATA_BYTES_MAX) {
-            draft.put(Keys.data(path), data.orElseThrow().slice(0, Math.min(bytes, PART_BYTES)));
+            stateBuffer.put(Keys.data(path), data.orElseThrow().slice(0, Math.min(bytes, PART_BYTES)));
         } else if (before > Node.INLINE_DATA_BYTES_MAX) {
-            draft.delete(Keys.data(path));
+            stateBuffer.delete(Keys.data(path));
         }
         for (int part = 1; part * PART_BYTES < Math.max(before, bytes); part++) {
             int from = part * PART_BYTES;
             if (from < bytes) {
-                draft.put(
+                stateBuffer.put(
                         Keys.dataContinuation(path, part),
                         data.orElseThrow().slice(from, Math.min(bytes, from + PART_BYTES)));
             } else {
-                draft.delete(Keys.dataContinuation(path, part));
+                stateBuffer.delete(Keys.dataContinuation(path, part));
             }
         }
     }
 
     /** @throws TreeError if the node does not exist */
     Node node(String path) {
-        return TreeCodec.node(draft.get(Keys.node(path)).orElseThrow(() -> new TreeError(Errors.NO_NODE)));
+        return TreeCodec.decodeNode(stateBuffer.get(Keys.node(path)).orElseThrow(() -> new TreeError(Errors.NO_NODE)));
     }
 
     private void put(String path, Node node) {
-        draft.put(Keys.node(path), TreeCodec.encode(node));
+        stateBuffer.put(Keys.node(path), TreeCodec.encode(node));
     }
 }

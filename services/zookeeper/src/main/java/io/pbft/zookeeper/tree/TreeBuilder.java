@@ -33,7 +33,7 @@ public final class TreeBuilder {
     }
 
     /** Returns the reason why a node cannot be stored, or empty if it can. */
-    public static Optional<String> violation(String path, int dataBytes, List<Acl> acl) {
+    public static Optional<String> rejectionReason(String path, int dataBytes, List<Acl> acl) {
         if (Bytes.utf8(path).size() > Paths.BYTES_MAX) {
             return Optional.of("its path is longer than " + Paths.BYTES_MAX + " bytes");
         }
@@ -64,7 +64,7 @@ public final class TreeBuilder {
     /** Completes the state. The first write of the new cluster gets the zxid {@code lastZxid + 1}. */
     public void finish(long lastZxid) {
         TreeCounters counters = new TreeCounters();
-        counters.zxid = lastZxid;
+        counters.lastZxid = lastZxid;
         counters.oldestZxid = lastZxid + 1;
         entries.accept(Keys.COUNTERS, counters.encode());
     }

@@ -15,7 +15,7 @@ import java.util.Optional;
 public final class TreeCodec {
     static final int KEY_BYTES_MAX = Limits.KEY_BYTES_MAX;
 
-    private static final int PARTS_MAX = 100_000;
+    private static final int LIST_SIZE_MAX = 100_000;
     private static final int NESTING_MAX = 1;
 
     private TreeCodec() {}
@@ -29,16 +29,20 @@ public final class TreeCodec {
         put(out, write.write());
     }
 
-    static TreeRequest.SessionWrite sessionWrite(WireReader in) {
+    static TreeRequest.SessionWrite readSessionWrite(WireReader in) {
         return new TreeRequest.SessionWrite(
-                in.i64("number"), in.anyI64("session"), in.u32("turn", Integer.MAX_VALUE), ids(in), write(in, 0));
+                in.i64("number"),
+                in.signedI64("session"),
+                in.u32("turn", Integer.MAX_VALUE),
+                readIds(in),
+                readWrite(in, 0));
     }
 
-    private static List<Id> ids(WireReader in) {
-        int count = in.count("ids", PARTS_MAX, 2 * Integer.BYTES);
+    private static List<Id> readIds(WireReader in) {
+        int count = in.elementCount("ids", LIST_SIZE_MAX, 2 * Integer.BYTES);
         List<Id> ids = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            ids.add(id(in));
+            ids.add(readId(in));
         }
         return ids;
     }
@@ -48,8 +52,8 @@ public final class TreeCodec {
         put(out, id.id());
     }
 
-    private static Id id(WireReader in) {
-        return new Id(text(in), text(in));
+    private static Id readId(WireReader in) {
+        return new Id(readText(in), readText(in));
     }
 
     private static void put(WireWriter out, Write write) {
@@ -87,32 +91,32 @@ public final class TreeCodec {
         }
     }
 
-    private static Write write(WireReader in, int depth) {
-        int opcode = number(in);
+    private static Write readWrite(WireReader in, int depth) {
+        int opcode = readInt(in);
         return switch (opcode) {
             case Write.CREATE, Write.CREATE_2 ->
-                new Write.Create(opcode, text(in), data(in), acl(in), number(in), in.anyI64("ttl"));
-            case Write.DELETE -> new Write.Delete(text(in), number(in));
-            case Write.SET_DATA -> new Write.SetData(text(in), data(in), number(in));
-            case Write.SET_ACL -> new Write.SetAcl(text(in), acl(in), number(in));
-            case Write.CHECK -> new Write.Check(text(in), number(in));
-            case Write.MULTI -> new Write.Multi(parts(in, depth + 1));
-            case Write.OPEN_SESSION -> new Write.OpenSession(in.u32("timeout", Integer.MAX_VALUE), key(in));
+                new Write.Create(opcode, readText(in), readData(in), readAcl(in), readInt(in), in.signedI64("ttl"));
+            case Write.DELETE -> new Write.Delete(readText(in), readInt(in));
+            case Write.SET_DATA -> new Write.SetData(readText(in), readData(in), readInt(in));
+            case Write.SET_ACL -> new Write.SetAcl(readText(in), readAcl(in), readInt(in));
+            case Write.CHECK -> new Write.Check(readText(in), readInt(in));
+            case Write.MULTI -> new Write.Multi(readMultiParts(in, depth + 1));
+            case Write.OPEN_SESSION -> new Write.OpenSession(in.u32("timeout", Integer.MAX_VALUE), readKey(in));
             case Write.MOVE_SESSION ->
-                new Write.MoveSession(in.u32("timeout", Integer.MAX_VALUE), key(in), in.signature("proof"));
+                new Write.MoveSession(in.u32("timeout", Integer.MAX_VALUE), readKey(in), in.signature("proof"));
             case Write.CLOSE_SESSION -> new Write.CloseSession();
             default -> throw new IllegalArgumentException("no write of the tree has the number " + opcode);
         };
     }
 
-    private static List<Write> parts(WireReader in, int depth) {
+    private static List<Write> readMultiParts(WireReader in, int depth) {
         if (depth > NESTING_MAX) {
             throw new IllegalArgumentException("a multi has no other in it");
         }
-        int count = in.count("parts", PARTS_MAX, Long.BYTES);
+        int count = in.elementCount("parts", LIST_SIZE_MAX, Long.BYTES);
         List<Write> parts = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            parts.add(write(in, depth));
+            parts.add(readWrite(in, depth));
         }
         return parts;
     }
@@ -142,37 +146,40 @@ public final class TreeCodec {
         return out.toBytes();
     }
 
-    public static TreeEvent event(Bytes encoded) {
+    public static TreeEvent decodeEvent(Bytes encoded) {
         WireReader in = new WireReader(encoded);
         TreeEvent event = new TreeEvent(
                 in.i64("zxid"),
                 in.i64("time"),
                 in.i64("speaker"),
                 in.i64("number"),
-                in.anyI64("session"),
-                number(in),
-                number(in),
-                outcomes(in),
-                changes(in));
+                in.signedI64("session"),
+                readInt(in),
+                readInt(in),
+                readOutcomes(in),
+                readChanges(in));
         in.requireEnd();
         return event;
     }
 
-    private static List<WriteOutcome> outcomes(WireReader in) {
-        int count = in.count("outcomes", Integer.MAX_VALUE, 2 * Long.BYTES + Integer.BYTES + 1);
+    private static List<WriteOutcome> readOutcomes(WireReader in) {
+        int count = in.elementCount("outcomes", Integer.MAX_VALUE, 2 * Long.BYTES + Integer.BYTES + 1);
         List<WriteOutcome> outcomes = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             outcomes.add(new WriteOutcome(
-                    number(in), number(in), text(in), in.bool("node") ? Optional.of(node(in)) : Optional.empty()));
+                    readInt(in),
+                    readInt(in),
+                    readText(in),
+                    in.bool("node") ? Optional.of(decodeNode(in)) : Optional.empty()));
         }
         return outcomes;
     }
 
-    private static List<TreeEvent.Change> changes(WireReader in) {
-        int count = in.count("changes", Integer.MAX_VALUE, Integer.BYTES + 1);
+    private static List<TreeEvent.Change> readChanges(WireReader in) {
+        int count = in.elementCount("changes", Integer.MAX_VALUE, Integer.BYTES + 1);
         List<TreeEvent.Change> changes = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            changes.add(new TreeEvent.Change(in.bytes("key", KEY_BYTES_MAX), data(in)));
+            changes.add(new TreeEvent.Change(in.bytes("key", KEY_BYTES_MAX), readData(in)));
         }
         return changes;
     }
@@ -183,8 +190,8 @@ public final class TreeCodec {
         return out.toBytes();
     }
 
-    public static Node node(Bytes encoded) {
-        return node(new WireReader(encoded));
+    public static Node decodeNode(Bytes encoded) {
+        return decodeNode(new WireReader(encoded));
     }
 
     /**
@@ -201,7 +208,7 @@ public final class TreeCodec {
         varint(out, node.childrenCreated());
         varint(out, node.aversion());
         varint(out, node.owner());
-        varint(out, node.children());
+        varint(out, node.childCount());
         varint(out, node.dataBytes());
         put(out, node.data());
         boolean isOpen = node.acl().equals(Acl.OPEN);
@@ -211,7 +218,7 @@ public final class TreeCodec {
         }
     }
 
-    private static Node node(WireReader in) {
+    private static Node decodeNode(WireReader in) {
         long czxid = varint(in);
         long mzxid = czxid + varint(in);
         long pzxid = czxid + varint(in);
@@ -228,8 +235,8 @@ public final class TreeCodec {
                 varint(in),
                 (int) varint(in),
                 (int) varint(in),
-                data(in),
-                in.bool("open") ? Acl.OPEN : acl(in));
+                readData(in),
+                in.bool("open") ? Acl.OPEN : readAcl(in));
     }
 
     /** Writes a zigzag varint, as in Protocol Buffers. */
@@ -258,18 +265,18 @@ public final class TreeCodec {
         out.i64(session.frontEndId());
         out.u32(session.generation());
         out.u32(session.timeoutMillis());
-        out.bytes(session.key());
+        out.bytes(session.publicKey());
         return out.toBytes();
     }
 
-    public static SessionRecord session(Bytes encoded) {
+    public static SessionRecord decodeSession(Bytes encoded) {
         WireReader in = new WireReader(encoded);
         return new SessionRecord(
                 in.u32("client", Integer.MAX_VALUE),
                 in.i64("speaker"),
                 in.u32("turn", Integer.MAX_VALUE),
                 in.u32("timeout", Integer.MAX_VALUE),
-                key(in));
+                readKey(in));
     }
 
     private static void put(WireWriter out, List<Acl> acl) {
@@ -280,11 +287,11 @@ public final class TreeCodec {
         }
     }
 
-    private static List<Acl> acl(WireReader in) {
-        int count = in.count("ACL", PARTS_MAX, Long.BYTES + 2 * Integer.BYTES);
+    private static List<Acl> readAcl(WireReader in) {
+        int count = in.elementCount("ACL", LIST_SIZE_MAX, Long.BYTES + 2 * Integer.BYTES);
         List<Acl> acl = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            acl.add(new Acl(number(in), id(in)));
+            acl.add(new Acl(readInt(in), readId(in)));
         }
         return List.copyOf(acl);
     }
@@ -293,7 +300,7 @@ public final class TreeCodec {
         out.bytes(Bytes.utf8(text));
     }
 
-    private static String text(WireReader in) {
+    private static String readText(WireReader in) {
         return in.bytes("text", TreeRequest.LARGE_BYTES_MAX).toUtf8();
     }
 
@@ -302,15 +309,15 @@ public final class TreeCodec {
         data.ifPresent(out::bytes);
     }
 
-    private static Optional<Bytes> data(WireReader in) {
+    private static Optional<Bytes> readData(WireReader in) {
         return in.bool("data") ? Optional.of(in.bytes("data", TreeRequest.LARGE_BYTES_MAX)) : Optional.empty();
     }
 
-    private static Bytes key(WireReader in) {
+    private static Bytes readKey(WireReader in) {
         return in.bytes("key", KEY_BYTES_MAX);
     }
 
-    private static int number(WireReader in) {
-        return (int) in.anyI64("number");
+    private static int readInt(WireReader in) {
+        return (int) in.signedI64("number");
     }
 }

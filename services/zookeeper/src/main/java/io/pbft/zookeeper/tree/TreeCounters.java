@@ -11,7 +11,7 @@ final class TreeCounters {
     private static final long INITIAL_ZXID = 1L << 32;
 
     /** The zxid of the last write. */
-    long zxid = INITIAL_ZXID;
+    long lastZxid = INITIAL_ZXID;
 
     SessionClock.Counters clock = new SessionClock.Counters();
 
@@ -24,28 +24,28 @@ final class TreeCounters {
     long logBytes;
 
     /** The size of the log's newest block. */
-    long blockBytes;
+    long newestBlockBytes;
 
     static TreeCounters decode(Bytes encoded) {
         WireReader in = new WireReader(encoded);
         TreeCounters counters = new TreeCounters();
-        counters.zxid = in.i64("zxid");
+        counters.lastZxid = in.i64("zxid");
         counters.clock = SessionClock.Counters.read(in);
         counters.expiryScanKey = in.bytes("fading", TreeCodec.KEY_BYTES_MAX);
         counters.oldestZxid = in.i64("oldest");
         counters.logBytes = in.i64("log");
-        counters.blockBytes = in.i64("block");
+        counters.newestBlockBytes = in.i64("block");
         return counters;
     }
 
     Bytes encode() {
         WireWriter out = new WireWriter();
-        out.i64(zxid);
+        out.i64(lastZxid);
         clock.write(out);
         out.bytes(expiryScanKey);
         out.i64(oldestZxid);
         out.i64(logBytes);
-        out.i64(blockBytes);
+        out.i64(newestBlockBytes);
         return out.toBytes();
     }
 }

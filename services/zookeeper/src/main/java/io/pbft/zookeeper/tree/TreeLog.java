@@ -10,7 +10,7 @@ import java.util.Optional;
  * Stores recent events in the replicated state, so that front ends can read each other's writes.
  *
  * <p>A checkpoint's cost depends more on the number of changed entries than on their size. Events are therefore
- * length-prefixed and grouped into blocks of {@link #BLOCK_ZXIDS}, and only a large block occupies several entries. The
+ * length-prefixed and grouped into blocks of {@link #ZXIDS_PER_BLOCK}, and only a large block occupies several entries. The
  * oldest blocks are deleted when the log exceeds {@link #BYTES_MAX}. A front end that has missed them must reload the
  * tree.
  */
@@ -18,32 +18,32 @@ public final class TreeLog {
     static final int BYTES_MAX = 8 << 20;
     static final int PART_BYTES = 200 << 10;
     static final int PARTS_MAX = 1 << 20;
-    static final int BLOCK_ZXIDS = 64;
+    static final int ZXIDS_PER_BLOCK = 64;
 
     private TreeLog() {}
 
     /** Returns the block that contains the event with this zxid. */
-    public static long block(long zxid) {
-        return zxid / BLOCK_ZXIDS;
+    public static long blockOf(long zxid) {
+        return zxid / ZXIDS_PER_BLOCK;
     }
 
     /**
      * @param events the encoded events since the previous append, the last of which has the zxid {@code counters.zxid}
      */
     static void append(State state, TreeCounters counters, List<Bytes> events) {
-        long zxid = counters.zxid - events.size();
+        long zxid = counters.lastZxid - events.size();
         WireWriter gathered = new WireWriter();
         for (Bytes event : events) {
             zxid++;
-            if (zxid % BLOCK_ZXIDS == 0) {
-                write(state, counters, block(zxid - 1), gathered.toBytes());
+            if (zxid % ZXIDS_PER_BLOCK == 0) {
+                write(state, counters, blockOf(zxid - 1), gathered.toBytes());
                 gathered = new WireWriter();
-                counters.blockBytes = 0;
+                counters.newestBlockBytes = 0;
             }
             gathered.bytes(event);
         }
-        write(state, counters, block(zxid), gathered.toBytes());
-        while (counters.logBytes > BYTES_MAX && block(counters.oldestZxid) < block(zxid)) {
+        write(state, counters, blockOf(zxid), gathered.toBytes());
+        while (counters.logBytes > BYTES_MAX && blockOf(counters.oldestZxid) < blockOf(zxid)) {
             deleteOldest(state, counters);
         }
     }
@@ -51,19 +51,19 @@ public final class TreeLog {
     private static void write(State state, TreeCounters counters, long block, Bytes more) {
         int from = 0;
         while (from < more.size()) {
-            int filled = (int) (counters.blockBytes % PART_BYTES);
+            int filled = (int) (counters.newestBlockBytes % PART_BYTES);
             int to = Math.min(more.size(), from + PART_BYTES - filled);
-            Bytes key = Keys.log(block, (int) (counters.blockBytes / PART_BYTES));
+            Bytes key = Keys.log(block, (int) (counters.newestBlockBytes / PART_BYTES));
             Bytes before = filled == 0 ? Bytes.EMPTY : state.get(key).orElseThrow();
             state.put(key, before.concat(more.slice(from, to)));
-            counters.blockBytes += to - from;
+            counters.newestBlockBytes += to - from;
             counters.logBytes += to - from;
             from = to;
         }
     }
 
     private static void deleteOldest(State state, TreeCounters counters) {
-        long block = block(counters.oldestZxid);
+        long block = blockOf(counters.oldestZxid);
         int part = 0;
         Optional<Bytes> content = state.get(Keys.log(block, part));
         while (content.isPresent()) {
@@ -72,6 +72,6 @@ public final class TreeLog {
             part++;
             content = state.get(Keys.log(block, part));
         }
-        counters.oldestZxid = (block + 1) * BLOCK_ZXIDS;
+        counters.oldestZxid = (block + 1) * ZXIDS_PER_BLOCK;
     }
 }

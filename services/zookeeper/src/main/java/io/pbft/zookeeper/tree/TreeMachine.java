@@ -55,36 +55,36 @@ public final class TreeMachine implements StateMachine {
     }
 
     private Bytes execute(Operation operation, State state) {
-        TreeRequest request = request(operation);
+        TreeRequest request = authorizeAndDecode(operation);
         if (request instanceof TreeRequest.Writes writes) {
             OperationExecution run = new OperationExecution(operation, state);
             writes.writes().forEach(write -> run.write(write, writes.speaker()));
-            return run.end(state, writes.speaker());
+            return run.commitAndEncodeResult(state, writes.speaker());
         }
         if (request instanceof TreeRequest.Part part) {
             OperationExecution run = new OperationExecution(operation, state);
-            run.upload(part.speaker()).add(part.part(), part.content());
-            return run.end(state, part.speaker());
+            run.uploadOf(part.speaker()).add(part.part(), part.content());
+            return run.commitAndEncodeResult(state, part.speaker());
         }
         if (request instanceof TreeRequest.Whole whole) {
             OperationExecution run = new OperationExecution(operation, state);
-            run.write(uploaded(run.upload(whole.speaker()).assemble(whole.parts())), whole.speaker());
-            return run.end(state, whole.speaker());
+            run.write(decodeUpload(run.uploadOf(whole.speaker()).assemble(whole.parts())), whole.speaker());
+            return run.commitAndEncodeResult(state, whole.speaker());
         }
         if (request instanceof TreeRequest.Beat beat) {
             OperationExecution run = new OperationExecution(operation, state);
             run.heartbeat(beat, expiresNodesOnceAMinute);
-            return run.end(state, beat.speaker());
+            return run.commitAndEncodeResult(state, beat.speaker());
         }
         return read(request, state);
     }
 
     @Override
     public Bytes query(Operation operation, StateView state) {
-        return read(request(operation), state);
+        return read(authorizeAndDecode(operation), state);
     }
 
-    private static TreeRequest request(Operation operation) {
+    private static TreeRequest authorizeAndDecode(Operation operation) {
         if (operation.rights().readOnly() || !operation.rights().prefixes().isEmpty()) {
             throw new IllegalStateException("client " + operation.client()
                     + " may only read, or only use some keys; a front end for ZooKeeper needs one without such limits");
@@ -92,13 +92,13 @@ public final class TreeMachine implements StateMachine {
         return TreeRequest.decode(operation.payload());
     }
 
-    private static TreeRequest.SessionWrite uploaded(Bytes whole) {
+    private static TreeRequest.SessionWrite decodeUpload(Bytes whole) {
         if (whole.size() > TreeRequest.LARGE_BYTES_MAX) {
             throw new IllegalArgumentException(
                     "a write has at most " + TreeRequest.LARGE_BYTES_MAX + " bytes, not " + whole.size());
         }
         WireReader in = new WireReader(whole);
-        TreeRequest.SessionWrite write = TreeCodec.sessionWrite(in);
+        TreeRequest.SessionWrite write = TreeCodec.readSessionWrite(in);
         in.requireEnd();
         return write;
     }
@@ -126,14 +126,14 @@ public final class TreeMachine implements StateMachine {
                 boolean end = prefix.isEmpty() && entry.key().startsWith(Keys.LOG);
                 capacity -= TreeResult.Page.sizeOf(entry);
                 if (end || capacity < 0) {
-                    return new TreeResult.Page(counters.zxid, counters.oldestZxid, !end, page).encode();
+                    return new TreeResult.Page(counters.lastZxid, counters.oldestZxid, !end, page).encode();
                 }
                 page.add(entry);
             }
             if (chunk.size() < 16) {
-                return new TreeResult.Page(counters.zxid, counters.oldestZxid, false, page).encode();
+                return new TreeResult.Page(counters.lastZxid, counters.oldestZxid, false, page).encode();
             }
-            next = StateBuffer.successor(chunk.get(chunk.size() - 1).key());
+            next = StateBuffer.keyPlusZeroByte(chunk.get(chunk.size() - 1).key());
         }
     }
 
@@ -141,7 +141,7 @@ public final class TreeMachine implements StateMachine {
     private static final class OperationExecution {
         private final Operation operation;
         private final long availableBytes;
-        private final StateBuffer draft;
+        private final StateBuffer stateBuffer;
         private final TreeCounters counters;
         private final Tree tree;
         private final SessionClock clock;
@@ -151,45 +151,45 @@ public final class TreeMachine implements StateMachine {
         OperationExecution(Operation operation, State state) {
             this.operation = operation;
             this.availableBytes = state.sizeLimit().availableBytes();
-            this.draft = new StateBuffer(state, availableBytes != Long.MAX_VALUE);
-            this.tree = new Tree(draft);
-            Optional<Bytes> counted = draft.get(Keys.COUNTERS);
+            this.stateBuffer = new StateBuffer(state, availableBytes != Long.MAX_VALUE);
+            this.tree = new Tree(stateBuffer);
+            Optional<Bytes> counted = stateBuffer.get(Keys.COUNTERS);
             this.counters = counted.map(TreeCounters::decode).orElseGet(TreeCounters::new);
             if (counted.isEmpty()) {
                 tree.createBuiltInNodes();
-                draft.commit();
+                stateBuffer.commit();
             }
-            this.clock = new SessionClock(draft, Keys.FRONT_ENDS, counters.clock);
-            this.sessions = new Sessions(draft, clock, tree);
+            this.clock = new SessionClock(stateBuffer, Keys.FRONT_ENDS, counters.clock);
+            this.sessions = new Sessions(stateBuffer, clock, tree);
         }
 
-        Upload upload(long speaker) {
-            if (!clock.isRegistered(speaker, operation.client())) {
+        Upload uploadOf(long frontEndId) {
+            if (!clock.isRegistered(frontEndId, operation.client())) {
                 throw new IllegalStateException("this front end has not been heard of lately");
             }
-            return new Upload(draft, Keys.UPLOADS, speaker);
+            return new Upload(stateBuffer, Keys.UPLOADS, frontEndId);
         }
 
-        void write(TreeRequest.SessionWrite write, long speaker) {
-            draft.commit();
-            Tree.WriteStamp now = next();
+        void write(TreeRequest.SessionWrite write, long frontEndId) {
+            stateBuffer.commit();
+            Tree.WriteStamp now = allocateWriteStamp();
             long session = write.session();
             int error = Errors.OK;
             List<WriteOutcome> outcomes = List.of();
             try {
                 if (write.write() instanceof Write.OpenSession open) {
-                    session = sessions.open(open, speaker, operation.client(), now.zxid());
+                    session = sessions.open(open, frontEndId, operation.client(), now.zxid());
                 } else if (write.write() instanceof Write.MoveSession move) {
-                    sessions.move(move, session, speaker, operation.client());
+                    sessions.move(move, session, frontEndId, operation.client());
                 } else {
-                    sessions.require(write, speaker, operation.client());
+                    sessions.requireOwner(write, frontEndId, operation.client());
                     outcomes = run(write, now);
                 }
             } catch (TreeError e) {
-                draft.rollback();
+                stateBuffer.rollback();
                 error = e.code();
             }
-            emit(now, speaker, write.number(), session, write.write().opcode(), error, outcomes);
+            recordEvent(now, frontEndId, write.number(), session, write.write().opcode(), error, outcomes);
         }
 
         private List<WriteOutcome> run(TreeRequest.SessionWrite write, Tree.WriteStamp now) {
@@ -200,15 +200,15 @@ public final class TreeMachine implements StateMachine {
             if (write.write() instanceof Write.Multi multi) {
                 return multi(multi.parts(), caller, write.session(), now);
             }
-            WriteOutcome outcome = change(write.write(), caller, write.session(), now);
+            WriteOutcome outcome = runWithinSizeLimit(write.write(), caller, write.session(), now);
             return List.of(new WriteOutcome(outcome.opcode(), outcome.error(), outcome.path(), Optional.empty()));
         }
 
         /** Executes a write to a node, which fails if it grows the state beyond the size limit. */
-        private WriteOutcome change(Write write, Caller caller, long session, Tree.WriteStamp now) {
-            long before = draft.growthBytes();
+        private WriteOutcome runWithinSizeLimit(Write write, Caller caller, long session, Tree.WriteStamp now) {
+            long before = stateBuffer.growthBytes();
             WriteOutcome outcome = tree.run(write, caller, session, now);
-            if (draft.growthBytes() > Math.max(before, availableBytes)) {
+            if (stateBuffer.growthBytes() > Math.max(before, availableBytes)) {
                 throw new TreeError(Errors.QUOTA_EXCEEDED);
             }
             return outcome;
@@ -222,9 +222,9 @@ public final class TreeMachine implements StateMachine {
             List<WriteOutcome> outcomes = new ArrayList<>(parts.size());
             for (Write part : parts) {
                 try {
-                    outcomes.add(change(part, caller, session, now));
+                    outcomes.add(runWithinSizeLimit(part, caller, session, now));
                 } catch (TreeError e) {
-                    draft.rollback();
+                    stateBuffer.rollback();
                     int failed = outcomes.size();
                     outcomes.replaceAll(done -> WriteOutcome.failed(Errors.OK));
                     outcomes.add(WriteOutcome.failed(e.code()));
@@ -241,33 +241,33 @@ public final class TreeMachine implements StateMachine {
         void heartbeat(TreeRequest.Beat beat, boolean onceAMinute) {
             long minuteBefore = counters.clock.millis() / EXPIRY_INTERVAL_MILLIS;
             clock.heartbeat(beat.speaker(), beat.clockMillis(), operation.client(), operation.timeMillis());
-            for (long session : sessions.expired(EXPIRED_SESSIONS_MAX)) {
-                Tree.WriteStamp now = next();
-                emit(now, 0, 0, session, Write.CLOSE_SESSION, Errors.OK, sessions.end(session, now));
+            for (long session : sessions.findExpiredAndEvict(EXPIRED_SESSIONS_MAX)) {
+                Tree.WriteStamp now = allocateWriteStamp();
+                recordEvent(now, 0, 0, session, Write.CLOSE_SESSION, Errors.OK, sessions.end(session, now));
             }
             // A check of all nodes starts with each minute of the clock, and may need several heartbeats.
             boolean inProgress = !counters.expiryScanKey.isEmpty();
             if (!onceAMinute || inProgress || counters.clock.millis() / EXPIRY_INTERVAL_MILLIS > minuteBefore) {
                 expireNodes();
             }
-            draft.commit();
+            stateBuffer.commit();
         }
 
         private void expireNodes() {
             for (String path : tree.findExpiredNodes(counters, operation.timeMillis(), EXPIRY_CHECKS_MAX)) {
-                Tree.WriteStamp now = next();
-                emit(now, 0, 0, 0, Write.DELETE, Errors.OK, List.of(tree.remove(path, tree.node(path), now)));
+                Tree.WriteStamp now = allocateWriteStamp();
+                recordEvent(now, 0, 0, 0, Write.DELETE, Errors.OK, List.of(tree.remove(path, tree.node(path), now)));
             }
         }
 
-        private Tree.WriteStamp next() {
-            counters.zxid++;
-            return new Tree.WriteStamp(counters.zxid, operation.timeMillis());
+        private Tree.WriteStamp allocateWriteStamp() {
+            counters.lastZxid++;
+            return new Tree.WriteStamp(counters.lastZxid, operation.timeMillis());
         }
 
-        private void emit(
+        private void recordEvent(
                 Tree.WriteStamp now,
-                long speaker,
+                long frontEndId,
                 long number,
                 long session,
                 int opcode,
@@ -276,26 +276,26 @@ public final class TreeMachine implements StateMachine {
             events.add(TreeCodec.encode(new TreeEvent(
                     now.zxid(),
                     now.timeMillis(),
-                    speaker,
+                    frontEndId,
                     number,
                     session,
                     opcode,
                     error,
                     outcomes,
-                    draft.commit().stream()
+                    stateBuffer.commit().stream()
                             .filter(change -> Keys.isMirrored(change.key()))
                             .toList())));
         }
 
-        Bytes end(State state, long speaker) {
-            draft.commit();
-            draft.writeTo(state);
+        Bytes commitAndEncodeResult(State state, long frontEndId) {
+            stateBuffer.commit();
+            stateBuffer.writeTo(state);
             TreeLog.append(state, counters, events);
             state.put(Keys.COUNTERS, counters.encode());
             if (!events.isEmpty()) {
-                state.emit(ChangeNotice.KEY, new ChangeNotice(speaker, counters.zxid).encode());
+                state.emit(ChangeNotice.KEY, new ChangeNotice(frontEndId, counters.lastZxid).encode());
             }
-            return TreeResult.WriteResult.encode(counters.zxid, counters.clock.frontEndCount(), events);
+            return TreeResult.WriteResult.encode(counters.lastZxid, counters.clock.frontEndCount(), events);
         }
     }
 }

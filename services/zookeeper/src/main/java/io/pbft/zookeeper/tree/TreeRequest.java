@@ -119,7 +119,7 @@ public sealed interface TreeRequest {
         WireReader in = new WireReader(payload);
         TreeRequest request = switch (in.u8("kind of request", 5)) {
             case 0 -> new Writes(in.i64("speaker"), writes(in));
-            case 1 -> new Beat(in.i64("speaker"), in.anyI64("clock"));
+            case 1 -> new Beat(in.i64("speaker"), in.signedI64("clock"));
             case 2 -> new Entries(in.bytes("from", TreeCodec.KEY_BYTES_MAX));
             case 3 -> new Log(in.i64("block"), in.u32("part", TreeLog.PARTS_MAX));
             case 4 ->
@@ -131,11 +131,11 @@ public sealed interface TreeRequest {
     }
 
     private static List<SessionWrite> writes(WireReader in) {
-        int count = in.count("writes", WRITES_MAX, 1);
+        int count = in.elementCount("writes", WRITES_MAX, 1);
         List<SessionWrite> writes = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             int from = in.position();
-            SessionWrite write = TreeCodec.sessionWrite(in);
+            SessionWrite write = TreeCodec.readSessionWrite(in);
             if (in.position() - from > WRITE_BYTES_MAX) {
                 throw in.malformed(
                         Reason.TOO_LONG, "write", "at most " + WRITE_BYTES_MAX + " bytes", in.position() - from);

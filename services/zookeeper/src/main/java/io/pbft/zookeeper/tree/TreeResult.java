@@ -21,10 +21,10 @@ public sealed interface TreeResult {
      * @param events the request's events in order, or none if they exceed {@link #EVENTS_BYTES_MAX}
      */
     record WriteResult(long zxid, int frontEndCount, List<TreeEvent> events) implements TreeResult {
-        static Bytes encode(long zxid, int speakers, List<Bytes> events) {
+        static Bytes encode(long zxid, int frontEnds, List<Bytes> events) {
             WireWriter out = new WireWriter();
             out.i64(zxid);
-            out.u32(speakers);
+            out.u32(frontEnds);
             int bytes = events.stream()
                     .mapToInt(event -> event.size() + Integer.BYTES)
                     .sum();
@@ -37,14 +37,14 @@ public sealed interface TreeResult {
         public static WriteResult decode(Bytes result) {
             WireReader in = new WireReader(result);
             long zxid = in.i64("zxid");
-            int speakers = in.u32("speakers", Integer.MAX_VALUE);
-            int count = in.count("events", Integer.MAX_VALUE, Integer.BYTES);
+            int frontEnds = in.u32("speakers", Integer.MAX_VALUE);
+            int count = in.elementCount("events", Integer.MAX_VALUE, Integer.BYTES);
             List<TreeEvent> events = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
-                events.add(TreeCodec.event(in.bytes("event", EVENTS_BYTES_MAX)));
+                events.add(TreeCodec.decodeEvent(in.bytes("event", EVENTS_BYTES_MAX)));
             }
             in.requireEnd();
-            return new WriteResult(zxid, speakers, events);
+            return new WriteResult(zxid, frontEnds, events);
         }
     }
 
@@ -81,7 +81,7 @@ public sealed interface TreeResult {
             long zxid = in.i64("zxid");
             long oldest = in.i64("oldest");
             boolean more = in.bool("more");
-            int count = in.count("entries", Integer.MAX_VALUE, 2 * Integer.BYTES);
+            int count = in.elementCount("entries", Integer.MAX_VALUE, 2 * Integer.BYTES);
             List<StateView.Entry> entries = new ArrayList<>(count);
             for (int i = 0; i < count; i++) {
                 entries.add(new StateView.Entry(

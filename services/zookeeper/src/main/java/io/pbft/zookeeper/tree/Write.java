@@ -87,7 +87,7 @@ public sealed interface Write {
     /**
      * Moves a session to the front end that submits this write.
      *
-     * @param proof the session key's signature of {@link Sessions#proofOf}
+     * @param proof the session key's signature of {@link Sessions#movePayload}
      */
     record MoveSession(int timeoutMillis, Bytes key, Signature proof) implements Write {
         @Override

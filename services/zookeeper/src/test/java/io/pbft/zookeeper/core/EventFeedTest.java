@@ -91,7 +91,7 @@ class EventFeedTest {
     /** Registers a second front end and lets the front end under test load the tree. */
     private void begin(boolean notifications) {
         tree.beat(OTHER, now);
-        frontEnd.setNotifications(notifications);
+        frontEnd.setSubscribed(notifications);
         advance(2);
         reads = 0;
     }
@@ -105,7 +105,7 @@ class EventFeedTest {
         frontEnd.onTreeChanged(notice);
         settle();
         assertThat(reads).isOne();
-        assertThat(frontEnd.position()).isEqualTo(notice.zxid());
+        assertThat(frontEnd.appliedZxid()).isEqualTo(notice.zxid());
     }
 
     @Test
@@ -113,7 +113,7 @@ class EventFeedTest {
         begin(true);
         ChangeNotice notice = writeAtOtherFrontEnd();
         advance(2);
-        assertThat(frontEnd.position()).isEqualTo(notice.zxid());
+        assertThat(frontEnd.appliedZxid()).isEqualTo(notice.zxid());
     }
 
     @Test
@@ -122,7 +122,7 @@ class EventFeedTest {
         ChangeNotice notice = writeAtOtherFrontEnd();
         advance(1);
         assertThat(reads).isGreaterThan(10);
-        assertThat(frontEnd.position()).isEqualTo(notice.zxid());
+        assertThat(frontEnd.appliedZxid()).isEqualTo(notice.zxid());
     }
 
     @Test

@@ -124,7 +124,7 @@ class FrontEndTest {
         JuteWriter multi = driver.request(Opcodes.MULTI);
         createBody(multi.i32(Opcodes.CREATE).bool(false).i32(-1), "/first", OPEN);
         createBody(multi.i32(Opcodes.CREATE).bool(false).i32(-1), "/second", aclOfSize(400_000));
-        WriteRequests.endOfMulti(multi);
+        WriteRequests.writeEndOfMulti(multi);
 
         JuteReader results = driver.call(client, multi).body();
         for (int expected : new int[] {Errors.OK, Errors.INVALID_ACL}) {

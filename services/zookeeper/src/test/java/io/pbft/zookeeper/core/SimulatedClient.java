@@ -32,7 +32,7 @@ final class SimulatedClient {
     SimulatedConnection wire;
 
     private long session;
-    private Bytes password = ConnectRequest.noPassword();
+    private Bytes password = ConnectRequest.zeroPassword();
     private long seenZxid;
     private long lastReplyAt;
     private boolean connected;
@@ -197,7 +197,7 @@ final class SimulatedClient {
             expirations++;
             session = 0;
             locked = false;
-            password = ConnectRequest.noPassword();
+            password = ConnectRequest.zeroPassword();
             return;
         }
         assertThat(session == 0 || session == id)

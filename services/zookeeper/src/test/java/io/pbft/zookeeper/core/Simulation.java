@@ -151,7 +151,7 @@ final class Simulation {
                             // No test inspects the log.
                         }
                     });
-            begun.setNotifications(hasEvents);
+            begun.setSubscribed(hasEvents);
             return begun;
         }
 

@@ -40,7 +40,7 @@ class PathsTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 7, 1_234_567_890, Integer.MAX_VALUE, -1, Integer.MIN_VALUE})
     void formatsSequenceNumbersLikeZooKeeper(int number) {
-        assertThat(Tree.tenDigits(number)).isEqualTo(String.format(Locale.ROOT, "%010d", number));
+        assertThat(Tree.formatSequenceNumber(number)).isEqualTo(String.format(Locale.ROOT, "%010d", number));
     }
 
     @Test

@@ -112,13 +112,13 @@ class SessionsTest {
     void movingSessionRequiresProofOfPassword() {
         beatBoth(1);
         tree.beat(1, 9, 0);
-        Signer key = Sessions.key(Bytes.utf8("the password......"));
+        Signer key = Sessions.deriveSigner(Bytes.utf8("the password......"));
         Bytes shown = key.publicKey().encoded();
         long session = tree.write(0, TreeDriver.FRONT_END_ID, 0, 0, List.of(), new Write.OpenSession(4_000, shown))
                 .session();
-        Write forAnother = new Write.MoveSession(4_000, shown, key.sign(Sessions.proofOf(session, 2)));
+        Write forAnother = new Write.MoveSession(4_000, shown, key.sign(Sessions.movePayload(session, 2)));
         assertThat(tree.write(1, 9, session, 0, List.of(), forAnother).error()).isEqualTo(Errors.SESSION_EXPIRED);
-        Write proven = new Write.MoveSession(4_000, shown, key.sign(Sessions.proofOf(session, 1)));
+        Write proven = new Write.MoveSession(4_000, shown, key.sign(Sessions.movePayload(session, 1)));
         assertThat(tree.write(1, 9, session, 0, List.of(), proven).error()).isEqualTo(Errors.OK);
         assertThat(tree.write(session, LOCK).error())
                 .as("a write from the previous owner")
@@ -130,11 +130,11 @@ class SessionsTest {
     @Test
     void rejectsWriteFromPreviousConnection() {
         beatBoth(1);
-        Signer key = Sessions.key(Bytes.utf8("the password......"));
+        Signer key = Sessions.deriveSigner(Bytes.utf8("the password......"));
         Bytes shown = key.publicKey().encoded();
         long session = tree.write(0, TreeDriver.FRONT_END_ID, 0, 0, List.of(), new Write.OpenSession(4_000, shown))
                 .session();
-        Write again = new Write.MoveSession(4_000, shown, key.sign(Sessions.proofOf(session, 0)));
+        Write again = new Write.MoveSession(4_000, shown, key.sign(Sessions.movePayload(session, 0)));
         assertThat(tree.write(0, TreeDriver.FRONT_END_ID, session, 0, List.of(), again)
                         .error())
                 .isEqualTo(Errors.OK);

@@ -15,7 +15,7 @@ class TreeCodecTest {
             int small = (int) number;
             Node node = new Node(
                     number, 5, -number, 7, number, small, -small, -1, number, small, 0, Optional.of(Bytes.EMPTY), acl);
-            assertThat(TreeCodec.node(TreeCodec.encode(node))).isEqualTo(node);
+            assertThat(TreeCodec.decodeNode(TreeCodec.encode(node))).isEqualTo(node);
         }
     }
 
@@ -24,6 +24,6 @@ class TreeCodecTest {
         Optional<Bytes> data = Optional.of(Bytes.wrap(new byte[Node.INLINE_DATA_BYTES_MAX]));
         Node node = Node.created(1L << 40, 1_800_000_000_000L, 0, data, Acl.OPEN);
         assertThat(TreeCodec.encode(node).size()).isLessThan(Node.INLINE_DATA_BYTES_MAX + 40);
-        assertThat(TreeCodec.node(TreeCodec.encode(node))).isEqualTo(node);
+        assertThat(TreeCodec.decodeNode(TreeCodec.encode(node))).isEqualTo(node);
     }
 }

@@ -9,7 +9,7 @@ import io.pbft.crypto.Bytes;
 import io.pbft.crypto.Digest;
 import io.pbft.crypto.Ed25519;
 import io.pbft.replica.Operation;
-import io.pbft.zookeeper.mirror.LogPages;
+import io.pbft.zookeeper.mirror.LogEventAssembler;
 import io.pbft.zookeeper.mirror.TreeMirror;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
 import java.util.ArrayList;
@@ -106,10 +106,12 @@ public final class TreeDriver {
             parts++;
         }
         Bytes result = apply(0, new TreeRequest.Whole(FRONT_END_ID, parts).encode());
-        LogPages pages = new LogPages(TreeResult.WriteResult.decode(result).zxid() - 1);
+        LogEventAssembler pages =
+                new LogEventAssembler(TreeResult.WriteResult.decode(result).zxid() - 1);
         List<TreeEvent> events = List.of();
         while (events.isEmpty()) {
-            events = pages.take(TreeResult.Page.decode(query(0, pages.next().encode())));
+            events = pages.addPage(
+                    TreeResult.Page.decode(query(0, pages.nextRequest().encode())));
         }
         return events.get(0);
     }
@@ -133,7 +135,7 @@ public final class TreeDriver {
             entries.addAll(page.entries());
             from = page.entries().isEmpty()
                     ? from
-                    : StateBuffer.successor(
+                    : StateBuffer.keyPlusZeroByte(
                             page.entries().get(page.entries().size() - 1).key());
         } while (page.more());
         return new TreeMirror(entries);

@@ -3,7 +3,7 @@ package io.pbft.zookeeper.tree;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.pbft.crypto.Bytes;
-import io.pbft.zookeeper.mirror.LogPages;
+import io.pbft.zookeeper.mirror.LogEventAssembler;
 import io.pbft.zookeeper.tree.TreeRequest.SessionWrite;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,11 +34,11 @@ class TreeLogTest {
     /** Returns the zxids of all events after {@code after}, and stores the log's oldest zxid in {@code oldest}. */
     private List<Long> read(long after, long[] oldest) {
         List<Long> found = new ArrayList<>();
-        LogPages pages = new LogPages(after);
+        LogEventAssembler pages = new LogEventAssembler(after);
         TreeResult.Page page;
         do {
-            page = TreeResult.Page.decode(tree.query(0, pages.next().encode()));
-            pages.take(page).forEach(event -> found.add(event.zxid()));
+            page = TreeResult.Page.decode(tree.query(0, pages.nextRequest().encode()));
+            pages.addPage(page).forEach(event -> found.add(event.zxid()));
             oldest[0] = page.oldestZxid();
         } while (page.more());
         return found;

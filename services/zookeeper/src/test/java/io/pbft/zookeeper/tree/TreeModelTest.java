@@ -196,13 +196,13 @@ class TreeModelTest {
     }
 
     private static void equal(Model model, TreeMirror mirror, String as) {
-        assertThat(mirror.nodes()).as(as).isEqualTo(model.nodes.size());
+        assertThat(mirror.nodeCount()).as(as).isEqualTo(model.nodes.size());
         model.nodes.forEach((path, expected) -> {
             Node node = mirror.node(path);
             List<String> children = model.children(path);
             assertThat(node.version()).as("%s: %s", as, path).isEqualTo(expected.version);
-            assertThat(node.session()).as("%s: %s", as, path).isEqualTo(expected.session);
-            assertThat(node.children()).as("%s: %s", as, path).isEqualTo(children.size());
+            assertThat(node.ephemeralOwner()).as("%s: %s", as, path).isEqualTo(expected.session);
+            assertThat(node.childCount()).as("%s: %s", as, path).isEqualTo(children.size());
             assertThat(mirror.data(path)).as("%s: %s", as, path).isEqualTo(expected.data);
             assertThat(node.dataBytes())
                     .as("%s: %s", as, path)

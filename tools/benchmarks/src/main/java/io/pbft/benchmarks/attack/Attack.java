@@ -9,48 +9,52 @@ import java.util.Locale;
  */
 enum Attack {
     /** The baseline, which shows the noise between two measurements of the same cluster. */
-    NOTHING("no attack", Attacker.OUTSIDER),
+    NOTHING("no attack", AttackerRole.OUTSIDER),
     /** The baseline for client attacks, which shows the cost of merely sharing the machine with the attacker. */
-    SILENT_CLIENT("a client signs requests but does not send them", Attacker.OUTSIDER, "silent"),
+    SILENT_CLIENT("a client signs requests but does not send them", AttackerRole.OUTSIDER, "silent"),
     /**
      * Must precede {@link #SLOW_PRIMARY}, because backups that have just replaced a primary do not suspect the next
      * one.
      */
-    PATIENT_PRIMARY("the primary delays each proposal by a third of the request timeout", Attacker.PRIMARY, "delay"),
-    SLOW_PRIMARY("the primary sends each proposal just before it would be replaced", Attacker.PRIMARY, "delay"),
-    FORGED_REQUESTS("a client sends requests with invalid signatures", Attacker.OUTSIDER, "forged"),
-    REQUEST_FLOOD("a client sends valid requests without waiting for answers", Attacker.OUTSIDER, "flood"),
-    SPLIT_REQUESTS("a client sends conflicting operations with the same number", Attacker.OUTSIDER, "split"),
-    DEAF_CLIENT("a client requests large values and never reads the replies", Attacker.OUTSIDER, "deaf"),
-    READS("a client reads as often as it can", Attacker.OUTSIDER, "reads"),
-    LARGE_READS("a client reads a large value as often as it can", Attacker.OUTSIDER, "large_reads"),
-    STRANGERS("unauthenticated peers open connections and never finish the handshake", Attacker.OUTSIDER, "strangers"),
-    REPLICA_FORGERIES("a replica floods its peers with forged votes", Attacker.BACKUP, "forged-storm"),
+    PATIENT_PRIMARY(
+            "the primary delays each proposal by a third of the request timeout", AttackerRole.PRIMARY, "delay"),
+    SLOW_PRIMARY("the primary sends each proposal just before it would be replaced", AttackerRole.PRIMARY, "delay"),
+    FORGED_REQUESTS("a client sends requests with invalid signatures", AttackerRole.OUTSIDER, "forged"),
+    REQUEST_FLOOD("a client sends valid requests without waiting for answers", AttackerRole.OUTSIDER, "flood"),
+    SPLIT_REQUESTS("a client sends conflicting operations with the same number", AttackerRole.OUTSIDER, "split"),
+    DEAF_CLIENT("a client requests large values and never reads the replies", AttackerRole.OUTSIDER, "deaf"),
+    READS("a client reads as often as it can", AttackerRole.OUTSIDER, "reads"),
+    LARGE_READS("a client reads a large value as often as it can", AttackerRole.OUTSIDER, "large_reads"),
+    STRANGERS(
+            "unauthenticated peers open connections and never finish the handshake",
+            AttackerRole.OUTSIDER,
+            "strangers"),
+    REPLICA_FORGERIES("a replica floods its peers with forged votes", AttackerRole.BACKUP, "forged-storm"),
     ALL_AT_ONCE(
             "forged votes, forged requests and unauthenticated connections combined",
-            Attacker.BACKUP,
+            AttackerRole.BACKUP,
             "forged-storm",
             "forged",
             "strangers"),
     /** Must run last, because the evidence against the replica persists and hides any later finding about it. */
-    REPLICA_FLOOD("a replica floods its peers with validly signed votes", Attacker.BACKUP, "storm");
+    REPLICA_FLOOD("a replica floods its peers with validly signed votes", AttackerRole.BACKUP, "storm");
 
     /** The source of an attack. */
-    enum Attacker {
+    enum AttackerRole {
         PRIMARY,
         BACKUP,
         OUTSIDER
     }
 
     private final String label;
-    private final Attacker attacker;
+    private final AttackerRole attackerRole;
 
     @SuppressWarnings("ImmutableEnumChecker") // List.of returns an immutable list.
     private final List<String> behaviors;
 
-    Attack(String label, Attacker attacker, String... behaviors) {
+    Attack(String label, AttackerRole attackerRole, String... behaviors) {
         this.label = label;
-        this.attacker = attacker;
+        this.attackerRole = attackerRole;
         this.behaviors = List.of(behaviors);
     }
 
@@ -65,17 +69,17 @@ enum Attack {
         return label;
     }
 
-    Attacker attacker() {
-        return attacker;
+    AttackerRole attackerRole() {
+        return attackerRole;
     }
 
     /** Returns the behavior of the Byzantine replica, if the attack involves one. */
-    String ofReplica() {
+    String replicaBehavior() {
         return behaviors.get(0);
     }
 
     /** Returns the behavior of each external attacker process. */
-    List<String> outsiders() {
-        return attacker == Attacker.OUTSIDER ? behaviors : behaviors.subList(1, behaviors.size());
+    List<String> outsiderBehaviors() {
+        return attackerRole == AttackerRole.OUTSIDER ? behaviors : behaviors.subList(1, behaviors.size());
     }
 }

@@ -67,16 +67,16 @@ public final class AttackCommand implements Callable<Integer> {
                 for (Attack attack : attacks) {
                     AttackTrial.Outcome outcome = trial.run(attack);
                     outcomes.computeIfAbsent(attack, first -> new ArrayList<>()).add(outcome);
-                    System.err.println(row(List.of(outcome)));
+                    System.err.println(formatRow(List.of(outcome)));
                     saveLine(JSON.writeValueAsString(outcome) + "\n");
                 }
             }
-            PbftService.delete(directory);
+            PbftService.deleteRecursively(directory);
         }
         System.out.println("| attack | throughput | attacker CPU"
                 + " | replica CPU per operation at a fixed rate | p50 / p99 | view changes | findings |");
         System.out.println("|---|---|---|---|---|---|---|");
-        outcomes.values().forEach(each -> System.out.println(row(each)));
+        outcomes.values().forEach(each -> System.out.println(formatRow(each)));
         return 0;
     }
 
@@ -87,7 +87,7 @@ public final class AttackCommand implements Callable<Integer> {
     }
 
     /** Formats a table row, with throughput as a fraction of the throughput without an attack. */
-    private static String row(List<AttackTrial.Outcome> rounds) {
+    private static String formatRow(List<AttackTrial.Outcome> rounds) {
         TreeSet<String> named = new TreeSet<>();
         rounds.forEach(outcome -> named.addAll(outcome.named()));
         long failed = rounds.stream().mapToLong(AttackTrial.Outcome::failed).sum();
@@ -115,7 +115,7 @@ public final class AttackCommand implements Callable<Integer> {
             DoubleSummaryStatistics range = rounds.stream().mapToDouble(share).summaryStatistics();
             kept += String.format(Locale.ROOT, " (%.2f-%.2f)", range.getMin(), range.getMax());
         }
-        if (rounds.get(0).attack().attacker() == Attack.Attacker.PRIMARY) {
+        if (rounds.get(0).attack().attackerRole() == Attack.AttackerRole.PRIMARY) {
             kept += String.format(
                     Locale.ROOT,
                     ", after %.0f s at %.2f",

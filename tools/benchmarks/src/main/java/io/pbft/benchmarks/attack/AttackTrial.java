@@ -2,10 +2,10 @@ package io.pbft.benchmarks.attack;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.benchmarks.compare.Cell;
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.PbftService;
 import io.pbft.benchmarks.compare.Services;
+import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.compare.WorkloadCell;
 import io.pbft.benchmarks.programs.JvmCpuTime;
 import io.pbft.cli.load.ProcessUsage;
 import io.pbft.cli.run.JavaCommand;
@@ -33,17 +33,17 @@ final class AttackTrial implements AutoCloseable {
     private static final int PROCESSORS = Runtime.getRuntime().availableProcessors();
     private static final int BYZANTINE_BACKUP = REPLICAS - 1;
     private static final int HONEST_CLIENTS = 10;
-    private static final int OUTSTANDING = 100;
+    private static final int IN_FLIGHT_OPERATIONS = 100;
     private static final int VALUE_BYTES = 100;
 
     /** The fixed request rate as a fraction of peak throughput. It is low enough to leave CPU time for the attacker. */
-    private static final double RATE_SHARE = 0.25;
+    private static final double FIXED_RATE_SHARE = 0.25;
 
     /** The warm-up time after each change of load. */
     private static final int WARM_UP_SECONDS = 1;
 
     /** The number of off/on cycles per attack. Several cycles average out variations in machine speed. */
-    private static final int CYCLES = 8;
+    private static final int ON_OFF_CYCLES = 8;
 
     /**
      * An attack exercises new code paths and so triggers JIT compilation. Measurement starts once the JIT compilers use
@@ -54,18 +54,18 @@ final class AttackTrial implements AutoCloseable {
     private static final int WARM_UP_ROUNDS_MAX = 25;
 
     /** The delay of a slow primary as a fraction of the request timeout. */
-    private static final double DELAY_SHARE = 0.9;
+    private static final double SLOW_PRIMARY_DELAY_SHARE = 0.9;
 
     private static final double PATIENT_DELAY_SHARE = 1 / 3.0;
 
     /** If the primary is not replaced within this time, the attack is measured with it still in place. */
-    private static final int TENURE_SECONDS_MAX = 40;
+    private static final int VIEW_CHANGE_WAIT_SECONDS = 40;
 
     private final Path directory;
     private final int seconds;
-    private final List<Child> replicas = new ArrayList<>();
-    private final Child load;
-    private final double rate;
+    private final List<Subprocess> replicas = new ArrayList<>();
+    private final Subprocess loadProcess;
+    private final double fixedRate;
 
     AttackTrial(Path directory, int seconds, int warmUpSeconds) throws IOException {
         this.directory = directory;
@@ -74,10 +74,11 @@ final class AttackTrial implements AutoCloseable {
         for (int id = 0; id < REPLICAS; id++) {
             List<String> arguments =
                     List.of("trial-replica", "--dir", directory.toString(), "--id", Integer.toString(id));
-            replicas.add(Child.client(Child.java(JavaCommand.replicaOptions(), arguments), log("replica-" + id)));
+            replicas.add(Subprocess.startPiped(
+                    Subprocess.javaCommand(JavaCommand.replicaJvmOptions(), arguments), logFile("replica-" + id)));
         }
-        for (Child replica : replicas) {
-            replica.await("READY");
+        for (Subprocess replica : replicas) {
+            replica.awaitLine("READY");
         }
         List<String> arguments = List.of(
                 "load",
@@ -87,16 +88,16 @@ final class AttackTrial implements AutoCloseable {
                 directory.toString(),
                 "--clients",
                 Integer.toString(HONEST_CLIENTS));
-        load = Child.client(Child.java(List.of("-Xmx512m"), arguments), log("load"));
-        load.await("READY");
-        rate = Math.floor(RATE_SHARE
+        loadProcess = Subprocess.startPiped(Subprocess.javaCommand(List.of("-Xmx512m"), arguments), logFile("load"));
+        loadProcess.awaitLine("READY");
+        fixedRate = Math.floor(FIXED_RATE_SHARE
                 * measure(0, warmUpSeconds, () -> {}).get("perSecond").asDouble());
     }
 
     /**
      * The result of one attack.
      *
-     * @param calm the mean operations per second without the attack, with {@value #OUTSTANDING} outstanding
+     * @param calm the mean operations per second without the attack, with {@value #IN_FLIGHT_OPERATIONS} outstanding
      * @param during the mean operations per second during the attack
      * @param costCalm a correct replica's CPU microseconds per operation at a fixed rate, without the attack
      * @param costDuring the same during the attack; the difference is the work that the attacker causes
@@ -152,72 +153,73 @@ final class AttackTrial implements AutoCloseable {
     }
 
     Outcome run(Attack attack) throws IOException, InterruptedException {
-        List<Load> spared = new ArrayList<>();
-        List<Load> attacked = new ArrayList<>();
+        List<Measurement> spared = new ArrayList<>();
+        List<Measurement> attacked = new ArrayList<>();
         long view = view();
         // An attack by the primary may cause a view change, which ends the attack.
-        boolean lasts = attack.attacker() != Attack.Attacker.PRIMARY;
+        boolean lasts = attack.attackerRole() != Attack.AttackerRole.PRIMARY;
         int liar = lasts ? BYZANTINE_BACKUP : (int) (view % REPLICAS);
-        List<Child> outsiders = new ArrayList<>();
-        Load atRate;
-        List<String> namedBefore = doctor();
+        List<Subprocess> outsiders = new ArrayList<>();
+        Measurement atRate;
+        List<String> namedBefore = doctorFindings();
         List<String> named;
         PrimaryTenure office = PrimaryTenure.NONE;
         if (!lasts) {
-            spared.addAll(peaks());
+            spared.addAll(measurePeaks());
         }
         try {
-            for (String way : attack.outsiders()) {
-                outsiders.add(
-                        outsider(way, HONEST_CLIENTS + List.of(Attack.values()).indexOf(attack)));
+            for (String way : attack.outsiderBehaviors()) {
+                outsiders.add(startOutsider(
+                        way, HONEST_CLIENTS + List.of(Attack.values()).indexOf(attack)));
             }
-            begin(attack, liar, outsiders);
+            resumeAttack(attack, liar, outsiders);
             if (lasts) {
                 warmUpAttack(outsiders);
-                for (int turn = 0; turn < CYCLES; turn++) {
-                    end(liar, outsiders);
-                    spared.add(peak(List.of(), WARM_UP_SECONDS));
-                    begin(attack, liar, outsiders);
-                    attacked.add(peak(outsiders, WARM_UP_SECONDS));
+                for (int turn = 0; turn < ON_OFF_CYCLES; turn++) {
+                    suspendAttack(liar, outsiders);
+                    spared.add(measurePeak(List.of(), WARM_UP_SECONDS));
+                    resumeAttack(attack, liar, outsiders);
+                    attacked.add(measurePeak(outsiders, WARM_UP_SECONDS));
                 }
             } else {
                 office = awaitViewChange(view);
-                attacked.addAll(peaks());
+                attacked.addAll(measurePeaks());
             }
-            atRate = observe(rate, List.of(), WARM_UP_SECONDS);
-            named = doctor().stream()
+            atRate = measureWithCpu(fixedRate, List.of(), WARM_UP_SECONDS);
+            named = doctorFindings().stream()
                     .filter(said -> !namedBefore.contains(said))
                     .toList();
         } finally {
-            outsiders.forEach(Child::close);
+            outsiders.forEach(Subprocess::close);
             sendCommand(liar, "relent");
         }
         long views = view() - view;
-        Load calm = observe(rate, List.of(), WARM_UP_SECONDS);
-        spared.add(peak(List.of(), WARM_UP_SECONDS));
-        boolean byReplica = attack.attacker() != Attack.Attacker.OUTSIDER;
-        double taken = mean(attacked, load -> load.of(liar)) - mean(spared, load -> load.of(liar));
+        Measurement calm = measureWithCpu(fixedRate, List.of(), WARM_UP_SECONDS);
+        spared.add(measurePeak(List.of(), WARM_UP_SECONDS));
+        boolean byReplica = attack.attackerRole() != Attack.AttackerRole.OUTSIDER;
+        double taken = mean(attacked, load -> load.cpuShareOf(liar)) - mean(spared, load -> load.cpuShareOf(liar));
         return new Outcome(
                 attack,
-                mean(spared, Load::perSecond),
-                mean(attacked, Load::perSecond),
-                calm.costMicros(liar),
-                atRate.costMicros(liar),
-                mean(spared, Load::compilers),
-                mean(attacked, Load::compilers),
-                mean(attacked, Load::outsiders) + (byReplica ? Math.max(0, taken) : 0),
-                Latencies.of(atRate.measured()),
-                Latencies.of(calm.measured()),
+                mean(spared, Measurement::perSecond),
+                mean(attacked, Measurement::perSecond),
+                calm.cpuMicrosPerOperation(liar),
+                atRate.cpuMicrosPerOperation(liar),
+                mean(spared, Measurement::jitCpuShare),
+                mean(attacked, Measurement::jitCpuShare),
+                mean(attacked, Measurement::outsiderCpuShare) + (byReplica ? Math.max(0, taken) : 0),
+                Latencies.of(atRate.clientResult()),
+                Latencies.of(calm.clientResult()),
                 views,
                 office,
-                atRate.failed() + attacked.stream().mapToLong(Load::failed).sum(),
+                atRate.failedCount()
+                        + attacked.stream().mapToLong(Measurement::failedCount).sum(),
                 named);
     }
 
-    private List<Load> peaks() throws IOException {
-        List<Load> loads = new ArrayList<>();
-        while (loads.size() < CYCLES / 2) {
-            loads.add(peak(List.of(), WARM_UP_SECONDS));
+    private List<Measurement> measurePeaks() throws IOException {
+        List<Measurement> loads = new ArrayList<>();
+        while (loads.size() < ON_OFF_CYCLES / 2) {
+            loads.add(measurePeak(List.of(), WARM_UP_SECONDS));
         }
         return loads;
     }
@@ -225,36 +227,37 @@ final class AttackTrial implements AutoCloseable {
     /** Applies load until {@code view} ends or the time limit expires. */
     private PrimaryTenure awaitViewChange(long view) throws IOException {
         long begun = System.nanoTime();
-        double perSecond = peak(List.of(), WARM_UP_SECONDS).perSecond();
-        while (view() == view && (System.nanoTime() - begun) / 1e9 < TENURE_SECONDS_MAX) {
-            peak(List.of(), 0);
+        double perSecond = measurePeak(List.of(), WARM_UP_SECONDS).perSecond();
+        while (view() == view && (System.nanoTime() - begun) / 1e9 < VIEW_CHANGE_WAIT_SECONDS) {
+            measurePeak(List.of(), 0);
         }
         return new PrimaryTenure((System.nanoTime() - begun) / 1e9, perSecond);
     }
 
-    private void warmUpAttack(List<Child> outsiders) throws IOException {
-        for (int i = 0; i < WARM_UP_ROUNDS_MAX && peak(outsiders, 0).compilers() > JIT_IDLE_SHARE; i++) {
+    private void warmUpAttack(List<Subprocess> outsiders) throws IOException {
+        for (int i = 0; i < WARM_UP_ROUNDS_MAX && measurePeak(outsiders, 0).jitCpuShare() > JIT_IDLE_SHARE; i++) {
             // Each measurement lets the JIT compilers make progress.
         }
     }
 
-    private static double mean(List<Load> loads, ToDoubleFunction<Load> of) {
+    private static double mean(List<Measurement> loads, ToDoubleFunction<Measurement> of) {
         return loads.stream().mapToDouble(of).average().orElseThrow();
     }
 
     /** Starts or resumes the attack. External attackers continue from the point of suspension. */
-    private void begin(Attack attack, int liar, List<Child> outsiders) throws IOException, InterruptedException {
-        if (attack.attacker() != Attack.Attacker.OUTSIDER) {
+    private void resumeAttack(Attack attack, int liar, List<Subprocess> outsiders)
+            throws IOException, InterruptedException {
+        if (attack.attackerRole() != Attack.AttackerRole.OUTSIDER) {
             sendCommand(liar, "attack " + attackSpec(attack));
         }
-        for (Child outsider : outsiders) {
+        for (Subprocess outsider : outsiders) {
             outsider.signal("CONT");
         }
     }
 
-    private void end(int liar, List<Child> outsiders) throws IOException, InterruptedException {
+    private void suspendAttack(int liar, List<Subprocess> outsiders) throws IOException, InterruptedException {
         sendCommand(liar, "relent");
-        for (Child outsider : outsiders) {
+        for (Subprocess outsider : outsiders) {
             outsider.signal("STOP");
         }
     }
@@ -262,47 +265,58 @@ final class AttackTrial implements AutoCloseable {
     /**
      * The clients' measurements and the corresponding CPU use.
      *
-     * @param replicas the number of CPUs that each replica kept busy
-     * @param work the same, excluding JIT compiler threads
-     * @param outsiders the fraction of all CPUs that external attackers used
+     * @param replicaCpus the number of CPUs that each replica kept busy
+     * @param replicaCpusWithoutJit the same, excluding JIT compiler threads
+     * @param outsiderCpuShare the fraction of all CPUs that external attackers used
      */
-    private record Load(JsonNode measured, List<Double> replicas, List<Double> work, double outsiders) {
+    private record Measurement(
+            JsonNode clientResult,
+            List<Double> replicaCpus,
+            List<Double> replicaCpusWithoutJit,
+            double outsiderCpuShare) {
         double perSecond() {
-            return measured.get("perSecond").asDouble();
+            return clientResult.get("perSecond").asDouble();
         }
 
-        long failed() {
+        long failedCount() {
             long sum = 0;
-            for (JsonNode kind : measured.get("errors")) {
+            for (JsonNode kind : clientResult.get("errors")) {
                 sum += kind.asLong();
             }
             return sum;
         }
 
         /** Returns the fraction of all CPUs that the replicas' JIT compilers used. */
-        double compilers() {
-            double all = replicas.stream().mapToDouble(Double::doubleValue).sum();
-            return (all - work.stream().mapToDouble(Double::doubleValue).sum()) / PROCESSORS;
+        double jitCpuShare() {
+            double all = replicaCpus.stream().mapToDouble(Double::doubleValue).sum();
+            return (all
+                            - replicaCpusWithoutJit.stream()
+                                    .mapToDouble(Double::doubleValue)
+                                    .sum())
+                    / PROCESSORS;
         }
 
         /** Returns the mean CPU time per operation and replica, excluding replica {@code without}. */
-        double costMicros(int without) {
-            double sum = work.stream().mapToDouble(Double::doubleValue).sum() - work.get(without);
-            return 1e6 * sum / (work.size() - 1) / perSecond();
+        double cpuMicrosPerOperation(int without) {
+            double sum = replicaCpusWithoutJit.stream()
+                            .mapToDouble(Double::doubleValue)
+                            .sum()
+                    - replicaCpusWithoutJit.get(without);
+            return 1e6 * sum / (replicaCpusWithoutJit.size() - 1) / perSecond();
         }
 
         /** Returns the fraction of all CPUs that {@code replica} used. */
-        double of(int replica) {
-            return replicas.get(replica) / PROCESSORS;
+        double cpuShareOf(int replica) {
+            return replicaCpus.get(replica) / PROCESSORS;
         }
     }
 
     /** Measures peak throughput in a closed loop. */
-    private Load peak(List<Child> outsiders, int warmUp) throws IOException {
-        return observe(0, outsiders, warmUp);
+    private Measurement measurePeak(List<Subprocess> outsiders, int warmUp) throws IOException {
+        return measureWithCpu(0, outsiders, warmUp);
     }
 
-    private Load observe(double atRate, List<Child> outsiders, int warmUp) throws IOException {
+    private Measurement measureWithCpu(double atRate, List<Subprocess> outsiders, int warmUp) throws IOException {
         List<Long> nanos = new ArrayList<>();
         List<List<Double>> used = new ArrayList<>();
         List<List<Double>> worked = new ArrayList<>();
@@ -316,14 +330,15 @@ final class AttackTrial implements AutoCloseable {
                     .toList());
         });
         double took = (nanos.get(1) - nanos.get(0)) / 1e9;
-        List<Double> busy = perSecond(used, took);
+        List<Double> busy = growthPerSecond(used, took);
         double byOutsiders =
                 busy.stream().skip(REPLICAS).mapToDouble(Double::doubleValue).sum();
-        return new Load(measured, busy.subList(0, REPLICAS), perSecond(worked, took), byOutsiders / PROCESSORS);
+        return new Measurement(
+                measured, busy.subList(0, REPLICAS), growthPerSecond(worked, took), byOutsiders / PROCESSORS);
     }
 
     /** Returns the rate at which each value grew from the first list to the second. */
-    private static List<Double> perSecond(List<List<Double>> ends, double seconds) {
+    private static List<Double> growthPerSecond(List<List<Double>> ends, double seconds) {
         List<Double> grown = new ArrayList<>();
         for (int i = 0; i < ends.get(0).size(); i++) {
             grown.add((ends.get(1).get(i) - ends.get(0).get(i)) / seconds);
@@ -332,41 +347,43 @@ final class AttackTrial implements AutoCloseable {
     }
 
     private String attackSpec(Attack attack) {
-        if (attack.attacker() != Attack.Attacker.PRIMARY) {
-            return attack.ofReplica();
+        if (attack.attackerRole() != Attack.AttackerRole.PRIMARY) {
+            return attack.replicaBehavior();
         }
         int timeout = ClusterConfig.read(directory.resolve("cluster.json"), new Ed25519())
                 .parameters()
                 .requestTimeoutMillis();
-        double share = attack == Attack.PATIENT_PRIMARY ? PATIENT_DELAY_SHARE : DELAY_SHARE;
-        return attack.ofReplica() + ":" + (int) (share * timeout) + "ms";
+        double share = attack == Attack.PATIENT_PRIMARY ? PATIENT_DELAY_SHARE : SLOW_PRIMARY_DELAY_SHARE;
+        return attack.replicaBehavior() + ":" + (int) (share * timeout) + "ms";
     }
 
     /**
      * Measures at the given rate, or in a closed loop if the rate is 0. Calls {@code atEnds} at the start and the end.
      */
     private JsonNode measure(double atRate, int warmUp, Runnable atEnds) throws IOException {
-        Cell cell = new Cell(Cell.Operation.PUT, VALUE_BYTES, HONEST_CLIENTS, OUTSTANDING, atRate);
-        load.sendLine(warmUp + " " + warmUp + " " + seconds + " " + cell.encode());
-        load.await("STEADY");
+        WorkloadCell cell =
+                new WorkloadCell(WorkloadCell.Operation.PUT, VALUE_BYTES, HONEST_CLIENTS, IN_FLIGHT_OPERATIONS, atRate);
+        loadProcess.sendLine(warmUp + " " + warmUp + " " + seconds + " " + cell.encode());
+        loadProcess.awaitLine("STEADY");
         atEnds.run();
-        load.sendLine("go");
-        load.await("END");
+        loadProcess.sendLine("go");
+        loadProcess.awaitLine("END");
         atEnds.run();
-        return JSON.readTree(load.await("RESULT"));
+        return JSON.readTree(loadProcess.awaitLine("RESULT"));
     }
 
     private void sendCommand(int replica, String what) throws IOException {
         replicas.get(replica).sendLine(what);
-        replicas.get(replica).await("DONE");
+        replicas.get(replica).awaitLine("DONE");
     }
 
     /** @param client a different client for each attack, so that findings can be attributed to the attack */
-    private Child outsider(String way, int client) throws IOException {
+    private Subprocess startOutsider(String way, int client) throws IOException {
         List<String> arguments =
                 List.of("rogue", "--dir", directory.toString(), "--client", Integer.toString(client), "--way", way);
-        Child rogue = Child.client(Child.java(List.of("-Xmx256m"), arguments), log("rogue-" + way));
-        rogue.await("READY");
+        Subprocess rogue =
+                Subprocess.startPiped(Subprocess.javaCommand(List.of("-Xmx256m"), arguments), logFile("rogue-" + way));
+        rogue.awaitLine("READY");
         return rogue;
     }
 
@@ -379,9 +396,10 @@ final class AttackTrial implements AutoCloseable {
                 .orElse(0);
     }
 
-    private List<String> doctor() throws IOException, InterruptedException {
-        Process process = new ProcessBuilder(Child.launcher(), "doctor", "--json", "--dir", directory.toString())
-                .redirectError(log("doctor").toFile())
+    private List<String> doctorFindings() throws IOException, InterruptedException {
+        Process process = new ProcessBuilder(
+                        Subprocess.launcherPath(), "doctor", "--json", "--dir", directory.toString())
+                .redirectError(logFile("doctor").toFile())
                 .start();
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         process.waitFor();
@@ -392,13 +410,13 @@ final class AttackTrial implements AutoCloseable {
         return List.copyOf(sentences);
     }
 
-    private Path log(String name) {
+    private Path logFile(String name) {
         return directory.resolve(name + ".log");
     }
 
     @Override
     public void close() {
-        load.kill();
-        replicas.forEach(Child::kill);
+        loadProcess.kill();
+        replicas.forEach(Subprocess::kill);
     }
 }

@@ -12,7 +12,7 @@ import io.pbft.protocol.message.Signed;
 import io.pbft.protocol.message.client.ReadRequest;
 import io.pbft.protocol.message.client.Request;
 import io.pbft.transport.FrameHandler;
-import io.pbft.transport.Inbound;
+import io.pbft.transport.InboundConnection;
 import io.pbft.transport.Lane;
 import io.pbft.transport.Transport;
 import io.pbft.transport.TransportConfig;
@@ -26,7 +26,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     private static final int VALUE_BYTES = 100;
     private static final int LARGE_VALUE_BYTES = 200_000;
     private static final Bytes KEY = Bytes.utf8("rogue");
-    private static final int IN_FLIGHT_MAX = 64;
+    private static final int REQUESTS_PER_PAUSE = 64;
     private static final int EPOCH_RANDOM_BITS = 20;
 
     /** The client's misbehavior. */
@@ -59,7 +59,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     private final Thread thread = new Thread(this::attack, "rogue");
     private final long epoch = System.currentTimeMillis() << EPOCH_RANDOM_BITS;
     private final CountDownLatch connected;
-    private volatile boolean attacks = true;
+    private volatile boolean attacking = true;
 
     private RogueClient(ClientConfig config, Behavior behavior) {
         this.behavior = behavior;
@@ -68,7 +68,7 @@ final class RogueClient implements FrameHandler, AutoCloseable {
         NodeId self = NodeId.client(client);
         this.sealer = new Sealer(cluster.clusterId(), self, new Ed25519().signer(config.privateKey()));
         TransportConfig known = TransportConfig.client(cluster, self, cluster.key(self), config.privateKey());
-        this.replicas = List.copyOf(known.replicas().keySet());
+        this.replicas = List.copyOf(known.replicaAddresses().keySet());
         this.connected = new CountDownLatch(replicas.size());
         this.transport = new Transport(known, this);
         thread.setDaemon(true);
@@ -85,54 +85,54 @@ final class RogueClient implements FrameHandler, AutoCloseable {
 
     private void attack() {
         if (behavior == Behavior.DEAF || behavior == Behavior.LARGE_READS) {
-            toAll(request(1, new KvOperation.Put(KEY, Bytes.wrap(new byte[LARGE_VALUE_BYTES]))));
+            broadcast(signRequest(1, new KvOperation.Put(KEY, Bytes.wrap(new byte[LARGE_VALUE_BYTES]))));
         }
-        for (long number = 1; attacks; number++) {
+        for (long number = 1; attacking; number++) {
             switch (behavior) {
-                case FLOOD -> toAll(request(number, put(0)));
+                case FLOOD -> broadcast(signRequest(number, putOperation(0)));
                 case FORGED -> {
-                    Signed<Request> valid = request(number, put(0));
-                    toAll(new Signed<>(valid.statement(), VoteFlood.corruptSignature(valid.signature())));
+                    Signed<Request> valid = signRequest(number, putOperation(0));
+                    broadcast(new Signed<>(valid.statement(), VoteFlood.corruptSignature(valid.signature())));
                 }
                 case SPLIT -> {
                     for (NodeId replica : replicas) {
-                        to(replica, Codec.encode(request(number, put(replica.index()))));
+                        sendTo(replica, Codec.encode(signRequest(number, putOperation(replica.index()))));
                     }
                 }
                 case SILENT -> {
                     for (NodeId replica : replicas) {
-                        var unused = Codec.encode(request(number, put(replica.index())));
+                        var unused = Codec.encode(signRequest(number, putOperation(replica.index())));
                     }
                 }
                 case DEAF, READS, LARGE_READS -> {
                     ReadRequest read = new ReadRequest(number, false, true, new KvOperation.Get(KEY).encode());
-                    replicas.forEach(replica -> to(replica, Codec.encode(read)));
+                    replicas.forEach(replica -> sendTo(replica, Codec.encode(read)));
                 }
             }
-            if (number % IN_FLIGHT_MAX == 0) {
+            if (number % REQUESTS_PER_PAUSE == 0) {
                 pause();
             }
         }
     }
 
-    private static KvOperation put(int what) {
+    private static KvOperation putOperation(int what) {
         byte[] value = new byte[VALUE_BYTES];
         value[0] = (byte) what;
         return new KvOperation.Put(KEY, Bytes.wrap(value));
     }
 
-    private Signed<Request> request(long number, KvOperation operation) {
+    private Signed<Request> signRequest(long number, KvOperation operation) {
         // The client never waits for results, so each request acknowledges all earlier ones.
         Request request = new Request(client, epoch, number, number, -1, List.of(operation.encode()));
         return sealer.seal(request).message();
     }
 
-    private void toAll(Signed<Request> request) {
+    private void broadcast(Signed<Request> request) {
         byte[] frame = Codec.encode(request);
-        replicas.forEach(replica -> to(replica, frame));
+        replicas.forEach(replica -> sendTo(replica, frame));
     }
 
-    private void to(NodeId replica, byte[] frame) {
+    private void sendTo(NodeId replica, byte[] frame) {
         transport.send(replica, Lane.BULK, Bytes.wrap(frame));
     }
 
@@ -145,21 +145,21 @@ final class RogueClient implements FrameHandler, AutoCloseable {
     }
 
     @Override
-    public void onFrame(Inbound from, Bytes frame) {
+    public void onFrame(InboundConnection from, Bytes frame) {
         if (behavior == Behavior.DEAF) {
             from.pauseReading();
         }
     }
 
     @Override
-    public void onPeer(NodeId peer, boolean up) {
+    public void onPeerConnection(NodeId peer, boolean up) {
         // Only the initial connections matter. The attack continues if a peer disconnects.
         connected.countDown();
     }
 
     @Override
     public void close() {
-        attacks = false;
+        attacking = false;
         transport.close();
     }
 }

@@ -18,17 +18,17 @@ public final class RogueCommand implements Callable<Integer> {
     private int client;
 
     @Option(names = "--way", required = true)
-    private String way;
+    private String behavior;
 
     @Override
     public Integer call() throws Exception {
         NativeProvider.register();
         ClientConfig config = ClientConfig.fromDirectory(dir, client);
-        try (AutoCloseable attack = way.equals("strangers")
+        try (AutoCloseable attack = behavior.equals("strangers")
                 ? UnauthenticatedPeers.start(config.cluster())
-                : RogueClient.connect(config, RogueClient.Behavior.of(way))) {
+                : RogueClient.connect(config, RogueClient.Behavior.of(behavior))) {
             // Lower the priority only after startup, which would otherwise take a minute on a busy machine.
-            Priority.lowerThisProcess();
+            IdleCpuPriority.lowerThisProcess();
             System.out.println("READY " + attack.getClass().getSimpleName());
             while (System.in.read() >= 0) {
                 // The parent process stops the attacker by closing standard input.

@@ -21,7 +21,7 @@ final class SwitchableCorruption implements Corruption {
 
     private @Nullable Config config;
     private @Nullable Sealer sealer;
-    private @Nullable Parts honest;
+    private @Nullable Parts correctParts;
     private volatile @Nullable VoteFlood voteFlood;
 
     /** The most recent vote that the replica broadcast. */
@@ -34,7 +34,7 @@ final class SwitchableCorruption implements Corruption {
     public synchronized Parts corrupt(Config ownConfig, Sealer ownSealer, Parts parts) {
         config = ownConfig;
         sealer = ownSealer;
-        honest = parts;
+        correctParts = parts;
         activeParts = parts;
         return new Parts(new SwitchingCore(), new SwitchingOutbox());
     }
@@ -42,14 +42,15 @@ final class SwitchableCorruption implements Corruption {
     /**
      * Starts an attack.
      *
-     * @param way {@code voteFlood}, {@code forged-storm}, or a behavior that {@code pbft replica --byzantine} accepts
+     * @param way {@code storm}, {@code forged-storm}, or a behavior that {@code pbft replica --byzantine} accepts
      */
-    synchronized void attack(String way) {
-        Config own = set(config);
-        Sealer signs = set(sealer);
-        Parts correct = set(honest);
+    synchronized void startAttack(String way) {
+        Config own = requireStarted(config);
+        Sealer signs = requireStarted(sealer);
+        Parts correct = requireStarted(correctParts);
         if (way.endsWith("storm")) {
-            voteFlood = new VoteFlood(own, signs, correct.outbox(), way.startsWith("forged"), () -> set(lastVote));
+            voteFlood = new VoteFlood(
+                    own, signs, correct.outbox(), way.startsWith("forged"), () -> requireStarted(lastVote));
             voteFlood.start();
         } else {
             activeParts = Lies.of(way, SEED, () -> {}).corrupt(own, signs, correct);
@@ -58,14 +59,14 @@ final class SwitchableCorruption implements Corruption {
 
     /** Stops the attack and restores correct behavior. */
     synchronized void stopAttack() {
-        activeParts = set(honest);
+        activeParts = requireStarted(correctParts);
         if (voteFlood != null) {
-            voteFlood.end();
+            voteFlood.stop();
             voteFlood = null;
         }
     }
 
-    private static <T> T set(@Nullable T value) {
+    private static <T> T requireStarted(@Nullable T value) {
         if (value == null) {
             throw new IllegalStateException("the replica has not started");
         }
@@ -75,23 +76,23 @@ final class SwitchableCorruption implements Corruption {
     private final class SwitchingCore implements WrappedCore {
         @Override
         public void step(Input input, Effects out) {
-            set(activeParts).core().step(input, out);
+            requireStarted(activeParts).core().step(input, out);
             VoteFlood blowing = voteFlood;
             if (blowing != null && input instanceof Input.Tick) {
-                blowing.send();
+                blowing.broadcastGenerated();
             }
         }
 
         @Override
         public Core delegate() {
-            return set(activeParts).core();
+            return requireStarted(activeParts).core();
         }
     }
 
     private final class SwitchingOutbox implements Outbox {
         @Override
         public void send(NodeId to, Message message) {
-            set(activeParts).outbox().send(to, message);
+            requireStarted(activeParts).outbox().send(to, message);
         }
 
         @Override
@@ -99,7 +100,7 @@ final class SwitchableCorruption implements Corruption {
             if (message instanceof Signed<?> signed && signed.statement() instanceof Vote vote) {
                 lastVote = vote;
             }
-            set(activeParts).outbox().broadcast(message);
+            requireStarted(activeParts).outbox().broadcast(message);
         }
     }
 }

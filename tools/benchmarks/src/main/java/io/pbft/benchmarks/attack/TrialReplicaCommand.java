@@ -13,12 +13,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Runs a replica for an attack trial. It reads the commands {@code attack WAY} and {@code stopAttack} from standard input,
+ * Runs a replica for an attack trial. It reads the commands {@code attack WAY} and {@code relent} from standard input,
  * prints {@code DONE} after each, and exits at the end of input.
  */
 @Command(name = "trial-replica", hidden = true)
 public final class TrialReplicaCommand implements Callable<Integer> {
-    private static final String ATTACK = "attack ";
+    private static final String ATTACK_COMMAND_PREFIX = "attack ";
 
     @Option(names = "--dir", required = true)
     private Path dir;
@@ -35,8 +35,8 @@ public final class TrialReplicaCommand implements Callable<Integer> {
         try (ReplicaServer server = ReplicaServer.fromDirectory(dir, id, new KvStateMachine(), options)) {
             System.out.println("READY " + server.adminPort());
             for (String line = in.readLine(); line != null; line = in.readLine()) {
-                if (line.startsWith(ATTACK)) {
-                    lies.attack(line.substring(ATTACK.length()));
+                if (line.startsWith(ATTACK_COMMAND_PREFIX)) {
+                    lies.startAttack(line.substring(ATTACK_COMMAND_PREFIX.length()));
                 } else {
                     lies.stopAttack();
                 }

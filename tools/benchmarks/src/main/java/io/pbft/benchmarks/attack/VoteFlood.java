@@ -23,31 +23,31 @@ import java.util.function.Supplier;
  * lagging replica would vote on old sequence numbers, which its peers can discard cheaply.
  */
 final class VoteFlood {
-    private static final int PER_TICK_MAX = 512;
+    private static final int VOTES_PER_TICK_MAX = 512;
 
     private final Config config;
     private final Sealer sealer;
     private final Outbox outbox;
     private final boolean forged;
-    private final Supplier<Vote> last;
+    private final Supplier<Vote> lastVote;
     private final Signature invalidSignature;
     private final Thread thread = new Thread(this::generateVotes, "storm");
-    private final BlockingQueue<Signed<?>> generatedVotes = new ArrayBlockingQueue<>(PER_TICK_MAX);
+    private final BlockingQueue<Signed<?>> generatedVotes = new ArrayBlockingQueue<>(VOTES_PER_TICK_MAX);
 
-    /** @param last supplies the replica's most recent legitimate vote */
-    VoteFlood(Config config, Sealer sealer, Outbox outbox, boolean forged, Supplier<Vote> last) {
+    /** @param lastVote supplies the replica's most recent legitimate vote */
+    VoteFlood(Config config, Sealer sealer, Outbox outbox, boolean forged, Supplier<Vote> lastVote) {
         this.config = config;
         this.sealer = sealer;
         this.outbox = outbox;
         this.forged = forged;
-        this.last = last;
+        this.lastVote = lastVote;
         this.invalidSignature =
-                corruptSignature(sealer.seal(last.get()).message().signature());
+                corruptSignature(sealer.seal(lastVote.get()).message().signature());
         thread.setDaemon(true);
     }
 
-    private Signed<?> vote(long number) {
-        Vote now = last.get();
+    private Signed<?> createVote(long number) {
+        Vote now = lastVote.get();
         long view = now.view();
         long seq = now.seq() + 1 + number / 2 % (config.parameters().window() / 4);
         Digest digest = Digest.of(Bytes.utf8("storm " + number));
@@ -69,10 +69,10 @@ final class VoteFlood {
     }
 
     private void generateVotes() {
-        Priority.lowerThisThread();
+        IdleCpuPriority.lowerThisThread();
         try {
             for (long number = 0; ; number++) {
-                generatedVotes.put(vote(number));
+                generatedVotes.put(createVote(number));
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -83,13 +83,13 @@ final class VoteFlood {
      * Sends the generated votes. Must run on the core thread, because the outbox records outgoing votes and is not
      * thread-safe.
      */
-    void send() {
+    void broadcastGenerated() {
         for (int left = generatedVotes.size(); left > 0; left--) {
             outbox.broadcast(generatedVotes.remove());
         }
     }
 
-    void end() {
+    void stop() {
         thread.interrupt();
     }
 }

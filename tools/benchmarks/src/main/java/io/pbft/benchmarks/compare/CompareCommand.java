@@ -74,7 +74,7 @@ public final class CompareCommand implements Callable<Integer> {
     private @Nullable Integer rounds;
 
     @Option(names = "--sizes", split = ",", paramLabel = "B", description = "Value sizes in bytes (0,100,1024,4096).")
-    private @Nullable List<Integer> sizes;
+    private @Nullable List<Integer> valueSizes;
 
     @Option(
             names = "--outstanding",
@@ -87,7 +87,7 @@ public final class CompareCommand implements Callable<Integer> {
     private @Nullable Integer clients;
 
     @Option(names = "--operations", split = ",", description = "Any of: ${COMPLETION-CANDIDATES} (PUT).")
-    private @Nullable List<Cell.Operation> operations;
+    private @Nullable List<WorkloadCell.Operation> operations;
 
     @Option(names = "--seconds", paramLabel = "S", description = "Seconds to measure per cell (5).")
     private @Nullable Integer seconds;
@@ -97,7 +97,7 @@ public final class CompareCommand implements Callable<Integer> {
             paramLabel = "P",
             description =
                     "Add an open loop at this fraction of the last cell's throughput, timed from each scheduled start.")
-    private @Nullable Double atShare;
+    private @Nullable Double openLoopShare;
 
     @Option(
             names = "--rates",
@@ -165,7 +165,7 @@ public final class CompareCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage(), e);
         }
-        Results results = Results.in(out);
+        ResultStore results = ResultStore.open(out);
         Comparison comparison = new Comparison(plan, results, System.err::println);
         boolean complete = reportOnly || comparison.run();
         Report report = new Report(results.outcomes());
@@ -181,20 +181,20 @@ public final class CompareCommand implements Callable<Integer> {
     /**
      * The measurements to run.
      *
-     * @param atShare the open-loop rate as a fraction of the measured throughput, or 0 for no open loop
+     * @param openLoopShare the open-loop rate as a fraction of the measured throughput, or 0 for no open loop
      * @param budgetSeconds the time limit of the run
      */
     record Plan(
             List<String> services,
             int rounds,
-            List<Cell> cells,
+            List<WorkloadCell> cells,
             int clients,
-            double atShare,
+            double openLoopShare,
             int seconds,
-            int warmUpMax,
-            int cellWarmUpMax,
+            int warmUpSecondsMax,
+            int cellWarmUpSecondsMax,
             int budgetSeconds,
-            boolean restart,
+            boolean measureRestart,
             boolean flightRecordings) {
         Plan {
             services = List.copyOf(services);
@@ -204,84 +204,85 @@ public final class CompareCommand implements Callable<Integer> {
 
     private Plan plan() {
         Defaults defaults = Defaults.of(preset, quick);
-        int identities = or(clients, defaults.clients());
-        List<Cell> cells = keys == null ? cells(defaults, identities) : phases(keys, identities);
+        int identities = orDefault(clients, defaults.clients());
+        List<WorkloadCell> cells = keys == null ? buildCells(defaults, identities) : cellsForPhases(keys, identities);
         if (cells.stream().anyMatch(cell -> cell.outstanding() > OUTSTANDING_MAX)) {
             throw new IllegalArgumentException("At most " + OUTSTANDING_MAX + " operations can be outstanding");
         }
-        if (restart && or(atShare, defaults.atShare()) > 0) {
+        if (restart && orDefault(openLoopShare, defaults.openLoopShare()) > 0) {
             throw new IllegalArgumentException("--restart cannot be combined with --at-share or its preset");
         }
         return new Plan(
-                or(services, keys == null ? defaults.services() : List.of("pbft", "etcd", "zookeeper")),
-                or(rounds, defaults.rounds()),
+                orDefault(services, keys == null ? defaults.services() : List.of("pbft", "etcd", "zookeeper")),
+                orDefault(rounds, defaults.rounds()),
                 cells,
                 identities,
-                or(atShare, defaults.atShare()),
-                or(seconds, defaults.seconds()),
+                orDefault(openLoopShare, defaults.openLoopShare()),
+                orDefault(seconds, defaults.seconds()),
                 warmUpMax,
                 cellWarmUpMax,
-                or(budget, Integer.MAX_VALUE),
+                orDefault(budget, Integer.MAX_VALUE),
                 restart,
                 flightRecordings);
     }
 
-    private List<Cell> phases(int keyCount, int identities) {
-        if (preset != null || operations != null || outstanding != null || atShare != null || !rates.isEmpty()) {
+    private List<WorkloadCell> cellsForPhases(int keyCount, int identities) {
+        if (preset != null || operations != null || outstanding != null || openLoopShare != null || !rates.isEmpty()) {
             throw new IllegalArgumentException("With --keys, use --phases instead of --preset, --operations,"
                     + " --outstanding, --at-share or --rates");
         }
-        List<Integer> size = or(sizes, List.of(100));
+        List<Integer> size = orDefault(valueSizes, List.of(100));
         if (size.size() != 1) {
             throw new IllegalArgumentException("--keys accepts only one value in --sizes");
         }
-        return new Phases(keyCount, size.get(0), identities).parse(or(phases, Phases.DEFAULT));
+        return new PhaseParser(keyCount, size.get(0), identities).parse(orDefault(phases, PhaseParser.DEFAULT));
     }
 
-    private List<Cell> cells(Defaults defaults, int identities) {
-        if (phases != null || or(operations, List.<Cell.Operation>of()).contains(Cell.Operation.INSERT)) {
+    private List<WorkloadCell> buildCells(Defaults defaults, int identities) {
+        if (phases != null
+                || orDefault(operations, List.<WorkloadCell.Operation>of()).contains(WorkloadCell.Operation.INSERT)) {
             throw new IllegalArgumentException("--phases and the operation INSERT require --keys");
         }
         boolean sharing = preset == Preset.SHARING;
-        List<Cell> cells = new ArrayList<>();
-        for (Cell.Operation operation : or(operations, defaults.operations())) {
-            for (int size : or(sizes, defaults.sizes())) {
-                for (int many : or(outstanding, defaults.outstanding())) {
-                    cells.add(new Cell(operation, size, sharing ? 1 : identities, many, 0));
+        List<WorkloadCell> cells = new ArrayList<>();
+        for (WorkloadCell.Operation operation : orDefault(operations, defaults.operations())) {
+            for (int size : orDefault(valueSizes, defaults.valueSizes())) {
+                for (int many : orDefault(outstanding, defaults.inFlightCounts())) {
+                    cells.add(new WorkloadCell(operation, size, sharing ? 1 : identities, many, 0));
                     if (sharing && many > 1) {
-                        cells.add(new Cell(operation, size, Math.min(many, identities), many, 0));
+                        cells.add(new WorkloadCell(operation, size, Math.min(many, identities), many, 0));
                     }
                 }
                 for (int rate : rates) {
-                    cells.add(Cell.atRate(operation, size, identities, rate));
+                    cells.add(WorkloadCell.atRate(operation, size, identities, rate));
                 }
             }
         }
         return cells;
     }
 
-    private static <T> T or(@Nullable T chosen, T otherwise) {
+    private static <T> T orDefault(@Nullable T chosen, T otherwise) {
         return chosen == null ? otherwise : chosen;
     }
 
     private record Defaults(
             List<String> services,
             int rounds,
-            List<Cell.Operation> operations,
-            List<Integer> sizes,
-            List<Integer> outstanding,
+            List<WorkloadCell.Operation> operations,
+            List<Integer> valueSizes,
+            List<Integer> inFlightCounts,
             int clients,
-            double atShare,
+            double openLoopShare,
             int seconds) {
         static Defaults of(@Nullable Preset preset, boolean quick) {
             int rounds = quick ? 1 : 5;
             int seconds = quick ? 3 : 5;
-            List<Cell.Operation> puts = List.of(Cell.Operation.PUT);
+            List<WorkloadCell.Operation> puts = List.of(WorkloadCell.Operation.PUT);
             List<Integer> small = List.of(100);
             List<Integer> many = List.of(100);
             if (preset == null) {
                 return new Defaults(
-                        Services.NAMES,
+                        Services.DEFAULT_NAMES,
                         rounds,
                         puts,
                         quick ? small : List.of(0, 100, 1_024, 4_096),
@@ -302,7 +303,10 @@ public final class CompareCommand implements Callable<Integer> {
                     new Defaults(
                             List.of("pbft"),
                             rounds,
-                            List.of(Cell.Operation.PUT, Cell.Operation.FAST_READ, Cell.Operation.ORDERED_READ),
+                            List.of(
+                                    WorkloadCell.Operation.PUT,
+                                    WorkloadCell.Operation.FAST_READ,
+                                    WorkloadCell.Operation.ORDERED_READ),
                             small,
                             List.of(100, 1_000),
                             1,

@@ -3,7 +3,7 @@ package io.pbft.benchmarks.compare;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.cli.load.MachineUsage;
+import io.pbft.cli.load.MachineCpuUsage;
 import io.pbft.cli.load.ProcessUsage;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -26,25 +26,25 @@ final class Comparison {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The minimum warm-up before the first cell, which gives the JIT compilers time to finish. */
-    private static final int PRIMING_SECONDS_MIN = 45;
+    private static final int SERVICE_WARM_UP_SECONDS_MIN = 45;
 
     private static final int CELL_WARM_UP_SECONDS_MIN = 3;
 
     /** A flight recording covers the first primary and one backup. */
-    private static final int RECORDED_REPLICAS = 2;
+    private static final int FLIGHT_RECORDED_REPLICAS = 2;
 
     /** The allowance per cell for completing the last operations and collecting the results. */
     private static final int CELL_SECONDS_SLACK = 3;
 
     /** The allowance for starting the servers and the client. */
-    private static final int START_SECONDS = 10;
+    private static final int START_ALLOWANCE_SECONDS = 10;
 
     private final CompareCommand.Plan plan;
-    private final Results results;
+    private final ResultStore results;
     private final Consumer<String> progress;
     private final long startNanos = System.nanoTime();
 
-    Comparison(CompareCommand.Plan plan, Results results, Consumer<String> progress) {
+    Comparison(CompareCommand.Plan plan, ResultStore results, Consumer<String> progress) {
         this.plan = plan;
         this.results = results;
         this.progress = progress;
@@ -63,98 +63,102 @@ final class Comparison {
     }
 
     private boolean isDone(int round, String service) {
-        return missing(round, service).isEmpty()
-                && (plan.atShare() == 0 || results.has(round, service, openLoop(round, service)));
+        return missingCells(round, service).isEmpty()
+                && (plan.openLoopShare() == 0 || results.has(round, service, openLoopCell(round, service)));
     }
 
-    private List<Cell> missing(int round, String service) {
+    private List<WorkloadCell> missingCells(int round, String service) {
         return plan.cells().stream()
                 .filter(cell -> !results.has(round, service, cell))
                 .toList();
     }
 
     /** The rate is rounded, so that it is the same when it is computed again. */
-    private Cell openLoop(int round, String service) {
-        List<Cell> closed =
+    private WorkloadCell openLoopCell(int round, String service) {
+        List<WorkloadCell> closed =
                 plan.cells().stream().filter(cell -> cell.rate() == 0).toList();
-        Cell last = closed.get(closed.size() - 1);
-        double rate = Math.max(1, Math.floor(plan.atShare() * results.perSecond(round, service, last)));
+        WorkloadCell last = closed.get(closed.size() - 1);
+        double rate = Math.max(1, Math.floor(plan.openLoopShare() * results.perSecond(round, service, last)));
         return last.withRate(rate);
     }
 
-    private boolean fits(double seconds) {
+    private boolean fitsTimeBudget(double seconds) {
         return (System.nanoTime() - startNanos) / 1e9 + seconds <= plan.budgetSeconds();
     }
 
     private double cellSeconds() {
-        return plan.cellWarmUpMax() + plan.seconds() + CELL_SECONDS_SLACK;
+        return plan.cellWarmUpSecondsMax() + plan.seconds() + CELL_SECONDS_SLACK;
     }
 
     private boolean measureService(int round, String name) throws Exception {
-        if (!fits(START_SECONDS + plan.warmUpMax() + cellSeconds())) {
+        if (!fitsTimeBudget(START_ALLOWANCE_SECONDS + plan.warmUpSecondsMax() + cellSeconds())) {
             return false;
         }
         Path directory = Files.createTempDirectory("pbft-compare-");
         progress.accept("round " + round + ": " + name + " starts");
         try (Service service = Service.start(name, directory, plan.clients());
-                Child client = client(service, directory)) {
-            client.await("READY");
+                Subprocess client = startLoadClient(service, directory)) {
+            client.awaitLine("READY");
             for (long pid : service.pids()) {
                 if (!ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false)) {
                     throw new IOException("a server of " + name + " has ended; its log is in " + directory);
                 }
             }
-            prime(client);
-            for (Cell cell : missing(round, name)) {
-                if (!fits(cellSeconds())) {
+            warmUpService(client);
+            for (WorkloadCell cell : missingCells(round, name)) {
+                if (!fitsTimeBudget(cellSeconds())) {
                     return false;
                 }
                 measure(round, name, service, client, cell);
             }
-            if (plan.atShare() > 0) {
-                if (!fits(cellSeconds())) {
+            if (plan.openLoopShare() > 0) {
+                if (!fitsTimeBudget(cellSeconds())) {
                     return false;
                 }
-                measure(round, name, service, client, openLoop(round, name));
+                measure(round, name, service, client, openLoopCell(round, name));
             }
         }
         try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
             for (Path log : logs) {
                 Files.copy(
                         log,
-                        results.diagnostics(round, name).resolve(log.getFileName()),
+                        results.diagnosticsDirectory(round, name).resolve(log.getFileName()),
                         StandardCopyOption.REPLACE_EXISTING);
             }
         }
-        PbftService.delete(directory);
+        PbftService.deleteRecursively(directory);
         return true;
     }
 
-    private Child client(Service service, Path directory) throws IOException {
+    private Subprocess startLoadClient(Service service, Path directory) throws IOException {
         List<String> arguments = new ArrayList<>(List.of("load"));
         arguments.addAll(service.clientArguments());
         arguments.addAll(List.of("--clients", Integer.toString(plan.clients())));
-        return Child.client(Child.java(List.of("-Xmx1g"), arguments), directory.resolve("client.log"));
+        return Subprocess.startPiped(
+                Subprocess.javaCommand(List.of("-Xmx1g"), arguments), directory.resolve("client.log"));
     }
 
-    private void prime(Child client) throws IOException {
-        Cell hot = new Cell(Cell.Operation.PUT, 100, plan.clients(), Math.max(100, plan.clients()), 0);
-        client.sendLine(
-                Math.min(PRIMING_SECONDS_MIN, plan.warmUpMax()) + " " + plan.warmUpMax() + " 0.1 " + hot.encode());
-        String[] steady = client.await("STEADY").split(" ", -1);
+    private void warmUpService(Subprocess client) throws IOException {
+        WorkloadCell hot =
+                new WorkloadCell(WorkloadCell.Operation.PUT, 100, plan.clients(), Math.max(100, plan.clients()), 0);
+        client.sendLine(Math.min(SERVICE_WARM_UP_SECONDS_MIN, plan.warmUpSecondsMax()) + " " + plan.warmUpSecondsMax()
+                + " 0.1 " + hot.encode());
+        String[] steady = client.awaitLine("STEADY").split(" ", -1);
         client.sendLine("go");
         double perSecond =
-                JSON.readTree(client.await("RESULT")).get("perSecond").asDouble();
+                JSON.readTree(client.awaitLine("RESULT")).get("perSecond").asDouble();
         progress.accept(String.format(
                 Locale.ROOT, "  warm after %s s (%.0f operations/s, steady: %s)", steady[1], perSecond, steady[0]));
     }
 
-    private void measure(int round, String name, Service service, Child client, Cell cell) throws Exception {
+    private void measure(int round, String name, Service service, Subprocess client, WorkloadCell cell)
+            throws Exception {
         List<FlightRecording> recordings = new ArrayList<>();
-        for (int id = 0; plan.flightRecordings() && name.startsWith("pbft") && id < RECORDED_REPLICAS; id++) {
+        for (int id = 0; plan.flightRecordings() && name.startsWith("pbft") && id < FLIGHT_RECORDED_REPLICAS; id++) {
             String file = cell.describe().replace(",", "").replaceAll("\\W+", "-") + "-replica-" + id + ".jfr";
             recordings.add(new FlightRecording(
-                    service.pids().get(id), results.diagnostics(round, name).resolve(file)));
+                    service.pids().get(id),
+                    results.diagnosticsDirectory(round, name).resolve(file)));
             recordings.get(id).start();
         }
         try (FootprintMeter meter = new FootprintMeter(service)) {
@@ -163,8 +167,8 @@ final class Comparison {
             for (FlightRecording recording : recordings) {
                 recording.stop();
             }
-            boolean restart =
-                    plan.restart() && cell.equals(plan.cells().get(plan.cells().size() - 1));
+            boolean restart = plan.measureRestart()
+                    && cell.equals(plan.cells().get(plan.cells().size() - 1));
             Footprint footprint = meter.finish(
                     line.path("writes").asLong(), line.path("dataBytes").asLong(), restart);
             line.put("round", round).put("service", name);
@@ -177,39 +181,39 @@ final class Comparison {
         }
     }
 
-    private ObjectNode runLoad(Service service, Child client, Cell cell) throws Exception {
-        client.sendLine(
-                CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpMax() + " " + plan.seconds() + " " + cell.encode());
-        String[] steady = client.await("STEADY").split(" ", -1);
+    private ObjectNode runLoad(Service service, Subprocess client, WorkloadCell cell) throws Exception {
+        client.sendLine(CELL_WARM_UP_SECONDS_MIN + " " + plan.cellWarmUpSecondsMax() + " " + plan.seconds() + " "
+                + cell.encode());
+        String[] steady = client.awaitLine("STEADY").split(" ", -1);
         service.beforeMeasuring();
         List<Long> pids = service.pids();
         String started = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
-        MachineUsage machineBefore = MachineUsage.now();
+        MachineCpuUsage machineBefore = MachineCpuUsage.now();
         ProcessUsage serversBefore = ProcessUsage.ofAll(pids);
         ProcessUsage clientBefore = ProcessUsage.of(client.pid());
         Path data = Path.of(System.getProperty("java.io.tmpdir"));
-        long deviceBefore = Device.writtenBytes(data);
+        long deviceBefore = BlockDevice.writtenBytes(data);
         long from = System.nanoTime();
         client.sendLine("go");
-        client.await("END");
+        client.awaitLine("END");
         ProcessUsage servers = ProcessUsage.ofAll(pids).since(serversBefore);
-        long deviceBytes = Device.writtenBytes(data) - deviceBefore;
+        long deviceBytes = BlockDevice.writtenBytes(data) - deviceBefore;
         ProcessUsage own = ProcessUsage.of(client.pid()).since(clientBefore);
-        double busy = MachineUsage.now().busySince(machineBefore);
+        double busy = MachineCpuUsage.now().utilizationSince(machineBefore);
         double processorSeconds =
                 (System.nanoTime() - from) / 1e9 * Runtime.getRuntime().availableProcessors();
         long resident = pids.stream()
                 .mapToLong(pid -> ProcessUsage.of(pid).residentBytes())
                 .max()
                 .orElse(0);
-        ObjectNode line = (ObjectNode) JSON.readTree(client.await("RESULT"));
+        ObjectNode line = (ObjectNode) JSON.readTree(client.awaitLine("RESULT"));
         return line.put("started", started)
                 .put("steady", Boolean.parseBoolean(steady[0]))
                 .put("warmUpSeconds", Long.parseLong(steady[1]))
                 .put("servers", pids.size())
                 .put("serverCpuSeconds", servers.cpuSeconds())
                 .put("serverResidentBytes", resident)
-                .put("contextSwitches", servers.waits() + servers.preemptions())
+                .put("contextSwitches", servers.voluntarySwitches() + servers.involuntarySwitches())
                 .put("writtenBytes", servers.writtenBytes())
                 .put("deviceBytes", deviceBytes)
                 .put("clientCpuSeconds", own.cpuSeconds())
@@ -230,6 +234,6 @@ final class Comparison {
                 + (viewChanges == null || viewChanges == 0 ? "" : ", " + viewChanges + " view changes")
                 + (outcome.errors().isEmpty() ? "" : ", failed: " + outcome.errors())
                 + (outcome.steady() ? "" : ", not steady")
-                + (outcome.foreignShare() > Report.FOREIGN_SHARE_MAX ? ", disturbed by other processes" : "");
+                + (outcome.foreignShare() > Report.UNRELATED_CPU_SHARE_MAX ? ", disturbed by other processes" : "");
     }
 }

@@ -19,7 +19,7 @@ final class EtcdService implements Service {
     private final EtcdCluster cluster;
 
     EtcdService(Path directory) throws IOException, InterruptedException {
-        cluster = EtcdCluster.start(directory, Services.SERVERS, FLAGS);
+        cluster = EtcdCluster.start(directory, Services.SERVER_COUNT, FLAGS);
     }
 
     @Override
@@ -37,7 +37,7 @@ final class EtcdService implements Service {
     }
 
     private int leader() throws IOException {
-        for (int member = 0; member < Services.SERVERS; member++) {
+        for (int member = 0; member < Services.SERVER_COUNT; member++) {
             if (cluster.metric(member, "etcd_server_is_leader") == 1) {
                 return member;
             }
@@ -47,7 +47,7 @@ final class EtcdService implements Service {
 
     @Override
     public List<Storage> storage() {
-        return IntStream.range(0, Services.SERVERS)
+        return IntStream.range(0, Services.SERVER_COUNT)
                 .mapToObj(cluster::dataDirectory)
                 .map(data -> new Storage(data, Optional.of(data.resolve("member/wal"))))
                 .toList();
@@ -56,15 +56,15 @@ final class EtcdService implements Service {
     @Override
     public List<Long> viewChanges() throws IOException {
         List<Long> changes = new ArrayList<>();
-        for (int member = 0; member < Services.SERVERS; member++) {
+        for (int member = 0; member < Services.SERVER_COUNT; member++) {
             changes.add((long) cluster.metric(member, "etcd_server_leader_changes_seen_total"));
         }
         return changes;
     }
 
     @Override
-    public Optional<Double> restartSeconds() throws IOException, InterruptedException {
-        int follower = (leader() + 1) % Services.SERVERS;
+    public Optional<Double> measureRestartSeconds() throws IOException, InterruptedException {
+        int follower = (leader() + 1) % Services.SERVER_COUNT;
         cluster.kill(follower);
         long begun = System.nanoTime();
         cluster.restart(follower);

@@ -45,12 +45,12 @@ final class FootprintMeter implements AutoCloseable {
         for (Service.Storage storage : service.storage()) {
             long total = allocatedBytes(storage.directory());
             diskBytes = Math.max(diskBytes, total);
-            if (storage.log().isPresent()) {
-                long state = total - allocatedBytes(storage.log().get());
+            if (storage.walDirectory().isPresent()) {
+                long state = total - allocatedBytes(storage.walDirectory().get());
                 stateBytes = stateBytes == null ? state : Math.max(stateBytes, state);
             }
         }
-        Double restartSeconds = restart ? service.restartSeconds().orElse(null) : null;
+        Double restartSeconds = restart ? service.measureRestartSeconds().orElse(null) : null;
         return new Footprint(
                 writes, dataBytes, peakAnonymousBytes.get(), diskBytes, stateBytes, viewChanges, restartSeconds);
     }

@@ -8,10 +8,10 @@ import java.util.List;
 /** A pbft cluster behind {@code pbft zookeeper}, for ZooKeeper clients. */
 final class FrontEndService implements Service {
     private final PbftService cluster;
-    private final Child frontEnd;
+    private final Subprocess frontEnd;
     private final int port;
 
-    private FrontEndService(PbftService cluster, Child frontEnd, int port) {
+    private FrontEndService(PbftService cluster, Subprocess frontEnd, int port) {
         this.cluster = cluster;
         this.frontEnd = frontEnd;
         this.port = port;
@@ -24,11 +24,11 @@ final class FrontEndService implements Service {
      * @param directory the cluster directory
      */
     static FrontEndService of(PbftService cluster, Path directory) throws IOException, InterruptedException {
-        int port = Ports.free(1).get(0);
+        int port = Ports.reserveConsecutive(1).get(0);
         Path log = directory.resolve("zookeeper.log");
-        List<String> command =
-                List.of(Child.launcher(), "zookeeper", "--dir", directory.toString(), "--listen", "127.0.0.1:" + port);
-        Child frontEnd = Child.server(command, log);
+        List<String> command = List.of(
+                Subprocess.launcherPath(), "zookeeper", "--dir", directory.toString(), "--listen", "127.0.0.1:" + port);
+        Subprocess frontEnd = Subprocess.startLogged(command, log);
         FrontEndService service = new FrontEndService(cluster, frontEnd, port);
         try {
             PbftService.awaitLine(log, "ZooKeeper clients on 127.0.0.1:" + port);

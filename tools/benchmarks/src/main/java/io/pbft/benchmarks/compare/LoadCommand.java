@@ -3,12 +3,12 @@ package io.pbft.benchmarks.compare;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.pbft.benchmarks.Driver;
-import io.pbft.benchmarks.floor.FloorDriver;
+import io.pbft.benchmarks.floor.UnreplicatedDriver;
 import io.pbft.benchmarks.rival.EtcdDriver;
 import io.pbft.benchmarks.rival.RatisDriver;
 import io.pbft.benchmarks.rival.ZooKeeperDriver;
 import io.pbft.cli.load.KeySpace;
-import io.pbft.cli.load.Load;
+import io.pbft.cli.load.LoadGenerator;
 import io.pbft.crypto.Bytes;
 import io.pbft.crypto.NativeProvider;
 import java.io.BufferedReader;
@@ -47,18 +47,18 @@ import picocli.CommandLine.Option;
 @Command(name = "load", hidden = true)
 public final class LoadCommand implements Callable<Integer> {
     /**
-     * The load is steady if the throughput of two consecutive windows differs by at most {@link #STEADY_SHARE}. A
+     * The load is steady if the throughput of two consecutive windows differs by at most {@link #STEADY_TOLERANCE}. A
      * window lasts this many seconds or a fifth of the minimum warm-up, whichever is longer.
      */
-    static final int STEADY_SECONDS = 3;
+    static final int STEADY_WINDOW_SECONDS = 3;
 
-    static final double STEADY_SHARE = 0.05;
+    static final double STEADY_TOLERANCE = 0.05;
 
-    private static final int WRITE = 0;
-    private static final int READ = 1;
+    private static final int WRITE_KIND = 0;
+    private static final int READ_KIND = 1;
 
     /** The concurrency with which keys are inserted if no cell measures it. */
-    private static final int LOAD_OUTSTANDING = 1_000;
+    private static final int PRELOAD_IN_FLIGHT = 1_000;
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -78,7 +78,7 @@ public final class LoadCommand implements Callable<Integer> {
     private final PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
 
     /** The number of keys of the key space that exist. */
-    private int loaded;
+    private int insertedKeyCount;
 
     @Override
     public Integer call() throws Exception {
@@ -88,7 +88,12 @@ public final class LoadCommand implements Callable<Integer> {
             out.println("READY");
             for (String line = in.readLine(); line != null; line = in.readLine()) {
                 String[] words = line.split(" ", 4);
-                run(driver, Cell.decode(words[3]), Integer.parseInt(words[0]), Integer.parseInt(words[1]), words[2]);
+                run(
+                        driver,
+                        WorkloadCell.decode(words[3]),
+                        Integer.parseInt(words[0]),
+                        Integer.parseInt(words[1]),
+                        words[2]);
             }
         }
         return 0;
@@ -99,15 +104,15 @@ public final class LoadCommand implements Callable<Integer> {
             case "etcd" -> new EtcdDriver(ports.get(0), clients);
             case "ratis" -> new RatisDriver(ports, clients);
             case "zookeeper" -> new ZooKeeperDriver(ports, clients);
-            case "floor" -> new FloorDriver(dir, clients);
+            case "floor" -> new UnreplicatedDriver(dir, clients);
             case "pbft" -> new PbftDriver(dir);
             default -> throw new IllegalArgumentException("--service: unknown service " + service);
         };
     }
 
-    private void run(Driver driver, Cell cell, int min, int max, String seconds) throws Exception {
+    private void run(Driver driver, WorkloadCell cell, int min, int max, String seconds) throws Exception {
         driver.prepare(cell.outstanding(), cell.clients());
-        if (cell.operation() == Cell.Operation.INSERT) {
+        if (cell.operation() == WorkloadCell.Operation.INSERT) {
             out.println("STEADY true 0");
             if (in.readLine() != null) {
                 report(insertMissingKeys(driver, cell, KeySpace::key), cell);
@@ -115,17 +120,18 @@ public final class LoadCommand implements Callable<Integer> {
             return;
         }
         KeySpace space = cell.keySpace();
-        if (cell.keys() > loaded) {
+        if (cell.keyCount() > insertedKeyCount) {
             insertMissingKeys(
                     driver,
-                    new Cell(Cell.Operation.INSERT, cell.size(), 1, LOAD_OUTSTANDING, 0, space, 0),
-                    KeySpace.ascending(loaded, cell.keys()));
+                    new WorkloadCell(WorkloadCell.Operation.INSERT, cell.size(), 1, PRELOAD_IN_FLIGHT, 0, space, 0),
+                    KeySpace.keysInAscendingOrder(insertedKeyCount, cell.keyCount()));
         }
-        try (Load load = new Load(2, space == null ? ownKeys(driver, cell) : randomKeys(driver, cell, space))) {
+        try (LoadGenerator load = new LoadGenerator(
+                2, space == null ? perWorkerKeys(driver, cell) : randomKeyOperations(driver, cell, space))) {
             if (cell.rate() > 0) {
-                load.startOpen(cell.rate(), cell.outstanding());
+                load.startOpenLoop(cell.rate(), cell.outstanding());
             } else {
-                load.startClosed(cell.outstanding());
+                load.startClosedLoop(cell.outstanding());
             }
             long begun = System.nanoTime();
             boolean steady = warmUp(load, min, max);
@@ -143,65 +149,71 @@ public final class LoadCommand implements Callable<Integer> {
         }
     }
 
-    private void report(Load.IntervalResult measured, Cell cell) throws IOException {
-        ObjectNode document = document(measured)
-                .put("writes", measured.latencyMicros().get(WRITE).getTotalCount())
-                .put("dataBytes", (long) loaded * (KeySpace.KEY_BYTES + cell.size()));
+    private void report(LoadGenerator.IntervalResult measured, WorkloadCell cell) throws IOException {
+        ObjectNode document = toJson(measured)
+                .put("writes", measured.latencyMicros().get(WRITE_KIND).getTotalCount())
+                .put("dataBytes", (long) insertedKeyCount * (KeySpace.KEY_BYTES + cell.size()));
         out.println("END");
         out.println("RESULT " + JSON.writeValueAsString(document));
     }
 
-    private Load.IntervalResult insertMissingKeys(Driver driver, Cell cell, IntFunction<Bytes> keys)
+    private LoadGenerator.IntervalResult insertMissingKeys(Driver driver, WorkloadCell cell, IntFunction<Bytes> keys)
             throws IOException {
-        AtomicInteger next = new AtomicInteger(loaded);
-        Load.Source inserts = worker -> new Load.PendingOperation(
-                WRITE, driver.insert(worker, keys.apply(next.getAndIncrement()), KeySpace.randomValue(cell.size())));
-        try (Load load = new Load(1, inserts)) {
+        AtomicInteger next = new AtomicInteger(insertedKeyCount);
+        LoadGenerator.OperationSource inserts = worker -> new LoadGenerator.PendingOperation(
+                WRITE_KIND,
+                driver.insert(worker, keys.apply(next.getAndIncrement()), KeySpace.randomValue(cell.size())));
+        try (LoadGenerator load = new LoadGenerator(1, inserts)) {
             load.beginMeasuring();
-            load.startClosed(cell.outstanding(), (long) cell.keys() - loaded);
-            load.ended().join();
-            Load.IntervalResult measured = load.endMeasuring();
-            if (next.get() < cell.keys()) {
-                throw new IOException("Cannot insert all keys, because too many writes failed: " + measured.errors());
+            load.startClosedLoop(cell.outstanding(), (long) cell.keyCount() - insertedKeyCount);
+            load.completion().join();
+            LoadGenerator.IntervalResult measured = load.endMeasuring();
+            if (next.get() < cell.keyCount()) {
+                throw new IOException(
+                        "Cannot insert all keys, because too many writes failed: " + measured.errorCounts());
             }
-            loaded = cell.keys();
+            insertedKeyCount = cell.keyCount();
             return measured;
         }
     }
 
-    private static Load.Source randomKeys(Driver driver, Cell cell, KeySpace space) {
+    private static LoadGenerator.OperationSource randomKeyOperations(Driver driver, WorkloadCell cell, KeySpace space) {
         return worker -> ThreadLocalRandom.current().nextDouble() < cell.readShare()
-                ? new Load.PendingOperation(READ, driver.read(worker, space.randomKey(), Driver.Mode.FAST))
-                : new Load.PendingOperation(
-                        WRITE, driver.put(worker, space.randomKey(), KeySpace.randomValue(cell.size())));
+                ? new LoadGenerator.PendingOperation(
+                        READ_KIND, driver.read(worker, space.randomKey(), Driver.ReadConsistency.FAST))
+                : new LoadGenerator.PendingOperation(
+                        WRITE_KIND, driver.put(worker, space.randomKey(), KeySpace.randomValue(cell.size())));
     }
 
-    private static Load.Source ownKeys(Driver driver, Cell cell) {
+    private static LoadGenerator.OperationSource perWorkerKeys(Driver driver, WorkloadCell cell) {
         Bytes value = KeySpace.randomValue(cell.size());
-        if (cell.operation() != Cell.Operation.PUT) {
+        if (cell.operation() != WorkloadCell.Operation.PUT) {
             for (int i = 0; i < cell.outstanding(); i++) {
                 driver.put(i, value).join();
             }
         }
-        return worker -> begin(driver, cell, worker, value);
+        return worker -> startOperation(driver, cell, worker, value);
     }
 
-    private static Load.PendingOperation begin(Driver driver, Cell cell, int worker, Bytes value) {
+    private static LoadGenerator.PendingOperation startOperation(
+            Driver driver, WorkloadCell cell, int worker, Bytes value) {
         return switch (cell.operation()) {
-            case PUT -> new Load.PendingOperation(WRITE, driver.put(worker, value));
+            case PUT -> new LoadGenerator.PendingOperation(WRITE_KIND, driver.put(worker, value));
             case FAST_READ ->
-                new Load.PendingOperation(READ, driver.read(worker, Driver.key(worker), Driver.Mode.FAST));
+                new LoadGenerator.PendingOperation(
+                        READ_KIND, driver.read(worker, Driver.workerKey(worker), Driver.ReadConsistency.FAST));
             case ORDERED_READ ->
-                new Load.PendingOperation(READ, driver.read(worker, Driver.key(worker), Driver.Mode.ORDERED));
-            case CREATE -> new Load.PendingOperation(WRITE, driver.create(worker, value));
+                new LoadGenerator.PendingOperation(
+                        READ_KIND, driver.read(worker, Driver.workerKey(worker), Driver.ReadConsistency.ORDERED));
+            case CREATE -> new LoadGenerator.PendingOperation(WRITE_KIND, driver.create(worker, value));
             case INSERT -> throw new IllegalArgumentException("INSERT needs a key space");
         };
     }
 
     /** Returns whether the load became steady. */
-    private static boolean warmUp(Load load, int min, int max) throws InterruptedException {
+    private static boolean warmUp(LoadGenerator load, int min, int max) throws InterruptedException {
         Deque<Long> answered = new ArrayDeque<>(List.of(load.completedCount()));
-        int window = Math.max(STEADY_SECONDS, min / 5);
+        int window = Math.max(STEADY_WINDOW_SECONDS, min / 5);
         for (int i = 1; i <= max; i++) {
             TimeUnit.SECONDS.sleep(1);
             answered.addLast(load.completedCount());
@@ -221,15 +233,15 @@ public final class LoadCommand implements Callable<Integer> {
         int middle = answered.length / 2;
         double before = answered[middle] - answered[0];
         double after = answered[answered.length - 1] - answered[middle];
-        return before > 0 && after > 0 && Math.abs(after - before) <= STEADY_SHARE * before;
+        return before > 0 && after > 0 && Math.abs(after - before) <= STEADY_TOLERANCE * before;
     }
 
-    private static ObjectNode document(Load.IntervalResult measured) {
-        Histogram micros = measured.all();
+    private static ObjectNode toJson(LoadGenerator.IntervalResult measured) {
+        Histogram micros = measured.combinedLatencyMicros();
         ObjectNode document = JSON.createObjectNode();
         document.put("seconds", measured.seconds());
         document.put("operations", micros.getTotalCount());
-        document.put("perSecond", measured.perSecond());
+        document.put("perSecond", measured.operationsPerSecond());
         document.put("meanMillis", micros.getMean() / 1e3);
         document.put("p50Millis", micros.getValueAtPercentile(50) / 1e3);
         document.put("p90Millis", micros.getValueAtPercentile(90) / 1e3);
@@ -237,7 +249,7 @@ public final class LoadCommand implements Callable<Integer> {
         document.put("p999Millis", micros.getValueAtPercentile(99.9) / 1e3);
         document.put("maxMillis", micros.getMaxValue() / 1e3);
         ObjectNode errors = document.putObject("errors");
-        measured.errors().forEach(errors::put);
+        measured.errorCounts().forEach(errors::put);
         return document;
     }
 }

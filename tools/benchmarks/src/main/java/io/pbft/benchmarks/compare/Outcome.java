@@ -23,7 +23,7 @@ import java.util.Objects;
 record Outcome(
         int round,
         String service,
-        Cell cell,
+        WorkloadCell cell,
         String started,
         boolean steady,
         long warmUpSeconds,

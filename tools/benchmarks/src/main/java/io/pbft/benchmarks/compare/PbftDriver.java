@@ -1,7 +1,7 @@
 package io.pbft.benchmarks.compare;
 
 import io.pbft.benchmarks.Driver;
-import io.pbft.cli.load.Load;
+import io.pbft.cli.load.LoadGenerator;
 import io.pbft.client.ClientConfig;
 import io.pbft.client.ClientThreads;
 import io.pbft.client.PbftClient;
@@ -27,7 +27,7 @@ final class PbftDriver implements Driver {
     private final List<PbftClient> clients = new ArrayList<>();
     private final Path directory;
     private final ClusterConfig cluster;
-    private volatile int identities = 1;
+    private volatile int activeClientCount = 1;
 
     PbftDriver(Path directory) {
         this.directory = directory;
@@ -39,7 +39,7 @@ final class PbftDriver implements Driver {
         while (clients.size() < among) {
             connect(Math.min(CONCURRENT_CONNECTS_MAX, among - clients.size()));
         }
-        identities = among;
+        activeClientCount = among;
         put(0, Bytes.EMPTY).join();
     }
 
@@ -50,22 +50,25 @@ final class PbftDriver implements Driver {
             Path key = directory.resolve("client-" + id).resolve(ClientConfig.KEY_FILE);
             ClientConfig config = ClientConfig.of(cluster, id, key);
             PbftClient client = PbftClient.connect(
-                    config.withOutstandingMax(Load.OPEN_OUTSTANDING_MAX, config.outstandingBytesMax()), threads);
+                    config.withOutstandingMax(LoadGenerator.OPEN_LOOP_IN_FLIGHT_MAX, config.outstandingBytesMax()),
+                    threads);
             clients.add(client);
-            answered.add(client.submit(new KvOperation.Put(Driver.key(id), Bytes.EMPTY).encode()));
+            answered.add(client.submit(new KvOperation.Put(Driver.workerKey(id), Bytes.EMPTY).encode()));
         }
         CompletableFuture.allOf(answered.toArray(CompletableFuture[]::new)).join();
     }
 
     @Override
     public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
-        return clients.get(worker % identities).submit(new KvOperation.Put(key, value).encode());
+        return clients.get(worker % activeClientCount).submit(new KvOperation.Put(key, value).encode());
     }
 
     @Override
-    public CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
-        return clients.get(worker % identities)
-                .read(new KvOperation.Get(key).encode(), mode == Mode.FAST ? ReadMode.FAST : ReadMode.ORDERED);
+    public CompletableFuture<?> read(int worker, Bytes key, ReadConsistency mode) {
+        return clients.get(worker % activeClientCount)
+                .read(
+                        new KvOperation.Get(key).encode(),
+                        mode == ReadConsistency.FAST ? ReadMode.FAST : ReadMode.ORDERED);
     }
 
     @Override

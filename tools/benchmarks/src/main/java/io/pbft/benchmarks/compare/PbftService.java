@@ -46,22 +46,22 @@ public final class PbftService implements Service {
     private static final int START_SECONDS_MAX = 120;
     private static final long POLL_MILLIS = 50;
     private static final int FILL_VALUE_BYTES = 4_000;
-    private static final int FILL_OUTSTANDING = 100;
-    private static final int STATUS_MILLIS_MAX = 2_000;
+    private static final int FILL_IN_FLIGHT = 100;
+    private static final int STATUS_TIMEOUT_MILLIS = 2_000;
     private static final String BYZANTINE_BEHAVIORS = "lie-reply,lie-read,lie-events";
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
      * The configuration of a pbft run.
      *
-     * @param liar whether the last replica falsifies results, reads and events
-     * @param dead whether f backups are killed before the load starts
+     * @param byzantine whether the last replica falsifies results, reads and events
+     * @param killsBackups whether f backups are killed before the load starts
      * @param transferMegabytes the size of the state that a replica with a lost disk fetches during the measurement, or
      *     0 for no state transfer
      */
-    record Variant(int replicas, boolean liar, boolean dead, int transferMegabytes, Events events) {
+    record Variant(int replicas, boolean byzantine, boolean killsBackups, int transferMegabytes, EventMode events) {
         /** How the events of write operations are handled. */
-        enum Events {
+        enum EventMode {
             /** Replicas store events, but no client subscribes. */
             KEPT,
             /** Replicas do not store events. */
@@ -70,20 +70,20 @@ public final class PbftService implements Service {
             FOLLOWED
         }
 
-        private static final Pattern NAME =
+        private static final Pattern NAME_PATTERN =
                 Pattern.compile("pbft(-n(?<n>\\d+))?(?<liar>-liar)?(?<dead>-dead)?(-transfer(?<transfer>\\d*))?"
                         + "(?<events>-no-events|-followed)?");
 
-        private static final int TRANSFER_MEGABYTES = 200;
+        private static final int DEFAULT_TRANSFER_MEGABYTES = 200;
 
-        boolean transfer() {
+        boolean hasStateTransfer() {
             return transferMegabytes > 0;
         }
 
         static Variant of(String name) {
-            Matcher matcher = NAME.matcher(name);
+            Matcher matcher = NAME_PATTERN.matcher(name);
             if (!matcher.matches()) {
-                throw new IllegalArgumentException("--services: expected some of " + Services.NAMES
+                throw new IllegalArgumentException("--services: expected some of " + Services.DEFAULT_NAMES
                         + ", or etcd, pbft-nN, pbft-liar, pbft-dead, pbft-transfer, pbft-no-events, pbft-followed,"
                         + " found " + name);
             }
@@ -93,55 +93,58 @@ public final class PbftService implements Service {
                     replicas,
                     matcher.group("liar") != null,
                     matcher.group("dead") != null,
-                    megabytes == null ? 0 : megabytes.isEmpty() ? TRANSFER_MEGABYTES : Integer.parseInt(megabytes),
+                    megabytes == null
+                            ? 0
+                            : megabytes.isEmpty() ? DEFAULT_TRANSFER_MEGABYTES : Integer.parseInt(megabytes),
                     matcher.group("events") == null
-                            ? Events.KEPT
-                            : matcher.group("events").equals("-followed") ? Events.FOLLOWED : Events.NONE);
+                            ? EventMode.KEPT
+                            : matcher.group("events").equals("-followed") ? EventMode.FOLLOWED : EventMode.NONE);
         }
     }
 
     private final Variant variant;
     private final Path directory;
     private final ClusterConfig cluster;
-    private final Child up;
+    private final Subprocess upProcess;
 
     /** Replicas that were restarted. */
-    private final List<Child> restartedReplicas = new ArrayList<>();
+    private final List<Subprocess> restartedReplicas = new ArrayList<>();
 
     /** The client that subscribes to all events, if any. */
     private Optional<PbftClient> subscriber = Optional.empty();
 
     private final AtomicLong receivedEvents = new AtomicLong();
 
-    private PbftService(Variant variant, Path directory, ClusterConfig cluster, Child up) {
+    private PbftService(Variant variant, Path directory, ClusterConfig cluster, Subprocess upProcess) {
         this.variant = variant;
         this.directory = directory;
         this.cluster = cluster;
-        this.up = up;
+        this.upProcess = upProcess;
     }
 
     static PbftService start(Variant variant, Path directory, int clients) throws IOException, InterruptedException {
         Services.initCluster(directory, variant.replicas(), clients);
-        if (variant.events() == Variant.Events.NONE) {
+        if (variant.events() == Variant.EventMode.NONE) {
             disableEvents(directory.resolve("cluster.json").toFile());
         }
         Path log = directory.resolve("up.log");
-        Child up = Child.server(List.of(Child.launcher(), "up", "--dir", directory.toString()), log);
+        Subprocess up =
+                Subprocess.startLogged(List.of(Subprocess.launcherPath(), "up", "--dir", directory.toString()), log);
         try {
             awaitLine(log, "are up");
             ClusterConfig cluster = ClusterConfig.read(directory.resolve("cluster.json"), new Ed25519());
             PbftService service = new PbftService(variant, directory, cluster, up);
-            for (int i = 0; variant.dead() && i < cluster.quorum().faulty(); i++) {
+            for (int i = 0; variant.killsBackups() && i < cluster.quorum().faulty(); i++) {
                 service.kill(variant.replicas() - 1 - i);
             }
-            if (variant.liar()) {
+            if (variant.byzantine()) {
                 service.restartAsByzantine(variant.replicas() - 1);
             }
-            if (variant.events() == Variant.Events.FOLLOWED) {
+            if (variant.events() == Variant.EventMode.FOLLOWED) {
                 service.subscribe();
             }
-            if (variant.transfer()) {
-                fill(directory, variant.transferMegabytes(), FILL_VALUE_BYTES);
+            if (variant.hasStateTransfer()) {
+                writeFillerData(directory, variant.transferMegabytes(), FILL_VALUE_BYTES);
             }
             return service;
         } catch (IOException | InterruptedException | RuntimeException e) {
@@ -173,14 +176,14 @@ public final class PbftService implements Service {
     }
 
     /** Writes the given amount of data in values of {@code valueBytes} each. */
-    static void fill(Path directory, int megabytes, int valueBytes) {
+    static void writeFillerData(Path directory, int megabytes, int valueBytes) {
         byte[] bytes = new byte[valueBytes];
         new SplittableRandom(megabytes).nextBytes(bytes);
         Bytes value = Bytes.wrap(bytes);
         Deque<CompletableFuture<Reply>> puts = new ArrayDeque<>();
         try (PbftClient client = PbftClient.connect(ClientConfig.fromDirectory(directory, 0))) {
             for (long i = 0; i < megabytes * 1_000_000L / valueBytes; i++) {
-                if (puts.size() == FILL_OUTSTANDING) {
+                if (puts.size() == FILL_IN_FLIGHT) {
                     puts.remove().join();
                 }
                 puts.add(client.submit(new KvOperation.Put(Bytes.utf8("filler/" + i), value).encode()));
@@ -223,20 +226,22 @@ public final class PbftService implements Service {
     @Override
     public List<Long> pids() throws IOException {
         List<Long> pids = new ArrayList<>();
-        for (int i = 0; i < measuredReplicas(); i++) {
+        for (int i = 0; i < measuredReplicaCount(); i++) {
             pids.add(pid(i));
         }
         return pids;
     }
 
-    private int measuredReplicas() {
-        int away = variant.transfer() ? 1 : variant.dead() ? cluster.quorum().faulty() : 0;
+    private int measuredReplicaCount() {
+        int away = variant.hasStateTransfer()
+                ? 1
+                : variant.killsBackups() ? cluster.quorum().faulty() : 0;
         return variant.replicas() - away;
     }
 
     @Override
     public List<Storage> storage() {
-        return IntStream.range(0, measuredReplicas())
+        return IntStream.range(0, measuredReplicaCount())
                 .mapToObj(id -> new Storage(
                         directory.resolve("replica-" + id),
                         Optional.of(ReplicaFolder.of(directory, id).journal())))
@@ -246,7 +251,7 @@ public final class PbftService implements Service {
     @Override
     public List<Long> viewChanges() throws IOException, InterruptedException {
         List<Long> changes = new ArrayList<>();
-        for (int id = 0; id < measuredReplicas(); id++) {
+        for (int id = 0; id < measuredReplicaCount(); id++) {
             changes.add(awaitStatus(id, "report its status", any -> true).viewChanges());
         }
         return changes;
@@ -254,7 +259,7 @@ public final class PbftService implements Service {
 
     /** Restarts a backup with the command line that {@code pbft up} gave it, so that it has the same heap size. */
     @Override
-    public Optional<Double> restartSeconds() throws IOException, InterruptedException {
+    public Optional<Double> measureRestartSeconds() throws IOException, InterruptedException {
         ReplicaStatus first = awaitStatus(0, "report its status", any -> true);
         int id = first.role().equals("primary") ? 1 : 0;
         ProcessHandle.Info process = ProcessHandle.of(pid(id)).orElseThrow().info();
@@ -262,7 +267,7 @@ public final class PbftService implements Service {
         command.addAll(List.of(process.arguments().orElseThrow()));
         kill(id);
         long begun = System.nanoTime();
-        restartedReplicas.add(Child.server(command, directory.resolve("restart.log")));
+        restartedReplicas.add(Subprocess.startLogged(command, directory.resolve("restart.log")));
         awaitStatus(
                 id,
                 "catch up after its restart",
@@ -293,22 +298,22 @@ public final class PbftService implements Service {
 
     @Override
     public void beforeMeasuring() throws IOException, InterruptedException {
-        if (!variant.transfer()) {
+        if (!variant.hasStateTransfer()) {
             return;
         }
         int id = variant.replicas() - 1;
         kill(id);
         Path folder = directory.resolve("replica-" + id);
-        delete(folder.resolve("journal"));
-        delete(folder.resolve("state"));
+        deleteRecursively(folder.resolve("journal"));
+        deleteRecursively(folder.resolve("state"));
         restartedReplicas.add(restartReplica(id, List.of("--rejoin"), "rejoin.log"));
-        awaitStatus(id, "start a state transfer", PbftService::fetches);
+        awaitStatus(id, "start a state transfer", PbftService::hasStartedTransfer);
     }
 
     /** Restarts a killed replica in a new process. */
-    Child restartReplica(int id, List<String> options, String log) throws IOException {
+    Subprocess restartReplica(int id, List<String> options, String log) throws IOException {
         List<String> command = new ArrayList<>(List.of(
-                Child.launcher(),
+                Subprocess.launcherPath(),
                 "replica",
                 "--dir",
                 directory.toString(),
@@ -316,21 +321,21 @@ public final class PbftService implements Service {
                 Integer.toString(id),
                 "--end-with-input"));
         command.addAll(options);
-        return Child.server(command, directory.resolve(log));
+        return Subprocess.startLogged(command, directory.resolve(log));
     }
 
     /** Returns whether the transfer has started. Process startup can take as long as a short measurement. */
-    private static boolean fetches(ReplicaStatus status) {
+    private static boolean hasStartedTransfer(ReplicaStatus status) {
         return status.transfer() != null || status.lastExecuted() > 0;
     }
 
     /** Reports the progress of the state transfer or event subscription. */
     @Override
     public Optional<String> afterMeasuring() {
-        if (variant.events() == Variant.Events.FOLLOWED) {
+        if (variant.events() == Variant.EventMode.FOLLOWED) {
             return Optional.of("followed " + receivedEvents.get() + " events so far");
         }
-        if (!variant.transfer()) {
+        if (!variant.hasStateTransfer()) {
             return Optional.empty();
         }
         int id = variant.replicas() - 1;
@@ -351,8 +356,8 @@ public final class PbftService implements Service {
             URLConnection connection = URI.create("http://127.0.0.1:" + address.port() + "/status")
                     .toURL()
                     .openConnection(Proxy.NO_PROXY);
-            connection.setConnectTimeout(STATUS_MILLIS_MAX);
-            connection.setReadTimeout(STATUS_MILLIS_MAX);
+            connection.setConnectTimeout(STATUS_TIMEOUT_MILLIS);
+            connection.setReadTimeout(STATUS_TIMEOUT_MILLIS);
             return Optional.of(JSON.readValue(connection.getInputStream(), ReplicaStatus.class));
         } catch (IOException e) {
             // The replica is not running yet.
@@ -360,7 +365,7 @@ public final class PbftService implements Service {
         }
     }
 
-    public static void delete(Path folder) throws IOException {
+    public static void deleteRecursively(Path folder) throws IOException {
         if (!Files.exists(folder)) {
             return;
         }
@@ -382,10 +387,10 @@ public final class PbftService implements Service {
     @Override
     public void close() {
         subscriber.ifPresent(PbftClient::close);
-        restartedReplicas.forEach(Child::kill);
+        restartedReplicas.forEach(Subprocess::kill);
         // The replicas would exit when "up" closes their standard input, but not immediately.
-        List<ProcessHandle> replicas = up.children();
-        up.kill();
+        List<ProcessHandle> replicas = upProcess.children();
+        upProcess.kill();
         replicas.forEach(replica -> {
             replica.destroyForcibly();
             replica.onExit().join();

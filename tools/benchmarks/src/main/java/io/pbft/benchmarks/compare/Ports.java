@@ -12,7 +12,7 @@ public final class Ports {
     private Ports() {}
 
     /** Returns consecutive free ports below the ephemeral port range. */
-    public static List<Integer> free(int count) {
+    public static List<Integer> reserveConsecutive(int count) {
         for (int i = 0; i < 1_000; i++) {
             int base = ThreadLocalRandom.current().nextInt(10_000, 32_000 - count);
             if (IntStream.range(base, base + count).allMatch(Ports::reserve)) {

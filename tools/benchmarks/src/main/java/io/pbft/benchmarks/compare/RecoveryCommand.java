@@ -26,9 +26,9 @@ import picocli.CommandLine.Option;
         },
         footer = {"Example:", "  tools/benchmarks/run recovery --dir /tmp/recovery --megabytes 0,10,20,35"})
 public final class RecoveryCommand implements Callable<Integer> {
-    private static final int REPLICA = 3;
+    private static final int RESTARTED_REPLICA = 3;
     private static final int VALUE_BYTES = 250_000;
-    private static final int SECONDS_MAX = 60;
+    private static final int TIMEOUT_SECONDS = 60;
 
     @Option(
             names = "--dir",
@@ -65,20 +65,21 @@ public final class RecoveryCommand implements Callable<Integer> {
 
     private void measure(Path cluster, int many) throws Exception {
         try (PbftService service = PbftService.start(PbftService.Variant.of("pbft"), cluster, 1)) {
-            PbftService.fill(cluster, many, VALUE_BYTES);
+            PbftService.writeFillerData(cluster, many, VALUE_BYTES);
             List<RestartTimes> starts = new ArrayList<>();
             long journalBytes = 0;
             awaitCaughtUp(cluster, System.nanoTime());
-            service.kill(REPLICA);
+            service.kill(RESTARTED_REPLICA);
             for (int round = 0; round < rounds; round++) {
-                journalBytes = bytes(ReplicaFolder.of(cluster, REPLICA).journal());
+                journalBytes = directoryBytes(
+                        ReplicaFolder.of(cluster, RESTARTED_REPLICA).journal());
                 long begin = System.nanoTime();
-                Child replica = service.restartReplica(REPLICA, List.of(), "again.log");
+                Subprocess replica = service.restartReplica(RESTARTED_REPLICA, List.of(), "again.log");
                 try {
                     double answers = awaitResponse(cluster, begin);
                     starts.add(new RestartTimes(answers, awaitCaughtUp(cluster, begin)));
                 } finally {
-                    service.kill(REPLICA);
+                    service.kill(RESTARTED_REPLICA);
                     replica.kill();
                 }
             }
@@ -96,7 +97,7 @@ public final class RecoveryCommand implements Callable<Integer> {
         return values.stream().sorted().toList().get(values.size() / 2);
     }
 
-    private static long bytes(Path folder) throws IOException {
+    private static long directoryBytes(Path folder) throws IOException {
         try (Stream<Path> files = Files.list(folder)) {
             long bytes = 0;
             for (Path file : files.toList()) {
@@ -107,22 +108,23 @@ public final class RecoveryCommand implements Callable<Integer> {
     }
 
     private static double awaitResponse(Path cluster, long begin) throws Exception {
-        while (lastExecuted(cluster, REPLICA) < 0) {
-            await(begin);
+        while (lastExecuted(cluster, RESTARTED_REPLICA) < 0) {
+            sleepOrTimeOut(begin);
         }
         return (System.nanoTime() - begin) / 1e6;
     }
 
     private static double awaitCaughtUp(Path cluster, long begin) throws Exception {
-        while (lastExecuted(cluster, REPLICA) < lastExecuted(cluster, 0)) {
-            await(begin);
+        while (lastExecuted(cluster, RESTARTED_REPLICA) < lastExecuted(cluster, 0)) {
+            sleepOrTimeOut(begin);
         }
         return (System.nanoTime() - begin) / 1e6;
     }
 
-    private static void await(long begin) throws IOException, InterruptedException {
-        if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(SECONDS_MAX)) {
-            throw new IOException("replica " + REPLICA + " did not catch up within " + SECONDS_MAX + " s");
+    private static void sleepOrTimeOut(long begin) throws IOException, InterruptedException {
+        if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
+            throw new IOException(
+                    "replica " + RESTARTED_REPLICA + " did not catch up within " + TIMEOUT_SECONDS + " s");
         }
         TimeUnit.MILLISECONDS.sleep(2);
     }

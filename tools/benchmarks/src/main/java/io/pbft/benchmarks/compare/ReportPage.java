@@ -13,10 +13,10 @@ import java.util.stream.Collectors;
 final class ReportPage {
     private static final int WIDTH = 460;
     private static final int HEIGHT = 260;
-    private static final int LEFT = 56;
-    private static final int RIGHT = 12;
-    private static final int TOP = 14;
-    private static final int BOTTOM = 34;
+    private static final int MARGIN_LEFT = 56;
+    private static final int MARGIN_RIGHT = 12;
+    private static final int MARGIN_TOP = 14;
+    private static final int MARGIN_BOTTOM = 34;
     private static final List<String> COLOURS =
             List.of("#0b5fa5", "#c2410c", "#15803d", "#6b7280", "#7c3aed", "#b45309", "#be185d");
 
@@ -53,14 +53,14 @@ final class ReportPage {
         page.append("</p>");
         Set<String> kinds = summaries.stream()
                 .filter(summary -> summary.cell().rate() == 0)
-                .map(summary -> summary.cell().workload())
+                .map(summary -> summary.cell().describeWithoutLoad())
                 .collect(Collectors.toCollection(LinkedHashSet::new));
         for (String kind : kinds) {
             page.append("<h2>").append(escape(kind)).append("</h2><div class=\"plots\">");
             plot(page, kind, "operations per second", Report.Summary::perSecond);
             plot(page, kind, "median latency, ms", Report.Summary::p50Millis);
             plot(page, kind, "99 % latency, ms", Report.Summary::p99Millis);
-            plot(page, kind, "CPU of one server for one operation, \u00b5s", Report.Summary::serverMicros);
+            plot(page, kind, "CPU of one server for one operation, \u00b5s", Report.Summary::serverCpuMicros);
             page.append("</div>");
         }
         table(page);
@@ -72,10 +72,11 @@ final class ReportPage {
     }
 
     /** Plots {@code value} against the number of outstanding operations on logarithmic axes. */
-    private void plot(StringBuilder page, String kind, String title, Function<Report.Summary, Report.Spread> value) {
+    private void plot(
+            StringBuilder page, String kind, String title, Function<Report.Summary, Report.MedianAndRange> value) {
         List<Report.Summary> points = summaries.stream()
                 .filter(summary -> summary.cell().rate() == 0
-                        && summary.cell().workload().equals(kind)
+                        && summary.cell().describeWithoutLoad().equals(kind)
                         && value.apply(summary).min() > 0)
                 .toList();
         if (points.isEmpty()) {
@@ -85,67 +86,81 @@ final class ReportPage {
                 points.stream().mapToDouble(p -> value.apply(p).min()).min().orElse(1);
         double highest =
                 points.stream().mapToDouble(p -> value.apply(p).max()).max().orElse(1);
-        Axis y = Axis.over(lowest, highest, HEIGHT - BOTTOM, TOP);
+        Axis y = Axis.covering(lowest, highest, HEIGHT - MARGIN_BOTTOM, MARGIN_TOP);
         double most =
                 points.stream().mapToDouble(p -> p.cell().outstanding()).max().orElse(1);
         double least =
                 points.stream().mapToDouble(p -> p.cell().outstanding()).min().orElse(1);
-        Axis x = Axis.over(least, most, LEFT, WIDTH - RIGHT);
+        Axis x = Axis.covering(least, most, MARGIN_LEFT, WIDTH - MARGIN_RIGHT);
         page.append("<figure><figcaption>").append(escape(title)).append("</figcaption>");
         page.append(String.format(Locale.ROOT, "<svg width=\"%d\" height=\"%d\" role=\"img\">", WIDTH, HEIGHT));
         for (double tick : y.ticks()) {
-            svg(page, "<path d=\"M%d %.1fH%d\" stroke=\"#e5e7eb\"/>", LEFT, y.at(tick), WIDTH - RIGHT);
-            svg(page, "<text x=\"%d\" y=\"%.1f\" text-anchor=\"end\">%s</text>", LEFT - 6, y.at(tick) + 4, tick(tick));
+            appendFormatted(
+                    page,
+                    "<path d=\"M%d %.1fH%d\" stroke=\"#e5e7eb\"/>",
+                    MARGIN_LEFT,
+                    y.positionOf(tick),
+                    WIDTH - MARGIN_RIGHT);
+            appendFormatted(
+                    page,
+                    "<text x=\"%d\" y=\"%.1f\" text-anchor=\"end\">%s</text>",
+                    MARGIN_LEFT - 6,
+                    y.positionOf(tick) + 4,
+                    formatTick(tick));
         }
         points.stream()
                 .map(p -> p.cell().outstanding())
                 .distinct()
-                .forEach(outstanding -> svg(
+                .forEach(outstanding -> appendFormatted(
                         page,
                         "<text x=\"%.1f\" y=\"%d\" text-anchor=\"middle\">%d</text>",
-                        x.at(outstanding),
-                        HEIGHT - BOTTOM + 16,
+                        x.positionOf(outstanding),
+                        HEIGHT - MARGIN_BOTTOM + 16,
                         outstanding));
-        svg(page, "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">outstanding</text>", WIDTH - RIGHT, HEIGHT - 4);
+        appendFormatted(
+                page,
+                "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">outstanding</text>",
+                WIDTH - MARGIN_RIGHT,
+                HEIGHT - 4);
         for (String service : services) {
-            line(page, points, service, x, y, value);
+            appendSeries(page, points, service, x, y, value);
         }
         page.append("</svg></figure>");
     }
 
-    private void line(
+    private void appendSeries(
             StringBuilder page,
             List<Report.Summary> points,
             String service,
             Axis x,
             Axis y,
-            Function<Report.Summary, Report.Spread> value) {
+            Function<Report.Summary, Report.MedianAndRange> value) {
         List<String> path = new ArrayList<>();
         for (Report.Summary point : points) {
             if (!point.service().equals(service)) {
                 continue;
             }
-            double across = x.at(point.cell().outstanding());
-            Report.Spread spread = value.apply(point);
-            path.add(String.format(Locale.ROOT, "%.1f %.1f", across, y.at(spread.median())));
-            svg(
+            double across = x.positionOf(point.cell().outstanding());
+            Report.MedianAndRange spread = value.apply(point);
+            path.add(String.format(Locale.ROOT, "%.1f %.1f", across, y.positionOf(spread.median())));
+            appendFormatted(
                     page,
                     "<path d=\"M%.1f %.1fV%.1f\" stroke=\"%s\" stroke-opacity=\".45\" stroke-width=\"3\"/>",
                     across,
-                    y.at(spread.min()),
-                    y.at(spread.max()),
+                    y.positionOf(spread.min()),
+                    y.positionOf(spread.max()),
                     colour(service));
-            svg(
+            appendFormatted(
                     page,
                     "<circle cx=\"%.1f\" cy=\"%.1f\" r=\"3\" fill=\"%s\"><title>%s: %s</title></circle>",
                     across,
-                    y.at(spread.median()),
+                    y.positionOf(spread.median()),
                     colour(service),
                     escape(service),
-                    number(spread.median()));
+                    formatNumber(spread.median()));
         }
         if (path.size() > 1) {
-            svg(
+            appendFormatted(
                     page,
                     "<path d=\"M%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"1.5\"/>",
                     String.join("L", path),
@@ -158,9 +173,9 @@ final class ReportPage {
         page.append(
                 "<th>50 % ms<th>99 % ms<th>CPU \u00b5s a server<th>CPU \u00b5s the client<th>MiB<th>disturbed</tr>");
         for (Report.Summary summary : summaries) {
-            String load = summary.cell().rate() == 0 || summary.cell().isAtGivenRate()
+            String load = summary.cell().rate() == 0 || summary.cell().hasFixedRate()
                     ? summary.cell().describe()
-                    : summary.cell().workload() + ", open loop at a share of the saturation rate";
+                    : summary.cell().describeWithoutLoad() + ", open loop at a share of the saturation rate";
             page.append("<tr><td>").append(escape(load));
             page.append("<td>").append(escape(summary.service()));
             page.append("<td>").append(summary.rounds());
@@ -170,27 +185,27 @@ final class ReportPage {
                 summary.perSecond().max(),
                 summary.p50Millis().median(),
                 summary.p99Millis().median(),
-                summary.serverMicros().median(),
-                summary.clientMicros().median(),
+                summary.serverCpuMicros().median(),
+                summary.clientCpuMicros().median(),
                 summary.residentMiB().median()
             }) {
-                page.append("<td>").append(number(cell));
+                page.append("<td>").append(formatNumber(cell));
             }
-            page.append("<td>").append(summary.disturbed()).append("</tr>");
+            page.append("<td>").append(summary.disturbedRounds()).append("</tr>");
         }
         page.append("</table><p>Disturbed: rounds in which other processes used more than 10 % of the CPUs.</p>");
     }
 
     @FormatMethod
-    private static void svg(StringBuilder page, String format, Object... values) {
+    private static void appendFormatted(StringBuilder page, String format, Object... values) {
         page.append(String.format(Locale.ROOT, format, values));
     }
 
-    private static String number(double value) {
+    private static String formatNumber(double value) {
         return String.format(Locale.ROOT, value >= 100 ? "%,.0f" : "%.2f", value);
     }
 
-    private static String tick(double value) {
+    private static String formatTick(double value) {
         return value >= 1 ? String.format(Locale.ROOT, "%,.0f", value) : String.format(Locale.ROOT, "%.2g", value);
     }
 
@@ -202,21 +217,21 @@ final class ReportPage {
     }
 
     /** A logarithmic axis from {@code low} at {@code from} to {@code high} at {@code to}. */
-    private record Axis(double low, double high, double from, double to) {
-        private static final double[] STEPS = {1, 2, 5};
+    private record Axis(double low, double high, double startPixel, double endPixel) {
+        private static final double[] TICK_MULTIPLIERS = {1, 2, 5};
 
-        static Axis over(double low, double high, double from, double to) {
+        static Axis covering(double low, double high, double from, double to) {
             return low == high ? new Axis(low / 2, high * 2, from, to) : new Axis(low * 0.9, high * 1.1, from, to);
         }
 
-        double at(double value) {
-            return from + (to - from) * Math.log(value / low) / Math.log(high / low);
+        double positionOf(double value) {
+            return startPixel + (endPixel - startPixel) * Math.log(value / low) / Math.log(high / low);
         }
 
         List<Double> ticks() {
             List<Double> ticks = new ArrayList<>();
             for (double decade = Math.pow(10, Math.floor(Math.log10(low))); decade <= high; decade *= 10) {
-                for (double step : STEPS) {
+                for (double step : TICK_MULTIPLIERS) {
                     if (decade * step >= low && decade * step <= high) {
                         ticks.add(decade * step);
                     }

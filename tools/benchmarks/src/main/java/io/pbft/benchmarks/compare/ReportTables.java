@@ -15,24 +15,24 @@ final class ReportTables {
     private static final String UNKNOWN = "-";
 
     /** The value of a column in one round, or null if it is unknown. */
-    private interface Value {
+    private interface ColumnValue {
         @Nullable
         Number of(Outcome outcome, Footprint footprint);
     }
 
     /** @param statistic selects the figure to show from the values of all rounds */
-    private record Column(String title, Value value, Function<Report.Spread, String> statistic) {
-        Column(String title, Value value) {
-            this(title, value, spread -> number(spread.median()));
+    private record Column(String title, ColumnValue value, Function<Report.MedianAndRange, String> statistic) {
+        Column(String title, ColumnValue value) {
+            this(title, value, spread -> formatNumber(spread.median()));
         }
 
-        String cell(List<Outcome> rounds) {
+        String formatCell(List<Outcome> rounds) {
             double[] values = rounds.stream()
                     .map(outcome -> value.of(outcome, outcome.footprint()))
                     .filter(Objects::nonNull)
                     .mapToDouble(Number::doubleValue)
                     .toArray();
-            return values.length == 0 ? UNKNOWN : statistic.apply(Report.Spread.of(values));
+            return values.length == 0 ? UNKNOWN : statistic.apply(Report.MedianAndRange.of(values));
         }
     }
 
@@ -41,9 +41,9 @@ final class ReportTables {
             new Column("p50 (ms)", (o, f) -> o.p50Millis()),
             new Column("p99 (ms)", (o, f) -> o.p99Millis()),
             new Column("p99.9 (ms)", (o, f) -> o.p999Millis()),
-            new Column("Longest (ms)", (o, f) -> o.maxMillis(), spread -> number(spread.max())),
-            new Column("View changes", (o, f) -> f.viewChanges(), spread -> whole(spread.max())),
-            new Column("Errors", (o, f) -> o.failures(), spread -> whole(spread.max())),
+            new Column("Longest (ms)", (o, f) -> o.maxMillis(), spread -> formatNumber(spread.max())),
+            new Column("View changes", (o, f) -> f.viewChanges(), spread -> formatInteger(spread.max())),
+            new Column("Errors", (o, f) -> o.failures(), spread -> formatInteger(spread.max())),
             new Column("Written per put (KB)", (o, f) -> ratio(o.writtenBytes(), 1e3 * f.writes() * o.servers())),
             new Column(
                     "Device per put (KB)",
@@ -53,7 +53,7 @@ final class ReportTables {
             new Column(
                     "Peak anonymous (MB)",
                     (o, f) -> ratio(f.peakAnonymousBytes(), f.peakAnonymousBytes() == 0 ? 0 : MB),
-                    spread -> number(spread.max())),
+                    spread -> formatNumber(spread.max())),
             new Column("Server CPU (\u00b5s)", (o, f) -> o.serverMicrosPerOperation()),
             new Column("Client CPU (\u00b5s)", (o, f) -> o.clientMicrosPerOperation()),
             new Column("Restart (s)", (o, f) -> f.restartSeconds()));
@@ -66,7 +66,8 @@ final class ReportTables {
                 .append("All other figures are medians. Sizes and server CPU time are per server.\n");
         Map<String, List<Report.Summary>> workloads = summaries.stream()
                 .collect(Collectors.groupingBy(
-                        summary -> summary.cell().workload() + (summary.cell().rate() > 0 ? ", fixed rate" : ""),
+                        summary -> summary.cell().describeWithoutLoad()
+                                + (summary.cell().rate() > 0 ? ", fixed rate" : ""),
                         LinkedHashMap::new,
                         Collectors.toList()));
         workloads.forEach((workload, rows) -> table(page, workload, rows));
@@ -76,7 +77,7 @@ final class ReportTables {
     private static void table(StringBuilder page, String workload, List<Report.Summary> rows) {
         List<Column> columns = COLUMNS.stream()
                 .filter(column -> rows.stream()
-                        .anyMatch(row -> !column.cell(row.outcomes()).equals(UNKNOWN)))
+                        .anyMatch(row -> !column.formatCell(row.outcomes()).equals(UNKNOWN)))
                 .toList();
         page.append("\n### ").append(Character.toUpperCase(workload.charAt(0))).append(workload.substring(1));
         page.append("\n\n| System | In flight |");
@@ -85,10 +86,13 @@ final class ReportTables {
         for (Report.Summary row : rows) {
             page.append("| ").append(row.service().equals("zookeeper") ? "ZooKeeper" : row.service());
             page.append(" | ")
-                    .append(row.cell().rate() > 0 ? UNKNOWN : whole(row.cell().outstanding()))
+                    .append(
+                            row.cell().rate() > 0
+                                    ? UNKNOWN
+                                    : formatInteger(row.cell().outstanding()))
                     .append(" |");
             columns.forEach(column ->
-                    page.append(' ').append(column.cell(row.outcomes())).append(" |"));
+                    page.append(' ').append(column.formatCell(row.outcomes())).append(" |"));
             page.append('\n');
         }
     }
@@ -97,18 +101,18 @@ final class ReportTables {
         return dividend == null || divisor == 0 ? null : dividend / divisor;
     }
 
-    private static String medianAndRange(Report.Spread spread) {
-        return whole(spread.median())
+    private static String medianAndRange(Report.MedianAndRange spread) {
+        return formatInteger(spread.median())
                 + (spread.min() == spread.max()
                         ? ""
-                        : " (" + whole(spread.min()) + "\u2013" + whole(spread.max()) + ")");
+                        : " (" + formatInteger(spread.min()) + "\u2013" + formatInteger(spread.max()) + ")");
     }
 
-    private static String number(double value) {
-        return value >= 10 ? whole(value) : String.format(Locale.ROOT, value >= 1 ? "%.1f" : "%.2f", value);
+    private static String formatNumber(double value) {
+        return value >= 10 ? formatInteger(value) : String.format(Locale.ROOT, value >= 1 ? "%.1f" : "%.2f", value);
     }
 
-    private static String whole(double value) {
+    private static String formatInteger(double value) {
         return String.format(Locale.ROOT, "%,.0f", value);
     }
 }

@@ -1,6 +1,6 @@
 package io.pbft.benchmarks.compare;
 
-import io.pbft.benchmarks.floor.FloorServer;
+import io.pbft.benchmarks.floor.UnreplicatedServer;
 import io.pbft.benchmarks.rival.RatisServer;
 import io.pbft.benchmarks.rival.ZooKeeperServer;
 import io.pbft.crypto.Ed25519;
@@ -38,7 +38,7 @@ public final class ServeCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Thread watch = new Thread(ServeCommand::endWithInput, "parent-watch");
+        Thread watch = new Thread(ServeCommand::haltWhenStdinCloses, "parent-watch");
         watch.setDaemon(true);
         watch.start();
         switch (service) {
@@ -50,7 +50,7 @@ public final class ServeCommand implements Callable<Integer> {
             case FLOOR -> {
                 NativeProvider.register();
                 ClusterConfig cluster = ClusterConfig.read(dir.resolve("cluster.json"), new Ed25519());
-                try (FloorServer server = new FloorServer(cluster, dir.resolve("replica-0"))) {
+                try (UnreplicatedServer server = new UnreplicatedServer(cluster, dir.resolve("replica-0"))) {
                     watch.join();
                     if (server.failure() != null) {
                         throw new IllegalStateException("the server failed", server.failure());
@@ -61,7 +61,7 @@ public final class ServeCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static void endWithInput() {
+    private static void haltWhenStdinCloses() {
         try (InputStream in = System.in) {
             while (in.read() >= 0) {
                 // Only the end of input matters.

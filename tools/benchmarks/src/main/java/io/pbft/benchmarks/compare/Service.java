@@ -16,9 +16,9 @@ interface Service extends AutoCloseable {
     /**
      * The files of one server.
      *
-     * @param log the subdirectory of the write-ahead log, if the service has one
+     * @param walDirectory the subdirectory of the write-ahead log, if the service has one
      */
-    record Storage(Path directory, Optional<Path> log) {}
+    record Storage(Path directory, Optional<Path> walDirectory) {}
 
     List<Storage> storage();
 
@@ -31,7 +31,7 @@ interface Service extends AutoCloseable {
      * Sends SIGKILL to a server that is not the leader, and starts it again. Returns the seconds from that start until
      * the server has caught up and serves, or empty if the service does not support this measurement.
      */
-    default Optional<Double> restartSeconds() throws IOException, InterruptedException {
+    default Optional<Double> measureRestartSeconds() throws IOException, InterruptedException {
         return Optional.empty();
     }
 
@@ -51,16 +51,16 @@ interface Service extends AutoCloseable {
     /**
      * Starts a service in an empty directory.
      *
-     * @param name one of {@link Services#NAMES}, or a pbft variant such as {@code pbft-n7}, {@code pbft-dead} or {@code
+     * @param name one of {@link Services#DEFAULT_NAMES}, or a pbft variant such as {@code pbft-n7}, {@code pbft-dead} or {@code
      *     pbft-transfer}
      * @param clients the number of client identities
      */
     static Service start(String name, Path directory, int clients) throws IOException, InterruptedException {
         return switch (name) {
-            case "zookeeper" -> Services.zooKeeper(directory);
+            case "zookeeper" -> Services.startZooKeeper(directory);
             case "etcd" -> new EtcdService(directory);
-            case "ratis" -> Services.ratis(directory);
-            case "floor" -> Services.floor(directory, clients);
+            case "ratis" -> Services.startRatis(directory);
+            case "floor" -> Services.startUnreplicated(directory, clients);
             case "front-end", "front-end-liar" -> {
                 String replicas = name.replace("front-end", "pbft");
                 PbftService cluster = PbftService.start(PbftService.Variant.of(replicas), directory, clients);

@@ -11,46 +11,47 @@ import java.util.stream.IntStream;
 
 /** Starts the comparison systems with their default settings. */
 public final class Services {
-    static final List<String> NAMES = List.of("pbft", "zookeeper", "ratis", "floor");
+    static final List<String> DEFAULT_NAMES = List.of("pbft", "zookeeper", "ratis", "floor");
 
     /** The number of servers that a crash-tolerant system needs to survive one failure. */
-    static final int SERVERS = 3;
+    static final int SERVER_COUNT = 3;
 
-    private static final int ZOOKEEPER_PORTS = 3;
+    private static final int PORTS_PER_ZOOKEEPER_SERVER = 3;
 
     /** ZooKeeper and Ratis use the JVM's default collector and get more heap than a pbft replica. */
-    private static final List<String> RIVAL_JVM = List.of("-Xmx1g");
+    private static final List<String> OTHER_JVM_OPTIONS = List.of("-Xmx1g");
 
     /** The heap size and collector that {@code pbft up} uses for a replica. */
-    private static final List<String> FLOOR_JVM = List.of("-Xmx256m", "-XX:+UseSerialGC");
+    private static final List<String> UNREPLICATED_JVM_OPTIONS = List.of("-Xmx256m", "-XX:+UseSerialGC");
 
     private Services() {}
 
-    static Service zooKeeper(Path directory) throws IOException {
-        List<Integer> ports = Ports.free(SERVERS * ZOOKEEPER_PORTS);
-        List<Integer> forClients = IntStream.range(0, SERVERS)
-                .mapToObj(i -> ports.get(ZOOKEEPER_PORTS * i))
+    static Service startZooKeeper(Path directory) throws IOException {
+        List<Integer> ports = Ports.reserveConsecutive(SERVER_COUNT * PORTS_PER_ZOOKEEPER_SERVER);
+        List<Integer> forClients = IntStream.range(0, SERVER_COUNT)
+                .mapToObj(i -> ports.get(PORTS_PER_ZOOKEEPER_SERVER * i))
                 .toList();
-        return servers("zookeeper", SERVERS, ports, forClients, directory);
+        return startServers("zookeeper", SERVER_COUNT, ports, forClients, directory);
     }
 
-    static Service ratis(Path directory) throws IOException {
-        List<Integer> ports = Ports.free(SERVERS);
-        return servers("ratis", SERVERS, ports, ports, directory);
+    static Service startRatis(Path directory) throws IOException {
+        List<Integer> ports = Ports.reserveConsecutive(SERVER_COUNT);
+        return startServers("ratis", SERVER_COUNT, ports, ports, directory);
     }
 
     /** Starts a single unreplicated server with the key of replica 0. */
-    static Service floor(Path directory, int clients) throws IOException {
+    static Service startUnreplicated(Path directory, int clients) throws IOException {
         initCluster(directory, 4, clients);
         List<String> arguments = List.of("serve", "--service", "floor", "--dir", directory.toString());
-        Child server = Child.server(Child.java(FLOOR_JVM, arguments), directory.resolve("server.log"));
+        Subprocess server = Subprocess.startLogged(
+                Subprocess.javaCommand(UNREPLICATED_JVM_OPTIONS, arguments), directory.resolve("server.log"));
         List<String> forClients = List.of("--service", "floor", "--dir", directory.toString());
-        return new Running(List.of(server), List.of(directory.resolve("replica-0")), forClients);
+        return new RunningService(List.of(server), List.of(directory.resolve("replica-0")), forClients);
     }
 
-    private static Service servers(
+    private static Service startServers(
             String name, int count, List<Integer> ports, List<Integer> forClients, Path directory) throws IOException {
-        List<Child> servers = new ArrayList<>();
+        List<Subprocess> servers = new ArrayList<>();
         List<Path> directories = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             directories.add(directory.resolve("server-" + i));
@@ -61,15 +62,16 @@ public final class Services {
                     "--id",
                     Integer.toString(i),
                     "--ports",
-                    list(ports),
+                    joinPorts(ports),
                     "--dir",
                     directories.get(i).toString());
-            servers.add(Child.server(Child.java(RIVAL_JVM, arguments), directory.resolve("server-" + i + ".log")));
+            servers.add(Subprocess.startLogged(
+                    Subprocess.javaCommand(OTHER_JVM_OPTIONS, arguments), directory.resolve("server-" + i + ".log")));
         }
-        return new Running(servers, directories, List.of("--service", name, "--ports", list(forClients)));
+        return new RunningService(servers, directories, List.of("--service", name, "--ports", joinPorts(forClients)));
     }
 
-    private static String list(List<Integer> ports) {
+    private static String joinPorts(List<Integer> ports) {
         return String.join(",", ports.stream().map(String::valueOf).toList());
     }
 
@@ -84,13 +86,13 @@ public final class Services {
                 "--clients",
                 Integer.toString(clients),
                 "--base-port",
-                Integer.toString(Ports.free(replicas).get(0)));
+                Integer.toString(Ports.reserveConsecutive(replicas).get(0)));
         if (exit != 0) {
             throw new IllegalStateException("Cannot create a cluster in " + directory);
         }
     }
 
-    private record Running(List<Child> servers, List<Path> directories, List<String> clientArguments)
+    private record RunningService(List<Subprocess> servers, List<Path> directories, List<String> clientArguments)
             implements Service {
         @Override
         public List<Storage> storage() {
@@ -110,12 +112,12 @@ public final class Services {
 
         @Override
         public List<Long> pids() {
-            return servers.stream().map(Child::pid).toList();
+            return servers.stream().map(Subprocess::pid).toList();
         }
 
         @Override
         public void close() {
-            servers.forEach(Child::kill);
+            servers.forEach(Subprocess::kill);
         }
     }
 }

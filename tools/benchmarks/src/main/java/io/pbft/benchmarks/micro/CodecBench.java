@@ -35,13 +35,13 @@ public class CodecBench {
 
     @Setup
     public void setUp() {
-        Cluster cluster = new Cluster(true);
+        MessageFactory cluster = new MessageFactory(true);
         List<Signed<io.pbft.protocol.message.client.Request>> signed = new ArrayList<>();
         for (int i = 0; i < requests; i++) {
             signed.add(cluster.request(1 + (long) i * OPERATIONS, OPERATIONS / requests)
                     .message());
         }
-        Batch batch = new Batch(Cluster.TIME_MILLIS, signed);
+        Batch batch = new Batch(MessageFactory.TIME_MILLIS, signed);
         proposal = cluster.proposal(1, batch).message();
         prepare = cluster.prepare(1, batch.digest(), 1).message();
         prepareFrame = Codec.encode(prepare);
@@ -71,6 +71,6 @@ public class CodecBench {
     /** Creates a new batch each time, because a batch caches its digest. */
     @Benchmark
     public Digest batchDigest() {
-        return new Batch(Cluster.TIME_MILLIS, proposal.batch().requests()).digest();
+        return new Batch(MessageFactory.TIME_MILLIS, proposal.batch().requests()).digest();
     }
 }

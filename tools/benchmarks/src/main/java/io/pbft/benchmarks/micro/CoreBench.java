@@ -29,14 +29,14 @@ import org.openjdk.jmh.annotations.State;
 /**
  * Benchmarks a backup's protocol core for one sequence number, from the proposal to the replies, including periodic
  * checkpoints. Journal writes complete immediately and signatures are constant, so only the protocol logic and the
- * creation and hashing of messages are measured. A sequence number consumes {@value #INPUTS} inputs: the proposal,
+ * creation and hashing of messages are measured. A sequence number consumes {@value #INPUTS_PER_SEQ} inputs: the proposal,
  * three PREPAREs and four COMMITs (including the backup's own), and the execution result.
  */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
 public class CoreBench {
-    static final int INPUTS = 9;
+    static final int INPUTS_PER_SEQ = 9;
 
     private static final int SELF = 1;
 
@@ -45,43 +45,43 @@ public class CoreBench {
 
     private final Deque<Input> inputs = new ArrayDeque<>();
     private final Effects effects = new Effects();
-    private Cluster cluster;
+    private MessageFactory messages;
     private Replica core;
     private long seq;
-    private long number;
-    private long executed;
+    private long nextRequestNumber;
+    private long lastExecuted;
 
     @Setup
     public void setUp() {
-        cluster = new Cluster(false);
-        ClusterConfig config = cluster.config();
+        messages = new MessageFactory(false);
+        ClusterConfig config = messages.config();
         core = new Replica(
                 new Config(SELF, config.quorum(), config.clients().size(), config.parameters()), Recovered.nothing());
         seq = 0;
-        number = 1;
+        nextRequestNumber = 1;
         inputs.clear();
-        process(new Input.Tick(Cluster.TIME_MILLIS));
+        process(new Input.Tick(MessageFactory.TIME_MILLIS));
     }
 
     /** Returns the last executed sequence number, and fails if the core has stalled. */
     @Benchmark
     public long sequenceNumber() {
-        Batch batch = cluster.batch(number, operations);
-        number += operations;
+        Batch batch = messages.batch(nextRequestNumber, operations);
+        nextRequestNumber += operations;
         seq++;
-        receive(cluster.proposal(seq, batch));
-        for (int replica = 2; replica < Cluster.REPLICAS; replica++) {
-            receive(cluster.prepare(seq, batch.digest(), replica));
+        receive(messages.proposal(seq, batch));
+        for (int replica = 2; replica < MessageFactory.REPLICAS; replica++) {
+            receive(messages.prepare(seq, batch.digest(), replica));
         }
-        for (int replica = 0; replica < Cluster.REPLICAS; replica++) {
+        for (int replica = 0; replica < MessageFactory.REPLICAS; replica++) {
             if (replica != SELF) {
-                receive(cluster.commit(seq, batch.digest(), replica));
+                receive(messages.commit(seq, batch.digest(), replica));
             }
         }
-        if (executed != seq) {
-            throw new IllegalStateException("executed up to " + executed + " of " + seq);
+        if (lastExecuted != seq) {
+            throw new IllegalStateException("executed up to " + lastExecuted + " of " + seq);
         }
-        return executed;
+        return lastExecuted;
     }
 
     private void receive(Verified<?> message) {
@@ -100,7 +100,7 @@ public class CoreBench {
         if (effect instanceof Effect.JournalAndSend bind) {
             journalPromise(bind.promise());
         } else if (effect instanceof Effect.Execute execute) {
-            executed = execute.seq();
+            lastExecuted = execute.seq();
             Input.Result result = new Input.Result(Outcome.EXECUTED, Bytes.EMPTY);
             inputs.add(new Input.Executed(
                     execute.seq(), Collections.nCopies(execute.calls().size(), result)));
@@ -111,12 +111,13 @@ public class CoreBench {
 
     private void journalPromise(Promise promise) {
         if (promise instanceof Promise.SendPrepare agree) {
-            deliverToSelf(cluster.prepare(agree.prepare().seq(), agree.prepare().digest(), SELF));
+            deliverToSelf(
+                    messages.prepare(agree.prepare().seq(), agree.prepare().digest(), SELF));
         } else if (promise instanceof Promise.SendCommit commit) {
-            deliverToSelf(cluster.commit(commit.commit().seq(), commit.commit().digest(), SELF));
+            deliverToSelf(messages.commit(commit.commit().seq(), commit.commit().digest(), SELF));
         } else if (promise instanceof Promise.SendCheckpoint vouch) {
-            for (int replica = 0; replica < Cluster.REPLICAS; replica++) {
-                deliverToSelf(cluster.checkpoint(
+            for (int replica = 0; replica < MessageFactory.REPLICAS; replica++) {
+                deliverToSelf(messages.checkpoint(
                         vouch.checkpoint().seq(), vouch.checkpoint().state(), replica));
             }
         } else {

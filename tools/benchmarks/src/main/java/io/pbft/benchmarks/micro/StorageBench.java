@@ -38,35 +38,36 @@ import org.openjdk.jmh.annotations.TearDown;
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
 public class StorageBench {
     private static final int ENTRY_BYTES = 1_024;
-    private static final int GROUP = 100;
+    private static final int GROUP_SIZE = 100;
     private static final int KEYS = 100_000;
     private static final int VALUE_BYTES = 100;
-    private static final long RAW_BYTES_MAX = 256L << 20;
+    private static final long BASELINE_FILE_BYTES_MAX = 256L << 20;
 
     @Param({"10", "1000"})
     int changed;
 
     private final BlockingQueue<Runnable> callbacks = new LinkedBlockingQueue<>();
     private final SplittableRandom random = new SplittableRandom(1);
-    private final ByteBuffer raw = ByteBuffer.allocateDirect(ENTRY_BYTES);
-    private Path folder;
+    private final ByteBuffer baselineBuffer = ByteBuffer.allocateDirect(ENTRY_BYTES);
+    private Path directory;
     private SegmentJournal journal;
     private LmdbStateStore store;
-    private FileChannel file;
+    private FileChannel baselineFile;
     private long seq;
-    private int awaited;
+    private int pendingWriteCount;
 
     @Setup
     public void setUp() throws IOException, InterruptedException {
-        folder = Files.createTempDirectory("pbft-storage-bench-");
-        journal = SegmentJournal.open(folder, callbacks::add, failure -> {
+        directory = Files.createTempDirectory("pbft-storage-bench-");
+        journal = SegmentJournal.open(directory, callbacks::add, failure -> {
             throw failure;
         });
         journal.load();
-        store = LmdbStateStore.open(folder, callbacks::add, failure -> {
+        store = LmdbStateStore.open(directory, callbacks::add, failure -> {
             throw failure;
         });
-        file = FileChannel.open(folder.resolve("raw"), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+        baselineFile =
+                FileChannel.open(directory.resolve("raw"), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
         for (int key = 0; key < KEYS; key++) {
             put(key);
         }
@@ -81,11 +82,11 @@ public class StorageBench {
     }
 
     /**
-     * Appends a group of records and waits until all are durable. Divide by {@value #GROUP} for the cost per record.
+     * Appends a group of records and waits until all are durable. Divide by {@value #GROUP_SIZE} for the cost per record.
      */
     @Benchmark
     public void journalGroupOfHundred() throws InterruptedException {
-        for (int i = 0; i < GROUP; i++) {
+        for (int i = 0; i < GROUP_SIZE; i++) {
             append();
         }
         awaitDurable();
@@ -94,11 +95,11 @@ public class StorageBench {
     /** Writes a record-sized buffer without fsync, as a baseline that excludes disk latency. */
     @Benchmark
     public int fileNotSynchronised() throws IOException {
-        if (file.position() > RAW_BYTES_MAX) {
-            file.position(0);
+        if (baselineFile.position() > BASELINE_FILE_BYTES_MAX) {
+            baselineFile.position(0);
         }
-        raw.clear();
-        return file.write(raw);
+        baselineBuffer.clear();
+        return baselineFile.write(baselineBuffer);
     }
 
     /** Changes some of {@value #KEYS} keys and waits for a durable checkpoint. */
@@ -108,14 +109,14 @@ public class StorageBench {
             put(random.nextInt(KEYS));
         }
         checkpoint();
-        return store.seq();
+        return store.durableSeq();
     }
 
     private void append() {
         seq++;
         JournalEntry entry = new JournalEntry(JournalEntry.Kind.COMMIT, seq, 0, Bytes.wrap(new byte[ENTRY_BYTES]));
-        awaited++;
-        journal.append(() -> List.of(entry), () -> awaited--);
+        pendingWriteCount++;
+        journal.append(() -> List.of(entry), () -> pendingWriteCount--);
         if (seq % 1_000 == 0) {
             journal.truncate(seq - 1);
         }
@@ -123,7 +124,7 @@ public class StorageBench {
 
     /** A single callback may complete several writes. */
     private void awaitDurable() throws InterruptedException {
-        while (awaited > 0) {
+        while (pendingWriteCount > 0) {
             callbacks.take().run();
         }
     }
@@ -136,18 +137,18 @@ public class StorageBench {
 
     private void checkpoint() throws InterruptedException {
         seq++;
-        awaited++;
-        store.checkpoint(seq, Map.of(), root -> awaited--);
+        pendingWriteCount++;
+        store.takeCheckpoint(seq, Map.of(), root -> pendingWriteCount--);
         awaitDurable();
-        store.release(seq, Set.of());
+        store.markStable(seq, Set.of());
     }
 
     @TearDown
     public void tearDown() throws IOException {
-        file.close();
+        baselineFile.close();
         journal.close();
         store.close();
-        try (Stream<Path> files = Files.walk(folder)) {
+        try (Stream<Path> files = Files.walk(directory)) {
             for (Path path : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
             }

@@ -25,7 +25,7 @@ public final class ProfileCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Samples samples = new Samples();
+        ProfileSamples samples = new ProfileSamples();
         for (Path file : files) {
             samples.add(file);
         }

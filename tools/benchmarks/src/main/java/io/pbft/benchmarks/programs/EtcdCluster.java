@@ -1,7 +1,7 @@
 package io.pbft.benchmarks.programs;
 
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Proxy;
@@ -18,7 +18,7 @@ import java.util.stream.IntStream;
 
 /** Runs etcd members on 127.0.0.1, without TLS and with etcd's default settings. */
 public final class EtcdCluster implements AutoCloseable {
-    private static final Poll START = Poll.everyMillis(50, Duration.ofSeconds(60));
+    private static final Poll STARTUP_POLL = Poll.everyMillis(50, Duration.ofSeconds(60));
     private static final int PROBE_TIMEOUT_MILLIS = 2_000;
     private static final int METRICS_TIMEOUT_MILLIS = 30_000;
 
@@ -27,27 +27,27 @@ public final class EtcdCluster implements AutoCloseable {
     private final List<String> flags;
     private final List<Integer> clientPorts;
     private final List<Integer> peerPorts;
-    private final List<Child> members = new ArrayList<>();
+    private final List<Subprocess> members = new ArrayList<>();
 
     private EtcdCluster(Path binary, Path directory, int size, List<String> flags) {
         this.binary = binary;
         this.directory = directory;
         this.flags = flags;
-        List<Integer> ports = Ports.free(2 * size);
+        List<Integer> ports = Ports.reserveConsecutive(2 * size);
         this.clientPorts = ports.subList(0, size);
         this.peerPorts = ports.subList(size, 2 * size);
     }
 
     /** Returns the directory that contains {@code etcd}, {@code etcdctl} and {@code etcdutl} 3.5 from Debian 13. */
-    public static Path binaries() throws IOException, InterruptedException {
-        return Programs.debian("trixie", Programs.debianArchitecture(), "etcd-server", "etcd-client")
+    public static Path installBinaries() throws IOException, InterruptedException {
+        return ProgramInstaller.debian("trixie", ProgramInstaller.debianArchitecture(), "etcd-server", "etcd-client")
                 .resolve("usr/bin");
     }
 
     /** Starts {@code size} members of Debian's etcd and waits until all are healthy. */
     public static EtcdCluster start(Path directory, int size, String... flags)
             throws IOException, InterruptedException {
-        return start(binaries().resolve("etcd"), directory, size, flags);
+        return start(installBinaries().resolve("etcd"), directory, size, flags);
     }
 
     /** Like {@link #start(Path, int, String...)}, but runs the given binary. */
@@ -78,7 +78,7 @@ public final class EtcdCluster implements AutoCloseable {
     }
 
     public List<Long> pids() {
-        return members.stream().map(Child::pid).toList();
+        return members.stream().map(Subprocess::pid).toList();
     }
 
     public Path dataDirectory(int member) {
@@ -114,10 +114,10 @@ public final class EtcdCluster implements AutoCloseable {
 
     @Override
     public void close() {
-        members.forEach(Child::kill);
+        members.forEach(Subprocess::kill);
     }
 
-    private Child launch(int member) throws IOException {
+    private Subprocess launch(int member) throws IOException {
         String peers = IntStream.range(0, peerPorts.size())
                 .mapToObj(i -> "etcd-" + i + "=" + url(peerPorts.get(i)))
                 .collect(Collectors.joining(","));
@@ -131,7 +131,7 @@ public final class EtcdCluster implements AutoCloseable {
                 "--initial-advertise-peer-urls=" + url(peerPorts.get(member)),
                 "--initial-cluster=" + peers));
         command.addAll(flags);
-        return Child.server(command, log(member));
+        return Subprocess.startLogged(command, log(member));
     }
 
     private Path log(int member) {
@@ -139,7 +139,7 @@ public final class EtcdCluster implements AutoCloseable {
     }
 
     private void awaitHealthy(int member) throws IOException, InterruptedException {
-        START.until("etcd member " + member + " is healthy; see " + log(member), () -> {
+        STARTUP_POLL.until("etcd member " + member + " is healthy; see " + log(member), () -> {
             members.get(member).checkAlive();
             return isHealthy(member);
         });

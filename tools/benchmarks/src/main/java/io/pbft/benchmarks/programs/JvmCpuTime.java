@@ -15,7 +15,7 @@ public final class JvmCpuTime {
     private static final double TICKS_PER_SECOND = 100;
 
     /** The index of the user time among the {@code stat} fields after the thread name. The system time follows it. */
-    private static final int USER_TIME = 11;
+    private static final int USER_TIME_FIELD = 11;
 
     private JvmCpuTime() {}
 
@@ -61,6 +61,6 @@ public final class JvmCpuTime {
             return 0;
         }
         String[] fields = stat.substring(name + 2).split(" ");
-        return Long.parseLong(fields[USER_TIME]) + Long.parseLong(fields[USER_TIME + 1]);
+        return Long.parseLong(fields[USER_TIME_FIELD]) + Long.parseLong(fields[USER_TIME_FIELD + 1]);
     }
 }

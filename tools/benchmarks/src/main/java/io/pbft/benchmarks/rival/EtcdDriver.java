@@ -26,15 +26,15 @@ import org.apache.ratis.thirdparty.io.grpc.stub.StreamObserver;
  * pbft's version of Netty.
  */
 public final class EtcdDriver implements Driver {
-    private static final MethodDescriptor<byte[], byte[]> PUT = method("etcdserverpb.KV/Put");
-    private static final MethodDescriptor<byte[], byte[]> RANGE = method("etcdserverpb.KV/Range");
+    private static final MethodDescriptor<byte[], byte[]> PUT = unaryMethod("etcdserverpb.KV/Put");
+    private static final MethodDescriptor<byte[], byte[]> RANGE = unaryMethod("etcdserverpb.KV/Range");
 
     private final List<ManagedChannel> channels = new ArrayList<>();
-    private volatile int identities = 1;
+    private volatile int activeClientCount = 1;
 
     /** @param port the client port of a member, preferably the leader because it need not forward writes */
-    public EtcdDriver(int port, int identities) {
-        for (int i = 0; i < identities; i++) {
+    public EtcdDriver(int port, int activeClientCount) {
+        for (int i = 0; i < activeClientCount; i++) {
             channels.add(NettyChannelBuilder.forAddress(new InetSocketAddress("127.0.0.1", port))
                     .usePlaintext()
                     .directExecutor()
@@ -45,19 +45,19 @@ public final class EtcdDriver implements Driver {
 
     @Override
     public void prepare(int workers, int among) {
-        identities = among;
+        activeClientCount = among;
         put(0, Bytes.EMPTY).join();
     }
 
     @Override
     public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
-        return call(worker, PUT, message(key.toByteArray(), value.toByteArray()));
+        return call(worker, PUT, encodeMessage(key.toByteArray(), value.toByteArray()));
     }
 
     /** Uses a linearizable read in both modes, because both of pbft's modes observe all completed writes. */
     @Override
-    public CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
-        return call(worker, RANGE, message(key.toByteArray()));
+    public CompletableFuture<?> read(int worker, Bytes key, ReadConsistency mode) {
+        return call(worker, RANGE, encodeMessage(key.toByteArray()));
     }
 
     @Override
@@ -66,7 +66,7 @@ public final class EtcdDriver implements Driver {
     }
 
     /** Encodes a protobuf message whose fields 1, 2 and so on are the given byte strings. */
-    private static byte[] message(byte[]... fields) {
+    private static byte[] encodeMessage(byte[]... fields) {
         int size = 0;
         for (int i = 0; i < fields.length; i++) {
             size += CodedOutputStream.computeByteArraySize(i + 1, fields[i]);
@@ -86,7 +86,7 @@ public final class EtcdDriver implements Driver {
     private CompletableFuture<?> call(int worker, MethodDescriptor<byte[], byte[]> method, byte[] request) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         ClientCalls.asyncUnaryCall(
-                channels.get(worker % identities).newCall(method, CallOptions.DEFAULT),
+                channels.get(worker % activeClientCount).newCall(method, CallOptions.DEFAULT),
                 request,
                 new StreamObserver<byte[]>() {
                     @Override
@@ -108,7 +108,7 @@ public final class EtcdDriver implements Driver {
     }
 
     /** Describes a method whose messages are passed as bytes. */
-    public static MethodDescriptor<byte[], byte[]> method(String name) {
+    public static MethodDescriptor<byte[], byte[]> unaryMethod(String name) {
         MethodDescriptor.Marshaller<byte[]> bytes = new MethodDescriptor.Marshaller<>() {
             @Override
             public InputStream stream(byte[] message) {

@@ -20,16 +20,16 @@ public final class RatisDriver implements Driver {
     private static final int OUTSTANDING_MAX = 32_768;
 
     private final List<RaftClient> clients = new ArrayList<>();
-    private volatile int identities = 1;
+    private volatile int activeClientCount = 1;
 
-    public RatisDriver(List<Integer> ports, int identities) {
+    public RatisDriver(List<Integer> ports, int activeClientCount) {
         RaftProperties properties = new RaftProperties();
         // By default, a client blocks its caller once 100 requests are outstanding.
         RaftClientConfigKeys.Async.setOutstandingRequestsMax(properties, OUTSTANDING_MAX);
-        for (int i = 0; i < identities; i++) {
+        for (int i = 0; i < activeClientCount; i++) {
             clients.add(RaftClient.newBuilder()
                     .setProperties(properties)
-                    .setRaftGroup(Ratis.group(ports))
+                    .setRaftGroup(RatisGroupConfig.group(ports))
                     .setParameters(new Parameters())
                     .build());
         }
@@ -37,20 +37,20 @@ public final class RatisDriver implements Driver {
 
     @Override
     public void prepare(int workers, int among) {
-        identities = among;
+        activeClientCount = among;
         put(0, Bytes.EMPTY).join();
     }
 
     @Override
     public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
         byte[] operation = new KvOperation.Put(key, value).encode().toByteArray();
-        return clients.get(worker % identities)
+        return clients.get(worker % activeClientCount)
                 .async()
                 .send(Message.valueOf(ByteString.copyFrom(operation)))
-                .thenApply(RatisDriver::require);
+                .thenApply(RatisDriver::requireSuccess);
     }
 
-    private static RaftClientReply require(RaftClientReply reply) {
+    private static RaftClientReply requireSuccess(RaftClientReply reply) {
         if (!reply.isSuccess()) {
             throw new IllegalStateException("refused by the server", reply.getException());
         }

@@ -31,9 +31,9 @@ public final class RatisServer {
         RaftServerConfigKeys.setStorageDir(properties, List.<File>of(folder.toFile()));
         GrpcConfigKeys.Server.setPort(properties, ports.get(id));
         RaftServer server = RaftServer.newBuilder()
-                .setGroup(Ratis.group(ports))
+                .setGroup(RatisGroupConfig.group(ports))
                 .setProperties(properties)
-                .setServerId(RaftPeerId.valueOf(Ratis.name(id)))
+                .setServerId(RaftPeerId.valueOf(RatisGroupConfig.peerId(id)))
                 .setStateMachine(new MapStateMachine())
                 .build();
         server.start();

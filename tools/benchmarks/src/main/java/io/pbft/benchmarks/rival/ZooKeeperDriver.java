@@ -22,15 +22,15 @@ public final class ZooKeeperDriver implements Driver {
     private static final int CONNECT_SECONDS_MAX = 60;
 
     private final List<ZooKeeper> sessions = new ArrayList<>();
-    private int prepared;
-    private volatile int identities = 1;
+    private int createdNodeCount;
+    private volatile int activeClientCount = 1;
 
     /** @param ports the client ports of the servers */
-    public ZooKeeperDriver(List<Integer> ports, int identities) throws IOException, InterruptedException {
+    public ZooKeeperDriver(List<Integer> ports, int activeClientCount) throws IOException, InterruptedException {
         String servers =
                 String.join(",", ports.stream().map(port -> "127.0.0.1:" + port).toList());
-        CountDownLatch connected = new CountDownLatch(identities);
-        for (int i = 0; i < identities; i++) {
+        CountDownLatch connected = new CountDownLatch(activeClientCount);
+        for (int i = 0; i < activeClientCount; i++) {
             sessions.add(new ZooKeeper(servers, SESSION_MILLIS, event -> {
                 if (event.getState() == Watcher.Event.KeeperState.SyncConnected) {
                     connected.countDown();
@@ -44,11 +44,11 @@ public final class ZooKeeperDriver implements Driver {
 
     @Override
     public void prepare(int workers, int among) throws InterruptedException, KeeperException {
-        identities = among;
-        for (; prepared < workers; prepared++) {
+        activeClientCount = among;
+        for (; createdNodeCount < workers; createdNodeCount++) {
             sessions.get(0)
                     .create(
-                            path(Driver.key(prepared)),
+                            path(Driver.workerKey(createdNodeCount)),
                             new byte[0],
                             ZooDefs.Ids.OPEN_ACL_UNSAFE,
                             CreateMode.PERSISTENT);
@@ -58,7 +58,7 @@ public final class ZooKeeperDriver implements Driver {
     @Override
     public CompletableFuture<?> put(int worker, Bytes key, Bytes value) {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        sessions.get(worker % identities)
+        sessions.get(worker % activeClientCount)
                 .setData(
                         path(key),
                         value.toByteArray(),
@@ -70,12 +70,12 @@ public final class ZooKeeperDriver implements Driver {
 
     /** Reads from the server that the session is connected to, which is ZooKeeper's only read mode. */
     @Override
-    public CompletableFuture<?> read(int worker, Bytes key, Mode mode) {
-        if (mode != Mode.FAST) {
+    public CompletableFuture<?> read(int worker, Bytes key, ReadConsistency mode) {
+        if (mode != ReadConsistency.FAST) {
             throw new UnsupportedOperationException("ZooKeeper does not support ordered reads");
         }
         CompletableFuture<Void> done = new CompletableFuture<>();
-        sessions.get(worker % identities)
+        sessions.get(worker % activeClientCount)
                 .getData(path(key), false, (code, path, context, data, stat) -> complete(done, code, path), null);
         return done;
     }
@@ -87,12 +87,12 @@ public final class ZooKeeperDriver implements Driver {
 
     @Override
     public CompletableFuture<?> create(int worker, Bytes value) {
-        return create(worker, path(Driver.key(worker)) + "/n-", value, CreateMode.PERSISTENT_SEQUENTIAL);
+        return create(worker, path(Driver.workerKey(worker)) + "/n-", value, CreateMode.PERSISTENT_SEQUENTIAL);
     }
 
     private CompletableFuture<?> create(int worker, String node, Bytes value, CreateMode mode) {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        sessions.get(worker % identities)
+        sessions.get(worker % activeClientCount)
                 .create(
                         node,
                         value.toByteArray(),

@@ -31,11 +31,11 @@ public final class ZooKeeperServer {
         if (config.isDistributed()) {
             new QuorumPeerMain().runFromConfig(config);
         } else {
-            runAlone(config);
+            runStandalone(config);
         }
     }
 
-    private static void runAlone(QuorumPeerConfig config) throws IOException, AdminServer.AdminServerException {
+    private static void runStandalone(QuorumPeerConfig config) throws IOException, AdminServer.AdminServerException {
         ServerConfig alone = new ServerConfig();
         alone.readFrom(config);
         new ZooKeeperServerMain().runFromConfig(alone);

@@ -13,21 +13,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ReportTest {
-    private static final Cell CELL = new Cell(Cell.Operation.PUT, 100, 1, 100, 0);
+    private static final WorkloadCell CELL = new WorkloadCell(WorkloadCell.Operation.PUT, 100, 1, 100, 0);
 
     @TempDir
     private Path temp;
 
     @Test
     void resultsSurviveARestartAndAreSummarisedByMedians() throws IOException {
-        Results results = Results.in(temp);
+        ResultStore results = ResultStore.open(temp);
         results.add(outcome(1, "pbft", 1_000, 0));
         results.add(outcome(1, "ratis", 400, 0));
         results.add(outcome(2, "pbft", 3_000, 0.5));
         results.add(outcome(3, "pbft", 2_000, 0));
         results.add(outcome(1, "zookeeper", 500, 0));
 
-        Results again = Results.in(temp);
+        ResultStore again = ResultStore.open(temp);
         assertThat(again.outcomes()).isEqualTo(results.outcomes());
         assertThat(again.has(2, "pbft", CELL)).isTrue();
         assertThat(again.has(2, "ratis", CELL)).isFalse();
@@ -47,10 +47,10 @@ class ReportTest {
 
     @Test
     void fixedRatesStaySeparateAndRelativeRatesAreMerged() throws IOException {
-        Results results = Results.in(temp);
+        ResultStore results = ResultStore.open(temp);
         for (int rate : new int[] {100, 200}) {
-            results.add(outcome(1, "pbft", Cell.atRate(Cell.Operation.PUT, 100, 1, rate), rate, 0));
-            results.add(outcome(1, "pbft", new Cell(Cell.Operation.PUT, 100, 1, 1_000, rate), rate, 0));
+            results.add(outcome(1, "pbft", WorkloadCell.atRate(WorkloadCell.Operation.PUT, 100, 1, rate), rate, 0));
+            results.add(outcome(1, "pbft", new WorkloadCell(WorkloadCell.Operation.PUT, 100, 1, 1_000, rate), rate, 0));
         }
         new Report(results.outcomes()).write(temp);
         JsonNode medians = new ObjectMapper()
@@ -62,7 +62,7 @@ class ReportTest {
 
     @Test
     void pageIsSelfContained() throws IOException {
-        Results results = Results.in(temp);
+        ResultStore results = ResultStore.open(temp);
         results.add(outcome(1, "pbft", 1_000, 0));
         results.add(outcome(1, "ratis", 400, 0));
         new Report(results.outcomes()).write(temp);
@@ -72,13 +72,14 @@ class ReportTest {
 
     @Test
     void tablesShowMediansAndTheWorstRound() throws IOException {
-        Cell cell =
-                new Phases(1_000_000, 100, 1).parse(List.of("zipfian:100:0.9")).get(0);
-        Results results = Results.in(temp);
+        WorkloadCell cell = new PhaseParser(1_000_000, 100, 1)
+                .parse(List.of("zipfian:100:0.9"))
+                .get(0);
+        ResultStore results = ResultStore.open(temp);
         results.add(outcome(1, "pbft", cell, 1_000, 0));
         results.add(outcome(2, "pbft", cell, 3_000, 0));
 
-        new Report(Results.in(temp).outcomes()).write(temp);
+        new Report(ResultStore.open(temp).outcomes()).write(temp);
 
         assertThat(Files.readString(temp.resolve("report.md")))
                 .contains("### Put, 100 B, 1,000,000 keys, zipfian, 90% reads")
@@ -93,7 +94,7 @@ class ReportTest {
                 {"round":1,"service":"pbft","perSecond":700,"errors":{},"cell":\
                 {"operation":"PUT","size":100,"clients":1,"outstanding":100,"rate":0.0}}
                 """);
-        Results results = Results.in(temp);
+        ResultStore results = ResultStore.open(temp);
 
         assertThat(results.perSecond(1, "pbft", CELL)).isEqualTo(700);
         assertThat(new Report(results.outcomes()).markdown())
@@ -105,7 +106,7 @@ class ReportTest {
         return outcome(round, service, CELL, perSecond, foreign);
     }
 
-    private static Outcome outcome(int round, String service, Cell cell, double perSecond, double foreign) {
+    private static Outcome outcome(int round, String service, WorkloadCell cell, double perSecond, double foreign) {
         return new Outcome(
                 round,
                 service,

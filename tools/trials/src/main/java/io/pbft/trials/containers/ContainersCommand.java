@@ -1,9 +1,9 @@
 package io.pbft.trials.containers;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.EtcdCluster;
-import io.pbft.benchmarks.programs.Programs;
+import io.pbft.benchmarks.programs.ProgramInstaller;
 import io.pbft.trials.kubernetes.ControlPlane;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -41,10 +41,11 @@ public final class ContainersCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path kubernetes =
-                Programs.conda(ControlPlane.PACKAGES.toArray(String[]::new)).resolve("bin");
-        Path tools = Programs.conda("bubblewrap", "docker-compose", "skopeo").resolve("bin");
-        Path etcd = EtcdCluster.binaries().resolve("etcd");
+        Path kubernetes = ProgramInstaller.conda(ControlPlane.CONDA_PACKAGES.toArray(String[]::new))
+                .resolve("bin");
+        Path tools =
+                ProgramInstaller.conda("bubblewrap", "docker-compose", "skopeo").resolve("bin");
+        Path etcd = EtcdCluster.installBinaries().resolve("etcd");
         if (inNamespace.isPresent()) {
             new PodTrial(inNamespace.get(), tools.resolve("bwrap")).run(kubernetes, etcd);
             return 0;
@@ -55,9 +56,11 @@ public final class ContainersCommand implements Callable<Integer> {
         checkCompose(tools, work);
         // The manifests listen on all interfaces, so everything runs in a network without a route to the outside.
         List<String> command = new ArrayList<>(List.of("unshare", "--user", "--map-root-user", "--net"));
-        command.addAll(Child.java(
+        command.addAll(Subprocess.javaCommand(
                 "io.pbft.trials.Main",
-                List.of("-Dpbft.launcher=" + Child.launcher(), "-Duser.home=" + System.getProperty("user.home")),
+                List.of(
+                        "-Dpbft.launcher=" + Subprocess.launcherPath(),
+                        "-Duser.home=" + System.getProperty("user.home")),
                 List.of("containers", "--in-namespace", work.toString())));
         int exit = new ProcessBuilder(command).inheritIO().start().waitFor();
         if (exit == 0) {
@@ -76,18 +79,19 @@ public final class ContainersCommand implements Callable<Integer> {
         Steps.require(Files.mismatch(first, second) < 0, "identical archives");
         String index = Steps.run("tar", "-xOf", first, "index.json");
         Steps.require(
-                Steps.json(index)
+                Steps.parseJson(index)
                         .at("/manifests/0/annotations/io.containerd.image.name")
                         .asText()
                         .equals("docker.io/library/" + IMAGE),
                 "the name under which Docker looks the image up in containerd: " + index);
-        Steps.passed("two builds produce the same " + Files.size(first) / 1_000_000 + " MB archive, " + digest);
+        Steps.reportPassed("two builds produce the same " + Files.size(first) / 1_000_000 + " MB archive, " + digest);
         return first;
     }
 
     private String build(String setUp, Path output) throws IOException, InterruptedException {
-        String script =
-                Path.of(Child.launcher()).resolveSibling("dist/build-image").toString();
+        String script = Path.of(Subprocess.launcherPath())
+                .resolveSibling("dist/build-image")
+                .toString();
         List<String> command = new ArrayList<>(
                 List.of("sh", "-c", setUp + "; exec \"$@\"", "sh", script, "--tag", IMAGE, output.toString()));
         service.ifPresent(jar -> command.addAll(List.of("--service", jar.toString())));
@@ -96,7 +100,7 @@ public final class ContainersCommand implements Callable<Integer> {
 
     /** Both tools verify the digests of the blobs that they read. */
     private static void unpack(Path archive, Path tools, Path work) throws IOException, InterruptedException {
-        Path umoci = Programs.debian("trixie", Programs.debianArchitecture(), "umoci")
+        Path umoci = ProgramInstaller.debian("trixie", ProgramInstaller.debianArchitecture(), "umoci")
                 .resolve("usr/bin/umoci");
         Path skopeo = tools.resolve("skopeo");
         String layout = work.resolve("layout") + ":trial";
@@ -117,17 +121,18 @@ public final class ContainersCommand implements Callable<Integer> {
         Steps.run(umoci, "raw", "unpack", "--rootless", "--image", layout, work.resolve("root"));
         String config = Steps.run(skopeo, "inspect", "--config", "oci:" + layout);
         Files.writeString(work.resolve("image.json"), config);
-        Steps.require(Steps.json(config).at("/config/User").asText().equals("10001:10001"), "a user other than root");
         Steps.require(
-                Steps.json(Steps.run(skopeo, "--tmpdir", work, "inspect", "--config", "docker-archive:" + archive))
-                        .equals(Steps.json(config)),
+                Steps.parseJson(config).at("/config/User").asText().equals("10001:10001"), "a user other than root");
+        Steps.require(
+                Steps.parseJson(Steps.run(skopeo, "--tmpdir", work, "inspect", "--config", "docker-archive:" + archive))
+                        .equals(Steps.parseJson(config)),
                 "the same configuration when the archive is read in Docker's format");
-        Steps.passed("skopeo reads the archive in OCI and Docker format, and umoci unpacks it");
+        Steps.reportPassed("skopeo reads the archive in OCI and Docker format, and umoci unpacks it");
     }
 
     private static void checkCompose(Path tools, Path work) throws IOException, InterruptedException {
         Path cluster = work.resolve("compose-cluster");
-        Steps.run(Child.launcher(), "init", "--dir", cluster, "--compose", "--image", IMAGE);
+        Steps.run(Subprocess.launcherPath(), "init", "--dir", cluster, "--compose", "--image", IMAGE);
         String config = Steps.run(
                 tools.resolve("docker-compose"),
                 "--file",
@@ -136,7 +141,7 @@ public final class ContainersCommand implements Callable<Integer> {
                 "config",
                 "--format=json");
         Files.writeString(work.resolve("compose.json"), config);
-        JsonNode project = Steps.json(config);
+        JsonNode project = Steps.parseJson(config);
         for (int id = 0; id < PodTrial.REPLICAS; id++) {
             JsonNode replica = project.at("/services/replica-" + id);
             Steps.require(replica.path("read_only").asBoolean(), "a read-only root: " + replica);
@@ -148,10 +153,10 @@ public final class ContainersCommand implements Callable<Integer> {
             Path pack = Path.of(project.at("/secrets/" + secret.path("source").asText() + "/file")
                     .asText());
             Steps.require(
-                    Steps.json(Files.readString(pack)).path("replica").asInt(-1) == id
+                    Steps.parseJson(Files.readString(pack)).path("replica").asInt(-1) == id
                             && secret.path("target").equals(replica.at("/environment/PBFT_PACK")),
                     "its own pack at PBFT_PACK: " + replica);
         }
-        Steps.passed("docker-compose accepts the Compose file, and each replica mounts only its own key");
+        Steps.reportPassed("docker-compose accepts the Compose file, and each replica mounts only its own key");
     }
 }

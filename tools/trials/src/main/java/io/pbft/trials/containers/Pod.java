@@ -1,7 +1,7 @@
 package io.pbft.trials.containers;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
@@ -39,7 +39,7 @@ final class Pod implements AutoCloseable {
     private final JsonNode container;
     private final String address;
     private final Path directory;
-    private final Child network;
+    private final Subprocess networkNamespaceProcess;
     private @Nullable Process process;
 
     /** @param secrets the data of each Secret, by name */
@@ -57,16 +57,29 @@ final class Pod implements AutoCloseable {
                 writeSecret(Objects.requireNonNull(secrets.get(name), name), path);
             }
         }
-        this.network = Child.client(List.of("unshare", "--net", "sh", "-c", "echo ready; exec cat"), log());
-        network.await("ready");
-        String link = "veth" + network.pid();
-        Steps.run("ip", "link", "add", "name", link, "type", "veth", "peer", "name", "eth0", "netns", network.pid());
+        this.networkNamespaceProcess =
+                Subprocess.startPiped(List.of("unshare", "--net", "sh", "-c", "echo ready; exec cat"), log());
+        networkNamespaceProcess.awaitLine("ready");
+        String link = "veth" + networkNamespaceProcess.pid();
+        Steps.run(
+                "ip",
+                "link",
+                "add",
+                "name",
+                link,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                "eth0",
+                "netns",
+                networkNamespaceProcess.pid());
         Steps.run("ip", "link", "set", "dev", link, "master", BRIDGE, "up");
         Steps.run(
                 "nsenter",
                 "--net",
                 "--target",
-                network.pid(),
+                networkNamespaceProcess.pid(),
                 "sh",
                 "-ec",
                 "ip link set lo up; ip address add " + address + "/24 dev eth0; ip link set eth0 up");
@@ -90,17 +103,17 @@ final class Pod implements AutoCloseable {
     }
 
     List<String> arguments() {
-        return Steps.texts(container.path("args"));
+        return Steps.toStringList(container.path("args"));
     }
 
     /** Starts the container with an empty log. */
     void start() throws IOException {
-        List<String> command = new ArrayList<>(Steps.texts(
+        List<String> command = new ArrayList<>(Steps.toStringList(
                 container.has("command")
                         ? container.path("command")
                         : node.config().path("Entrypoint")));
         command.addAll(arguments());
-        process = new ProcessBuilder(sandboxed(List.of("--as-pid-1"), command))
+        process = new ProcessBuilder(sandboxCommand(List.of("--as-pid-1"), command))
                 .redirectErrorStream(true)
                 .redirectOutput(log().toFile())
                 .start();
@@ -120,11 +133,12 @@ final class Pod implements AutoCloseable {
 
     /** @param mounts additional options for bubblewrap */
     String exec(List<String> mounts, List<String> command) throws IOException, InterruptedException {
-        return Steps.run(sandboxed(mounts, command));
+        return Steps.run(sandboxCommand(mounts, command));
     }
 
-    private List<String> sandboxed(List<String> options, List<String> command) throws IOException {
-        List<String> words = new ArrayList<>(List.of("nsenter", "--net", "--target", Long.toString(network.pid())));
+    private List<String> sandboxCommand(List<String> options, List<String> command) throws IOException {
+        List<String> words =
+                new ArrayList<>(List.of("nsenter", "--net", "--target", Long.toString(networkNamespaceProcess.pid())));
         words.addAll(List.of(node.bwrap().toString(), "--unshare-user", "--unshare-pid", "--unshare-ipc"));
         words.addAll(List.of("--die-with-parent", "--clearenv", "--cap-drop", "ALL"));
         words.addAll(List.of("--uid", spec.at("/securityContext/runAsUser").asText()));
@@ -140,7 +154,7 @@ final class Pod implements AutoCloseable {
         Steps.require(container.at("/securityContext/readOnlyRootFilesystem").asBoolean(), "a read-only root");
         words.addAll(List.of(
                 "--remount-ro", "/", "--chdir", node.config().path("WorkingDir").asText()));
-        for (String variable : Steps.texts(node.config().path("Env"))) {
+        for (String variable : Steps.toStringList(node.config().path("Env"))) {
             words.add("--setenv");
             words.addAll(List.of(variable.split("=", 2)));
         }
@@ -189,6 +203,6 @@ final class Pod implements AutoCloseable {
         if (process != null) {
             process.destroyForcibly().onExit().join();
         }
-        network.close();
+        networkNamespaceProcess.close();
     }
 }

@@ -42,16 +42,16 @@ final class Steps {
         POLL.until("there is " + expected, condition);
     }
 
-    static void passed(String check) {
+    static void reportPassed(String check) {
         System.out.println("ok  " + check);
     }
 
-    static JsonNode json(String text) throws IOException {
+    static JsonNode parseJson(String text) throws IOException {
         return JSON.readTree(text);
     }
 
     /** Returns the elements of an array, or an empty list for a missing node. */
-    static List<String> texts(JsonNode array) {
+    static List<String> toStringList(JsonNode array) {
         List<String> texts = new ArrayList<>();
         array.forEach(element -> texts.add(element.asText()));
         return texts;

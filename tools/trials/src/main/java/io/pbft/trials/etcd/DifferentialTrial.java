@@ -32,11 +32,11 @@ final class DifferentialTrial implements Trial {
     private final long seed;
     private final RandomRequests random;
     private final int rounds;
-    private final Map<String, Integer> errors = new TreeMap<>();
+    private final Map<String, Integer> errorCounts = new TreeMap<>();
     private long revision = 1;
-    private int requests;
-    private int events;
-    private int differences;
+    private int requestCount;
+    private int eventCount;
+    private int differenceCount;
 
     DifferentialTrial(long seed, int rounds) {
         this.seed = seed;
@@ -48,54 +48,54 @@ final class DifferentialTrial implements Trial {
     public void run(Steps steps) throws Exception {
         try (EtcdCluster etcd = EtcdCluster.start(steps.file("etcd"), 1)) {
             String etcdUrl = etcd.endpoints().get(0);
-            EmbeddedCluster.serve(steps, pbftUrl -> {
-                try (Grpc etcdGrpc = new Grpc(etcdUrl);
-                        Grpc pbftGrpc = new Grpc(pbftUrl)) {
+            EmbeddedCluster.withFrontEnd(steps, pbftUrl -> {
+                try (GrpcEtcdClient etcdGrpc = new GrpcEtcdClient(etcdUrl);
+                        GrpcEtcdClient pbftGrpc = new GrpcEtcdClient(pbftUrl)) {
                     for (int round = 0; round < rounds; round++) {
                         if (round % 2 == 0) {
-                            round(new Protocol.Gateway(etcdUrl), new Protocol.Gateway(pbftUrl));
+                            runRound(new EtcdClient.JsonGateway(etcdUrl), new EtcdClient.JsonGateway(pbftUrl));
                         } else {
-                            round(etcdGrpc, pbftGrpc);
+                            runRound(etcdGrpc, pbftGrpc);
                         }
                         steps.report("round " + round + " ended at revision " + revision);
                     }
                 }
             });
         }
-        errors.forEach((error, count) -> steps.report(count + " times: " + error));
+        errorCounts.forEach((error, count) -> steps.report(count + " times: " + error));
         steps.check(
-                "with seed " + seed + ", " + requests + " responses and " + events + " events are equal",
-                differences == 0 && events > 0,
-                differences + " differences");
+                "with seed " + seed + ", " + requestCount + " responses and " + eventCount + " events are equal",
+                differenceCount == 0 && eventCount > 0,
+                differenceCount + " differences");
     }
 
-    private void round(Protocol etcd, Protocol pbft) throws IOException {
+    private void runRound(EtcdClient etcd, EtcdClient pbft) throws IOException {
         List<Watcher> watchers = new ArrayList<>();
         for (int i = 0; i < REQUESTS_PER_ROUND; i++) {
             boolean watching = i >= REQUESTS_PER_ROUND / 2;
             if (watching && i % REQUESTS_PER_WATCHER == 0) {
-                ObjectNode watch = Http.JSON.createObjectNode().set("create_request", random.watcher());
+                ObjectNode watch = Http.JSON.createObjectNode().set("create_request", random.watchCreateRequest());
                 watchers.add(new Watcher(watch, etcd.watch(watch), pbft.watch(watch)));
             }
-            send(random.next(!watching), etcd, pbft);
+            sendAndCompare(random.next(!watching), etcd, pbft);
         }
         for (Request request : RandomRequests.touchAllKeys()) {
-            send(request, etcd, pbft);
+            sendAndCompare(request, etcd, pbft);
         }
         for (Watcher watcher : watchers) {
             long last = watcher.request().toString().contains("NODELETE") ? revision - 1 : revision;
-            ArrayNode expected = transcript(watcher.etcd(), last);
-            events += expected.findValues("kv").size();
-            compareLists(watcher.request(), expected, transcript(watcher.pbft(), last));
+            ArrayNode expected = collectWatchResponses(watcher.etcd(), last);
+            eventCount += expected.findValues("kv").size();
+            compareLists(watcher.request(), expected, collectWatchResponses(watcher.pbft(), last));
         }
     }
 
-    private void send(Request request, Protocol etcd, Protocol pbft) throws IOException {
+    private void sendAndCompare(Request request, EtcdClient etcd, EtcdClient pbft) throws IOException {
         JsonNode expected = normalize(request.method(), etcd.call(request.method(), request.body()));
         JsonNode actual = normalize(request.method(), pbft.call(request.method(), request.body()));
-        requests++;
+        requestCount++;
         if (expected.has("message")) {
-            errors.merge(expected.get("message").asText(), 1, Integer::sum);
+            errorCounts.merge(expected.get("message").asText(), 1, Integer::sum);
         }
         revision = Math.max(revision, expected.at("/header/revision").asLong());
         random.setRevision(revision);
@@ -103,7 +103,7 @@ final class DifferentialTrial implements Trial {
     }
 
     /** Returns the creation response, then each event up to revision {@code last} or else the cancellation. */
-    private static ArrayNode transcript(Stream<JsonNode> watch, long last) {
+    private static ArrayNode collectWatchResponses(Stream<JsonNode> watch, long last) {
         ArrayNode transcript = Http.JSON.createArrayNode();
         try (watch) {
             for (Iterator<JsonNode> responses = watch.iterator(); responses.hasNext(); ) {
@@ -164,10 +164,10 @@ final class DifferentialTrial implements Trial {
 
     private void compare(String request, JsonNode expected, JsonNode actual) throws IOException {
         if (!expected.equals(actual)) {
-            System.out.println("Difference at request " + requests + ", revision " + revision + ": " + shorten(request)
-                    + "\n  etcd: " + shorten(expected) + "\n  pbft: " + shorten(actual));
-            if (++differences == DIFFERENCES_MAX) {
-                throw new IOException("stopped after " + differences + " differences");
+            System.out.println("Difference at request " + requestCount + ", revision " + revision + ": "
+                    + shorten(request) + "\n  etcd: " + shorten(expected) + "\n  pbft: " + shorten(actual));
+            if (++differenceCount == DIFFERENCES_MAX) {
+                throw new IOException("stopped after " + differenceCount + " differences");
             }
         }
     }

@@ -15,13 +15,13 @@ import java.util.concurrent.TimeUnit;
 /** Runs a front end and four replicas in this process, with real disks and sockets. One replica is Byzantine. */
 final class EmbeddedCluster {
     /** The code that uses the front end. */
-    interface User {
+    interface FrontEndAction {
         void run(String url) throws Exception;
     }
 
     private EmbeddedCluster() {}
 
-    static void serve(Steps steps, User user) throws Exception {
+    static void withFrontEnd(Steps steps, FrontEndAction user) throws Exception {
         NativeProvider.register();
         ListenOptions anyPort = ListenOptions.loopback(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         try (TestCluster replicas = TestCluster.of(

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
             "The programs are installed on first use from Debian, conda-forge, Maven Central and npm."
         })
 public final class EtcdCommand implements Callable<Integer> {
-    enum Name {
+    enum TrialName {
         DIFFERENTIAL,
         ETCDCTL,
         MIGRATION,
@@ -36,7 +36,7 @@ public final class EtcdCommand implements Callable<Integer> {
 
     @Parameters(paramLabel = "TRIAL", description = "Run only these of ${COMPLETION-CANDIDATES}.")
     @SuppressWarnings("FieldCanBeFinal") // picocli assigns it.
-    private List<Name> names = List.of(Name.values());
+    private List<TrialName> names = List.of(TrialName.values());
 
     @Option(
             names = "--seed",
@@ -72,10 +72,10 @@ public final class EtcdCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         List<String> failed = new ArrayList<>();
-        for (Name name : names) {
+        for (TrialName name : names) {
             String label = name.name().toLowerCase(Locale.ROOT);
             for (Trial trial : install(name)) {
-                if (!installOnly && !passes(label, trial)) {
+                if (!installOnly && !runTrial(label, trial)) {
                     failed.add(label);
                 }
             }
@@ -86,10 +86,10 @@ public final class EtcdCommand implements Callable<Integer> {
         return failed.isEmpty() ? 0 : 1;
     }
 
-    private List<Trial> install(Name name) throws IOException, InterruptedException {
+    private List<Trial> install(TrialName name) throws IOException, InterruptedException {
         return switch (name) {
             case DIFFERENTIAL -> {
-                EtcdCluster.binaries();
+                EtcdCluster.installBinaries();
                 List<Trial> trials = new ArrayList<>(List.of(new OutageTrial()));
                 if (rounds > 0) {
                     seeds.forEach(seed -> trials.add(new DifferentialTrial(seed, rounds)));
@@ -98,16 +98,16 @@ public final class EtcdCommand implements Callable<Integer> {
             }
             case ETCDCTL -> List.of(new EtcdctlTrial());
             case MIGRATION -> List.of(new MigrationTrial());
-            case JETCD -> List.of(LibraryTrial.jetcd());
-            case NODE -> List.of(LibraryTrial.node());
-            case PYTHON -> List.of(LibraryTrial.python());
+            case JETCD -> List.of(ClientLibraryTrial.jetcd());
+            case NODE -> List.of(ClientLibraryTrial.nodeJs());
+            case PYTHON -> List.of(ClientLibraryTrial.python());
             case KUBERNETES -> List.of(new KubernetesTrial());
             case PATRONI -> List.of(new PatroniTrial());
-            case RATE -> List.of(new RateTrial(warmUpSeconds, seconds));
+            case RATE -> List.of(new ThroughputTrial(warmUpSeconds, seconds));
         };
     }
 
-    private static boolean passes(String label, Trial trial) throws Exception {
+    private static boolean runTrial(String label, Trial trial) throws Exception {
         System.out.println("== " + label);
         Path directory = Files.createTempDirectory("pbft-etcd-" + label + "-");
         try {
@@ -116,7 +116,7 @@ public final class EtcdCommand implements Callable<Integer> {
             System.out.println(label + " FAILED: " + e.getMessage() + "\nThe logs are in " + directory);
             return false;
         }
-        PbftService.delete(directory);
+        PbftService.deleteRecursively(directory);
         System.out.println(label + " passed");
         return true;
     }

@@ -1,6 +1,6 @@
 package io.pbft.trials.etcd;
 
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.EtcdCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 
 /** Runs etcdctl's commands against {@code pbft etcd}, in plaintext and with TLS, while one replica is Byzantine. */
 final class EtcdctlTrial implements Trial {
-    private final Path program = EtcdCluster.binaries().resolve("etcdctl");
+    private final Path program = EtcdCluster.installBinaries().resolve("etcdctl");
 
     EtcdctlTrial() throws IOException, InterruptedException {}
 
@@ -19,15 +19,15 @@ final class EtcdctlTrial implements Trial {
     public void run(Steps steps) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(steps)) {
             Etcdctl plain = new Etcdctl(steps, List.of(program.toString(), "--endpoints=" + cluster.start(4, true)));
-            keys(plain);
-            administration(plain);
-            leases(plain);
-            recipes(plain);
-            tls(steps, cluster);
+            checkKeyCommands(plain);
+            checkAdminCommands(plain);
+            checkLeaseCommands(plain);
+            checkLockAndElect(plain);
+            checkTls(steps, cluster);
         }
     }
 
-    private static void keys(Etcdctl ctl) throws Exception {
+    private static void checkKeyCommands(Etcdctl ctl) throws Exception {
         ctl.expect("put fruit/a apple", "^OK$");
         ctl.expect("put fruit/b banana", "^OK$");
         ctl.expect("put fruit/a apricot --prev-kv", "^OK fruit/a apple$");
@@ -35,7 +35,7 @@ final class EtcdctlTrial implements Trial {
         ctl.expect("get fruit/a --rev=2", "^fruit/a apple$");
         ctl.expect("txn", "value(\"fruit/a\") = \"apricot\"\n\nput fruit/c cherry\n\nget fruit/a\n\n", "^SUCCESS OK$");
         ctl.expect("txn", "mod(\"fruit/a\") = \"2\"\n\ndel fruit/c\n\nget fruit/c\n\n", "^FAILURE fruit/c cherry$");
-        Child watch = ctl.start("watch fruit/ --prefix --rev=4 --prev-kv", "watch.txt");
+        Subprocess watch = ctl.start("watch fruit/ --prefix --rev=4 --prev-kv", "watch.txt");
         try {
             ctl.expect("del fruit/b", "^1$");
             ctl.awaitOutput("watch.txt", "^PUT fruit/a apple fruit/a apricot PUT fruit/c cherry DELETE fruit/b banana");
@@ -47,7 +47,7 @@ final class EtcdctlTrial implements Trial {
         ctl.expect("watch fruit/a --rev=2", "required revision has been compacted");
     }
 
-    private static void administration(Etcdctl ctl) throws Exception {
+    private static void checkAdminCommands(Etcdctl ctl) throws Exception {
         ctl.expect("endpoint health", "is healthy");
         ctl.expect("endpoint status", ", 3.5.24, .*, true, false,");
         ctl.expect("member list", "^\\p{XDigit}+, started, pbft, , http://127.0.0.1:\\d+, false$");
@@ -57,7 +57,7 @@ final class EtcdctlTrial implements Trial {
         ctl.expect("member remove 1", "MemberRemove is not supported");
     }
 
-    private static void leases(Etcdctl ctl) throws Exception {
+    private static void checkLeaseCommands(Etcdctl ctl) throws Exception {
         String lease =
                 ctl.expect("lease grant 600", "granted with TTL\\(600s\\)").split(" ")[1];
         ctl.expect("put session open --lease=" + lease, "^OK$");
@@ -74,13 +74,13 @@ final class EtcdctlTrial implements Trial {
                         () -> ctl.run("get brief", "").isEmpty());
     }
 
-    private static void recipes(Etcdctl ctl) throws Exception {
+    private static void checkLockAndElect(Etcdctl ctl) throws Exception {
         ctl.expect("lock mutex echo inside", "^inside$");
         for (String recipe : List.of("lock mutex", "elect vote candidate")) {
             String name = recipe.split(" ")[1];
-            Child first = ctl.start(recipe, name + "-1.txt");
+            Subprocess first = ctl.start(recipe, name + "-1.txt");
             ctl.awaitOutput(name + "-1.txt", "^" + name + "/");
-            Child second = ctl.start(recipe, name + "-2.txt");
+            Subprocess second = ctl.start(recipe, name + "-2.txt");
             try {
                 ctl.steps()
                         .await(
@@ -99,7 +99,7 @@ final class EtcdctlTrial implements Trial {
     }
 
     /** The server's key has the traditional EC format, which cfssl also writes. */
-    private void tls(Steps steps, ProcessCluster cluster) throws Exception {
+    private void checkTls(Steps steps, ProcessCluster cluster) throws Exception {
         String key = steps.file("tls.key").toString();
         String certificate = steps.file("tls.crt").toString();
         steps.run("openssl", "ecparam", "-genkey", "-name", "prime256v1", "-out", key);
@@ -138,11 +138,11 @@ final class EtcdctlTrial implements Trial {
         }
 
         String run(String arguments, String input) throws IOException, InterruptedException {
-            return oneLine(steps.run(line(arguments), input).text());
+            return oneLine(steps.run(commandLine(arguments), input).text());
         }
 
-        Child start(String arguments, String output) throws IOException {
-            return Child.server(line(arguments), steps.file(output));
+        Subprocess start(String arguments, String output) throws IOException {
+            return Subprocess.startLogged(commandLine(arguments), steps.file(output));
         }
 
         void awaitOutput(String output, String pattern) throws Exception {
@@ -151,7 +151,7 @@ final class EtcdctlTrial implements Trial {
                     () -> matches(oneLine(Files.readString(steps.file(output))), pattern));
         }
 
-        private List<String> line(String arguments) {
+        private List<String> commandLine(String arguments) {
             List<String> line = new ArrayList<>(command);
             line.addAll(List.of(arguments.split(" ")));
             return line;

@@ -1,8 +1,8 @@
 package io.pbft.trials.etcd;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.benchmarks.compare.Child;
-import io.pbft.benchmarks.programs.Programs;
+import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.programs.ProgramInstaller;
 import io.pbft.trials.kubernetes.ControlPlane;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,11 +18,12 @@ import java.util.stream.IntStream;
  * is Byzantine throughout, and the primary is killed.
  */
 final class KubernetesTrial implements Trial {
-    private static final String CONFIG_MAPS = "/api/v1/namespaces/default/configmaps";
-    private static final String CONTROLLERS = "--controllers=deployment,replicaset,serviceaccount,garbagecollector";
+    private static final String CONFIG_MAPS_PATH = "/api/v1/namespaces/default/configmaps";
+    private static final String CONTROLLERS_OPTION =
+            "--controllers=deployment,replicaset,serviceaccount,garbagecollector";
     private static final int POLL_MILLIS = 1_000;
 
-    private static final String DEFINITION = """
+    private static final String CUSTOM_RESOURCE_DEFINITION = """
             apiVersion: apiextensions.k8s.io/v1
             kind: CustomResourceDefinition
             metadata: {name: widgets.example.com}
@@ -37,8 +38,8 @@ final class KubernetesTrial implements Trial {
                 schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
             """;
 
-    private final Path programs =
-            Programs.conda(ControlPlane.PACKAGES.toArray(String[]::new)).resolve("bin");
+    private final Path programs = ProgramInstaller.conda(ControlPlane.CONDA_PACKAGES.toArray(String[]::new))
+            .resolve("bin");
 
     KubernetesTrial() throws IOException, InterruptedException {}
 
@@ -59,21 +60,24 @@ final class KubernetesTrial implements Trial {
 
     private record Scenario(Steps steps, ControlPlane plane) {
         void run(ProcessCluster cluster) throws Exception {
-            Child firstManager = plane.startControllerManager(CONTROLLERS);
+            Subprocess firstManager = plane.startControllerManager(CONTROLLERS_OPTION);
             plane.kubectl("create", "deployment", "web", "--image=web", "--replicas=3");
-            create(DEFINITION);
+            create(CUSTOM_RESOURCE_DEFINITION);
             plane.kubectl("wait", "--for=condition=Established", "crd/widgets.example.com");
             create("{apiVersion: example.com/v1, kind: Widget, metadata: {name: gear}, teeth: 12}");
             createConfigMaps(0, 40);
             awaitPods(3);
-            String firstLeader = leader();
-            plane.startControllerManager(CONTROLLERS);
-            JsonNode firstPage = get(CONFIG_MAPS + "?limit=10");
+            String firstLeader = leadingControllerManager();
+            plane.startControllerManager(CONTROLLERS_OPTION);
+            JsonNode firstPage = get(CONFIG_MAPS_PATH + "?limit=10");
 
             cluster.killPrimary();
             createConfigMaps(40, 50);
             resumeWatch(firstPage.at("/metadata/resourceVersion").asText());
-            steps.check("the controller manager kept its leadership", leader().equals(firstLeader), leader());
+            steps.check(
+                    "the controller manager kept its leadership",
+                    leadingControllerManager().equals(firstLeader),
+                    leadingControllerManager());
             firstManager.kill();
             steps.report("killed the leading controller manager");
 
@@ -81,12 +85,17 @@ final class KubernetesTrial implements Trial {
                     .lines()
                     .toList();
             steps.check(
-                    "a list in pages of 7 is complete and ordered", listed.equals(names("configmap/", 0, 50)), listed);
+                    "a list in pages of 7 is complete and ordered",
+                    listed.equals(configMapNames("configmap/", 0, 50)),
+                    listed);
             watchCustomResource();
             plane.kubectl("scale", "deployment", "web", "--replicas=5");
-            steps.await("the second controller manager is elected", POLL_MILLIS, () -> !leader().equals(firstLeader));
+            steps.await(
+                    "the second controller manager is elected",
+                    POLL_MILLIS,
+                    () -> !leadingControllerManager().equals(firstLeader));
             awaitPods(5);
-            String nextPage = CONFIG_MAPS + "?limit=10&continue="
+            String nextPage = CONFIG_MAPS_PATH + "?limit=10&continue="
                     + firstPage.at("/metadata/continue").asText();
             steps.await(
                     "compaction has expired an old list",
@@ -98,18 +107,20 @@ final class KubernetesTrial implements Trial {
 
         private void resumeWatch(String version) throws Exception {
             List<String> added = new ArrayList<>();
-            String path = CONFIG_MAPS + "?watch=1&timeoutSeconds=3&resourceVersion=" + version;
+            String path = CONFIG_MAPS_PATH + "?watch=1&timeoutSeconds=3&resourceVersion=" + version;
             for (String line : plane.kubectl("get", "--raw", path).lines().toList()) {
                 JsonNode event = Http.JSON.readTree(line);
                 added.add(event.path("type").asText() + " "
                         + event.at("/object/metadata/name").asText());
             }
-            steps.check("a watch resumes from before the failure", added.equals(names("ADDED ", 40, 50)), added);
+            steps.check(
+                    "a watch resumes from before the failure", added.equals(configMapNames("ADDED ", 40, 50)), added);
         }
 
         private void watchCustomResource() throws Exception {
             Path output = steps.file("widgets.txt");
-            Child watch = Child.server(plane.kubectlCommand("get", "widgets", "-w", "-o=jsonpath={.teeth},"), output);
+            Subprocess watch = Subprocess.startLogged(
+                    plane.kubectlCommand("get", "widgets", "-w", "-o=jsonpath={.teeth},"), output);
             try {
                 steps.await(
                         "the custom resource is intact",
@@ -130,19 +141,19 @@ final class KubernetesTrial implements Trial {
                     () -> get("/api/v1/namespaces/default/pods").path("items").size() == count);
         }
 
-        private String leader() throws IOException, InterruptedException {
+        private String leadingControllerManager() throws IOException, InterruptedException {
             return get("/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager")
                     .at("/spec/holderIdentity")
                     .asText();
         }
 
         private void createConfigMaps(int from, int to) throws Exception {
-            create(names("", from, to).stream()
+            create(configMapNames("", from, to).stream()
                     .map(name -> "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + "}\n")
                     .collect(Collectors.joining("---\n")));
         }
 
-        private static List<String> names(String prefix, int from, int to) {
+        private static List<String> configMapNames(String prefix, int from, int to) {
             return IntStream.range(from, to)
                     .mapToObj(i -> String.format(Locale.ROOT, "%smap-%02d", prefix, i))
                     .toList();

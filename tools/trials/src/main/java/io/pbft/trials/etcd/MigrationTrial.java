@@ -3,7 +3,7 @@ package io.pbft.trials.etcd;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.EtcdCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -20,7 +20,8 @@ final class MigrationTrial implements Trial {
 
     private static final int KEYS_PER_TRANSACTION = 100;
 
-    private final String etcdctl = EtcdCluster.binaries().resolve("etcdctl").toString();
+    private final String etcdctl =
+            EtcdCluster.installBinaries().resolve("etcdctl").toString();
 
     MigrationTrial() throws IOException, InterruptedException {}
 
@@ -28,17 +29,17 @@ final class MigrationTrial implements Trial {
     public void run(Steps steps) throws Exception {
         try (EtcdCluster etcd = EtcdCluster.start(steps.file("etcd"), 1)) {
             String source = etcd.endpoints().get(0);
-            fill(source);
-            ctl(steps, source, "put", "rewritten", "old");
-            ctl(steps, source, "put", "rewritten", "new");
-            String lease = ctl(steps, source, "lease", "grant", "600").split(" ", -1)[1];
-            ctl(steps, source, "put", "leased", "value", "--lease=" + lease);
-            EmbeddedCluster.serve(steps, destination -> migrate(steps, source, destination));
+            writeRandomKeys(source);
+            runEtcdctl(steps, source, "put", "rewritten", "old");
+            runEtcdctl(steps, source, "put", "rewritten", "new");
+            String lease = runEtcdctl(steps, source, "lease", "grant", "600").split(" ", -1)[1];
+            runEtcdctl(steps, source, "put", "leased", "value", "--lease=" + lease);
+            EmbeddedCluster.withFrontEnd(steps, destination -> migrate(steps, source, destination));
         }
     }
 
     /** Writes binary keys and values, including an empty value and a value of 1 MB. */
-    private static void fill(String url) throws IOException {
+    private static void writeRandomKeys(String url) throws IOException {
         Random random = new Random(1);
         for (int first = 0; first < KEYS; first += KEYS_PER_TRANSACTION) {
             ObjectNode txn = Http.JSON.createObjectNode();
@@ -56,13 +57,13 @@ final class MigrationTrial implements Trial {
 
     private void migrate(Steps steps, String source, String destination) throws Exception {
         // The manual revokes leases first. This trial keeps one, to show why.
-        Child mirror = Child.server(
+        Subprocess mirror = Subprocess.startLogged(
                 List.of(etcdctl, "--endpoints=" + source, "make-mirror", destination), steps.file("mirror.log"));
         try {
-            String count = count(steps, source);
+            String count = countKeys(steps, source);
             steps.await("both servers have " + count, 2_000, () -> {
                 mirror.checkAlive();
-                return count(steps, destination).equals(count);
+                return countKeys(steps, destination).equals(count);
             });
         } finally {
             mirror.kill();
@@ -83,13 +84,13 @@ final class MigrationTrial implements Trial {
                 rewritten);
     }
 
-    private String count(Steps steps, String url) throws IOException, InterruptedException {
-        return ctl(steps, url, "get", "", "--prefix", "--count-only", "--write-out=fields")
+    private String countKeys(Steps steps, String url) throws IOException, InterruptedException {
+        return runEtcdctl(steps, url, "get", "", "--prefix", "--count-only", "--write-out=fields")
                 .replaceAll("(?s).*\"Count\" : (\\d+).*", "$1 keys");
     }
 
     private Path dump(Steps steps, String url, String name) throws IOException, InterruptedException {
-        return Files.writeString(steps.file(name), ctl(steps, url, "get", "", "--prefix", "--hex"));
+        return Files.writeString(steps.file(name), runEtcdctl(steps, url, "get", "", "--prefix", "--hex"));
     }
 
     private static JsonNode get(String url, String key) throws IOException {
@@ -97,7 +98,7 @@ final class MigrationTrial implements Trial {
         return Http.post(url + "/v3/kv/range", request).at("/kvs/0");
     }
 
-    private String ctl(Steps steps, String url, String... arguments) throws IOException, InterruptedException {
+    private String runEtcdctl(Steps steps, String url, String... arguments) throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(List.of(etcdctl, "--endpoints=" + url));
         command.addAll(List.of(arguments));
         return steps.run(command.toArray(String[]::new));

@@ -1,8 +1,8 @@
 package io.pbft.trials.etcd;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.EtcdCluster;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
  */
 final class OutageTrial implements Trial {
     private static final String KEY = "aw==";
-    private static final List<String> ROUTES = List.of(
+    private static final List<String> HEALTH_ROUTES = List.of(
             "/health",
             "/health?exclude=NOSPACE&serializable=true",
             "/livez",
@@ -39,8 +39,8 @@ final class OutageTrial implements Trial {
 
     @Override
     public void run(Steps steps) throws Exception {
-        Map<String, Object> expected = etcd(steps);
-        Map<String, Object> actual = pbft(steps);
+        Map<String, Object> expected = observeEtcd(steps);
+        Map<String, Object> actual = observePbft(steps);
         for (Map.Entry<String, Object> entry : expected.entrySet()) {
             Object found = actual.getOrDefault(entry.getKey(), "nothing");
             steps.check(
@@ -50,7 +50,7 @@ final class OutageTrial implements Trial {
         }
     }
 
-    private static Map<String, Object> etcd(Steps steps) throws Exception {
+    private static Map<String, Object> observeEtcd(Steps steps) throws Exception {
         try (EtcdCluster etcd = EtcdCluster.start(steps.file("etcd"), 3)) {
             List<String> urls = etcd.endpoints();
             int leader = urls.indexOf(leaders(urls).get(0));
@@ -66,15 +66,16 @@ final class OutageTrial implements Trial {
         }
     }
 
-    private static Map<String, Object> pbft(Steps steps) throws Exception {
+    private static Map<String, Object> observePbft(Steps steps) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(steps)) {
-            List<String> addresses =
-                    Ports.free(2).stream().map(port -> "127.0.0.1:" + port).toList();
+            List<String> addresses = Ports.reserveConsecutive(2).stream()
+                    .map(port -> "127.0.0.1:" + port)
+                    .toList();
             List<String> urls =
                     addresses.stream().map(address -> "http://" + address).toList();
             String members = "--members=" + String.join(",", urls);
             cluster.startReplicas(4, false);
-            Child used = cluster.startFrontEndAt(addresses.get(0), members);
+            Subprocess used = cluster.startFrontEndAt(addresses.get(0), members);
             cluster.startFrontEndAt(addresses.get(1), members);
             steps.await("both are healthy", () -> urls.stream().allMatch(url -> Http.isOk(url + "/health")));
             String version =
@@ -99,33 +100,36 @@ final class OutageTrial implements Trial {
     private static Map<String, Object> observe(Steps steps, Servers servers) throws Exception {
         Map<String, Object> observed = new LinkedHashMap<>();
         observed.put("the number of leaders", leaders(servers.urls()).size());
-        describe(servers, "with a quorum", observed);
-        try (LeaderWatch watch = new LeaderWatch(servers.url(), KEY)) {
+        recordMetadata(servers, "with a quorum", observed);
+        try (RequireLeaderWatch watch = new RequireLeaderWatch(servers.url(), KEY)) {
             watch.start();
-            observed.put("a watch's delivery in a healthy cluster", delivers(steps, servers, watch));
+            observed.put("a watch's delivery in a healthy cluster", deliversEvents(steps, servers, watch));
             servers.freezeLeader().inject();
-            observed.put("a watch's delivery after the leader froze", delivers(steps, servers, watch));
+            observed.put("a watch's delivery after the leader froze", deliversEvents(steps, servers, watch));
             servers.restart().inject();
-            observed.put("a watch's delivery after its server restarted", delivers(steps, servers, watch));
+            observed.put("a watch's delivery after its server restarted", deliversEvents(steps, servers, watch));
             servers.loseQuorum().inject();
             steps.await("the watch ends without a quorum", watch::hasEnded);
         }
-        describe(servers, "without a quorum", observed);
+        recordMetadata(servers, "without a quorum", observed);
         return observed;
     }
 
-    private static boolean delivers(Steps steps, Servers servers, LeaderWatch watch) throws Exception {
+    private static boolean deliversEvents(Steps steps, Servers servers, RequireLeaderWatch watch) throws Exception {
         long[] revision = {0};
         steps.await("a put succeeds", () -> {
             JsonNode response = Http.post(servers.url() + "/v3/kv/put", "{\"key\":\"" + KEY + "\"}");
             revision[0] = response.at("/header/revision").asLong();
             return revision[0] > 0;
         });
-        steps.await("the watch delivers the put or ends", () -> watch.revision() >= revision[0] || watch.hasEnded());
+        steps.await(
+                "the watch delivers the put or ends",
+                () -> watch.lastEventRevision() >= revision[0] || watch.hasEnded());
         return !watch.hasEnded();
     }
 
-    private static void describe(Servers servers, String situation, Map<String, Object> observed) throws IOException {
+    private static void recordMetadata(Servers servers, String situation, Map<String, Object> observed)
+            throws IOException {
         Map<String, Object> facts = new LinkedHashMap<>();
         JsonNode status = status(servers.url());
         JsonNode members = Http.post(servers.url() + "/v3/cluster/member/list", "{}");
@@ -147,7 +151,7 @@ final class OutageTrial implements Trial {
                 Long.signum(status.path("dbSizeInUse").asLong()));
         facts.put("the list of errors", status.has("errors") ? status.get("errors") : "empty");
         facts.put("the body of /health", Http.get(servers.url() + "/health"));
-        for (String route : ROUTES) {
+        for (String route : HEALTH_ROUTES) {
             facts.put("the status of " + route, Http.status(servers.url() + route));
         }
         facts.forEach((name, value) -> observed.put(situation + ", " + name, value));

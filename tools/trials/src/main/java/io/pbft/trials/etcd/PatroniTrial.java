@@ -1,9 +1,9 @@
 package io.pbft.trials.etcd;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
-import io.pbft.benchmarks.programs.Programs;
+import io.pbft.benchmarks.compare.Subprocess;
+import io.pbft.benchmarks.programs.ProgramInstaller;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -42,7 +42,7 @@ final class PatroniTrial implements Trial {
               parameters: {unix_socket_directories: ""}
             """;
 
-    private final Path programs = Programs.conda(
+    private final Path programs = ProgramInstaller.conda(
                     "python=3.11",
                     "postgresql=17",
                     "psycopg2",
@@ -54,7 +54,8 @@ final class PatroniTrial implements Trial {
                     "urllib3",
                     "dnspython")
             .resolve("bin");
-    private final Path libraries = Programs.debian("trixie", Programs.debianArchitecture(), "patroni", "python3-etcd")
+    private final Path libraries = ProgramInstaller.debian(
+                    "trixie", ProgramInstaller.debianArchitecture(), "patroni", "python3-etcd")
             .resolve("usr/lib/python3/dist-packages");
 
     PatroniTrial() throws IOException, InterruptedException {}
@@ -66,10 +67,10 @@ final class PatroniTrial implements Trial {
                 Member second = new Member(steps, "second")) {
             String etcd = cluster.start(4, false);
             first.start(etcd);
-            steps.await("the first server is the primary", () -> first.is("primary"));
+            steps.await("the first server is the primary", () -> first.hasRole("primary"));
             first.sql("create table t as select 42 as answer");
             second.start(etcd);
-            steps.await("the second server is a replica", () -> second.is("replica"));
+            steps.await("the second server is a replica", () -> second.hasRole("replica"));
 
             JsonNode leader = leaderKey(etcd);
             String started = first.sql("select pg_postmaster_start_time()");
@@ -77,13 +78,13 @@ final class PatroniTrial implements Trial {
             TimeUnit.SECONDS.sleep(TTL_SECONDS + 2);
             steps.check("the leader key is unchanged after its time to live", leader.equals(leaderKey(etcd)), leader);
             String now = first.sql("select pg_postmaster_start_time() where not pg_is_in_recovery()");
-            steps.check("the first server was never demoted", now.equals(started) && second.is("replica"), now);
+            steps.check("the first server was never demoted", now.equals(started) && second.hasRole("replica"), now);
 
             first.kill();
             steps.report("killed the first server and its Patroni");
-            steps.await("the second server is the primary", () -> second.is("primary"));
+            steps.await("the second server is the primary", () -> second.hasRole("primary"));
             first.start(etcd);
-            steps.await("the first server has rejoined as a replica", () -> first.is("replica"));
+            steps.await("the first server has rejoined as a replica", () -> first.hasRole("replica"));
             String answer = second.sql("update t set answer = answer + 1 returning answer");
             steps.check("the data is intact and writable", answer.equals("43"), answer);
             steps.await(
@@ -102,8 +103,8 @@ final class PatroniTrial implements Trial {
     private final class Member implements AutoCloseable {
         private final Steps steps;
         private final String name;
-        private final List<Integer> ports = Ports.free(2);
-        private @Nullable Child patroni;
+        private final List<Integer> ports = Ports.reserveConsecutive(2);
+        private @Nullable Subprocess patroni;
 
         Member(Steps steps, String name) {
             this.steps = steps;
@@ -128,10 +129,10 @@ final class PatroniTrial implements Trial {
             }
             command.addAll(List.of("env", "PYTHONPATH=" + libraries, "PYTHONDONTWRITEBYTECODE=1"));
             command.addAll(List.of(programs.resolve("python").toString(), "-m", "patroni", configuration.toString()));
-            patroni = Child.server(command, steps.file(name + ".log"));
+            patroni = Subprocess.startLogged(command, steps.file(name + ".log"));
         }
 
-        boolean is(String role) throws IOException {
+        boolean hasRole(String role) throws IOException {
             if (patroni == null || !patroni.isAlive()) {
                 throw new IOException("Patroni has exited; see " + name + ".log");
             }

@@ -1,9 +1,9 @@
 package io.pbft.trials.etcd;
 
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.PbftService;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Services;
+import io.pbft.benchmarks.compare.Subprocess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,15 +12,15 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Runs each replica and each front end as a {@code pbft} process. */
+/** Runs each replica and each front end as a {@code startPbft} process. */
 final class ProcessCluster implements AutoCloseable {
     static final String BYZANTINE_BEHAVIORS = "lie-reply,lie-read,lie-events";
 
     private final Steps steps;
     private final Path directory;
-    private final List<Child> replicas = new ArrayList<>();
-    private final List<Child> frontEnds = new ArrayList<>();
-    private @Nullable Child up;
+    private final List<Subprocess> replicas = new ArrayList<>();
+    private final List<Subprocess> frontEnds = new ArrayList<>();
+    private @Nullable Subprocess upProcess;
 
     ProcessCluster(Steps steps) {
         this.steps = steps;
@@ -49,7 +49,7 @@ final class ProcessCluster implements AutoCloseable {
             if (liar && id == size - 1) {
                 options.addAll(List.of("--byzantine=" + BYZANTINE_BEHAVIORS, "--i-know-this-is-a-test"));
             }
-            replicas.add(pbft("replica", options, steps.file("replica-" + id + ".log")));
+            replicas.add(startPbft("replica", options, steps.file("replica-" + id + ".log")));
         }
     }
 
@@ -57,21 +57,21 @@ final class ProcessCluster implements AutoCloseable {
     String startWithUp(int size) throws Exception {
         Services.initCluster(directory, size, 1);
         Path log = steps.file("up.log");
-        up = pbft("up", List.of(), log);
+        upProcess = startPbft("up", List.of(), log);
         steps.await(size + " replicas run", () -> Files.readString(log).contains("are up"));
         return "http://" + startFrontEnd();
     }
 
     /** Starts a further front end, and returns its host and port when it listens. */
     String startFrontEnd(String... options) throws Exception {
-        String address = "127.0.0.1:" + Ports.free(1).get(0);
+        String address = "127.0.0.1:" + Ports.reserveConsecutive(1).get(0);
         startFrontEndAt(address, options);
         return address;
     }
 
-    Child startFrontEndAt(String address, String... options) throws Exception {
+    Subprocess startFrontEndAt(String address, String... options) throws Exception {
         Path log = steps.file("front-end-" + frontEnds.size() + ".log");
-        Child frontEnd = pbft(
+        Subprocess frontEnd = startPbft(
                 "etcd",
                 Stream.concat(Stream.of("--listen=" + address), Stream.of(options))
                         .toList(),
@@ -84,10 +84,10 @@ final class ProcessCluster implements AutoCloseable {
         return frontEnd;
     }
 
-    private Child pbft(String command, List<String> options, Path log) throws IOException {
-        List<String> line = new ArrayList<>(List.of(Child.launcher(), command, "--dir=" + directory));
+    private Subprocess startPbft(String command, List<String> options, Path log) throws IOException {
+        List<String> line = new ArrayList<>(List.of(Subprocess.launcherPath(), command, "--dir=" + directory));
         line.addAll(options);
-        return Child.server(line, log);
+        return Subprocess.startLogged(line, log);
     }
 
     /** Sends SIGKILL to the primary, and waits until a different replica has replaced it. */
@@ -99,11 +99,11 @@ final class ProcessCluster implements AutoCloseable {
         steps.await("the replicas have changed the view", () -> view(primary == 1 ? 2 : 1) > view);
     }
 
-    Child primary() throws IOException {
+    Subprocess primary() throws IOException {
         return replica((int) (view(0) % replicas.size()));
     }
 
-    Child replica(int id) {
+    Subprocess replica(int id) {
         return replicas.get(id);
     }
 
@@ -114,22 +114,22 @@ final class ProcessCluster implements AutoCloseable {
     }
 
     List<Long> replicaPids() {
-        return up == null
-                ? replicas.stream().map(Child::pid).toList()
-                : up.children().stream().map(ProcessHandle::pid).toList();
+        return upProcess == null
+                ? replicas.stream().map(Subprocess::pid).toList()
+                : upProcess.children().stream().map(ProcessHandle::pid).toList();
     }
 
     List<Long> frontEndPids() {
-        return frontEnds.stream().map(Child::pid).toList();
+        return frontEnds.stream().map(Subprocess::pid).toList();
     }
 
     @Override
     public void close() {
-        frontEnds.forEach(Child::kill);
-        replicas.forEach(Child::kill);
-        if (up != null) {
-            List<ProcessHandle> children = up.children();
-            up.kill();
+        frontEnds.forEach(Subprocess::kill);
+        replicas.forEach(Subprocess::kill);
+        if (upProcess != null) {
+            List<ProcessHandle> children = upProcess.children();
+            upProcess.kill();
             children.forEach(ProcessHandle::destroyForcibly);
             children.forEach(child -> child.onExit().join());
         }

@@ -14,7 +14,7 @@ final class RandomRequests {
     /** etcd's sort is stable only up to 12 elements, so more keys would make the order of ties unspecified. */
     private static final List<String> KEYS = List.of("\0", "a", "a\0", "a/1", "a/2", "ab", "b", "b/1", "c", "\u00ff");
 
-    private static final int LEASES = 4;
+    private static final int LEASE_COUNT = 4;
 
     /** Two such values exceed the size of one reply from the replicas. */
     private static final int LARGE_VALUE_BYTES = 150_000;
@@ -52,7 +52,7 @@ final class RandomRequests {
     }
 
     /** Returns a watcher with at most one filter, whose range is empty or contains one of the keys. */
-    ObjectNode watcher() {
+    ObjectNode watchCreateRequest() {
         ObjectNode create = keyRange(key()).put("prev_kv", random.nextBoolean());
         if (random.nextBoolean()) {
             create.put("start_revision", Math.max(1, revision - random.nextInt(40)));
@@ -73,7 +73,7 @@ final class RandomRequests {
     }
 
     private Request leaseRequest() {
-        ObjectNode lease = object().put("ID", lease());
+        ObjectNode lease = object().put("ID", leaseId());
         return switch (random.nextInt(8)) {
             case 0, 1, 2 -> new Request("lease/grant", lease.put("TTL", chance(5) ? 9_000_000_001L : 3_600));
             case 3 -> new Request("lease/revoke", lease);
@@ -84,20 +84,20 @@ final class RandomRequests {
     }
 
     private ObjectNode put() {
-        ObjectNode put = object().put("key", keyOrNone()).put("prev_kv", chance(40));
+        ObjectNode put = object().put("key", keyOrEmpty()).put("prev_kv", chance(40));
         boolean ignoreValue = chance(8);
         boolean ignoreLease = chance(8);
         if (!ignoreValue || chance(20)) {
             put.put("value", chance(3) ? bytes(pick(KEYS).repeat(LARGE_VALUE_BYTES)) : value());
         }
         if (chance(ignoreLease ? 10 : 25)) {
-            put.put("lease", lease());
+            put.put("lease", leaseId());
         }
         return put.put("ignore_value", ignoreValue).put("ignore_lease", ignoreLease);
     }
 
     private ObjectNode range() {
-        ObjectNode range = keyRange(keyOrNone())
+        ObjectNode range = keyRange(keyOrEmpty())
                 .put("keys_only", chance(15))
                 .put("count_only", chance(10))
                 .put("serializable", chance(10));
@@ -120,7 +120,7 @@ final class RandomRequests {
     }
 
     private ObjectNode delete() {
-        return (chance(60) ? object().put("key", keyOrNone()) : keyRange(keyOrNone())).put("prev_kv", chance(50));
+        return (chance(60) ? object().put("key", keyOrEmpty()) : keyRange(keyOrEmpty())).put("prev_kv", chance(50));
     }
 
     private ObjectNode txn(int depth) {
@@ -145,7 +145,7 @@ final class RandomRequests {
 
     private ObjectNode compare() {
         int target = random.nextInt(5);
-        ObjectNode compare = (chance(75) ? object().put("key", keyOrNone()) : keyRange(key()))
+        ObjectNode compare = (chance(75) ? object().put("key", keyOrEmpty()) : keyRange(key()))
                 .put("result", random.nextInt(4))
                 .put("target", target);
         return switch (chance(5) ? random.nextInt(5) : target) {
@@ -153,7 +153,7 @@ final class RandomRequests {
             case 1 -> compare.put("create_revision", nearbyRevision());
             case 2 -> compare.put("mod_revision", nearbyRevision());
             case 3 -> compare.put("value", value());
-            default -> compare.put("lease", random.nextInt(LEASES + 1));
+            default -> compare.put("lease", random.nextInt(LEASE_COUNT + 1));
         };
     }
 
@@ -166,15 +166,15 @@ final class RandomRequests {
         return chance(10) ? random.nextInt(3) - 1 : revision + 1 - random.nextInt(15);
     }
 
-    private long lease() {
-        return 1L + random.nextInt(LEASES);
+    private long leaseId() {
+        return 1L + random.nextInt(LEASE_COUNT);
     }
 
     private byte[] key() {
         return bytes(pick(KEYS));
     }
 
-    private byte[] keyOrNone() {
+    private byte[] keyOrEmpty() {
         return chance(1) ? new byte[0] : key();
     }
 

@@ -16,7 +16,7 @@ final class Steps {
     private static final int POLL_MILLIS = 200;
 
     private final Path directory;
-    private final long started = System.nanoTime();
+    private final long startNanos = System.nanoTime();
 
     /** The exit code of a program, and its standard output and error combined. */
     record Output(int exit, String text) {}
@@ -31,7 +31,7 @@ final class Steps {
     }
 
     void report(String text) {
-        System.out.printf(Locale.ROOT, "%6.1f s  %s%n", (System.nanoTime() - started) / 1e9, text);
+        System.out.printf(Locale.ROOT, "%6.1f s  %s%n", (System.nanoTime() - startNanos) / 1e9, text);
     }
 
     /** @param observed the evidence to print if the claim is false */

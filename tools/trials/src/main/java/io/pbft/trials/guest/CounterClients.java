@@ -22,11 +22,11 @@ final class CounterClients implements AutoCloseable {
 
     private final List<Socket> sockets = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
-    private final BitSet seen = new BitSet();
+    private final BitSet seenValues = new BitSet();
     private long count;
     private long longestNanos;
     private @Nullable IOException failure;
-    private volatile boolean finishing;
+    private volatile boolean stopping;
 
     CounterClients(int port) throws IOException {
         for (int i = 0; i < CONNECTIONS; i++) {
@@ -47,7 +47,7 @@ final class CounterClients implements AutoCloseable {
             BufferedReader in = reader(socket);
             send(socket, "SET canary " + CANARY + "\r\n");
             expect("\\+OK", in);
-            while (!finishing) {
+            while (!stopping) {
                 long start = System.nanoTime();
                 send(socket, "INCR counter\r\nGET canary\r\n");
                 int value = Integer.parseInt(expect(":\\d+", in).substring(1));
@@ -75,8 +75,8 @@ final class CounterClients implements AutoCloseable {
     }
 
     private synchronized void record(int value, long nanos) throws IOException {
-        Shell.check(!seen.get(value), "The counter repeated the value " + value);
-        seen.set(value);
+        Shell.check(!seenValues.get(value), "The counter repeated the value " + value);
+        seenValues.set(value);
         count++;
         longestNanos = Math.max(longestNanos, nanos);
     }
@@ -101,13 +101,15 @@ final class CounterClients implements AutoCloseable {
     }
 
     /** Stops the clients, checks that they saw each value from 1 exactly once, and returns the last value. */
-    long finish() throws IOException, InterruptedException {
-        finishing = true;
+    long stopAndCheck() throws IOException, InterruptedException {
+        stopping = true;
         for (Thread thread : threads) {
             thread.join();
         }
         synchronized (this) {
-            Shell.check(seen.nextClearBit(1) == count() + 1, "The counter skipped the value " + seen.nextClearBit(1));
+            Shell.check(
+                    seenValues.nextClearBit(1) == count() + 1,
+                    "The counter skipped the value " + seenValues.nextClearBit(1));
             return count;
         }
     }

@@ -1,9 +1,9 @@
 package io.pbft.trials.guest;
 
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.PbftService;
 import io.pbft.benchmarks.compare.Ports;
 import io.pbft.benchmarks.compare.Services;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.cli.Main;
 import io.pbft.cli.run.JavaCommand;
 import io.pbft.replica.server.ReplicaStatus;
@@ -25,19 +25,19 @@ final class GuestCluster implements AutoCloseable {
     static final int CLIENTS = 4;
 
     private final Path directory;
-    private final Path images;
-    private final Map<Integer, Child> replicas = new TreeMap<>();
-    private final Map<String, Child> forwarders = new TreeMap<>();
-    private final Map<String, Integer> ports = new TreeMap<>();
+    private final Path imageDirectory;
+    private final Map<Integer, Subprocess> replicas = new TreeMap<>();
+    private final Map<String, Subprocess> forwarders = new TreeMap<>();
+    private final Map<String, Integer> forwarderPorts = new TreeMap<>();
     private final Optional<Path> otherJdk;
 
     /** The views and divergences that injected faults have caused. */
-    private String disturbances = "";
+    private String expectedViewsAndDivergences = "";
 
     /** @param otherJdk the JDK of the replicas with odd IDs */
-    GuestCluster(Path directory, Path images, Optional<Path> otherJdk) {
+    GuestCluster(Path directory, Path imageDirectory, Optional<Path> otherJdk) {
         this.directory = directory;
-        this.images = images;
+        this.imageDirectory = imageDirectory;
         this.otherJdk = otherJdk;
     }
 
@@ -45,12 +45,12 @@ final class GuestCluster implements AutoCloseable {
         return directory;
     }
 
-    /** Starts the replicas. The last one is a {@link FaultyReplicaCommand}. */
+    /** Starts the replicas. The last one is a {@link BitFlipReplicaCommand}. */
     void start() throws IOException, InterruptedException {
         Services.initCluster(directory, REPLICAS, CLIENTS);
         for (int id = 0; id < REPLICAS; id++) {
             if (id == REPLICAS - 1) {
-                launch(id, FaultyReplicaCommand.class, List.of());
+                launch(id, BitFlipReplicaCommand.class, List.of());
             } else {
                 startReplica(id);
             }
@@ -62,27 +62,27 @@ final class GuestCluster implements AutoCloseable {
                 return status(replica).isPresent();
             });
         }
-        acceptDisturbances();
+        recordBaseline();
     }
 
     void startReplica(int id, Object... options) throws IOException {
-        launch(id, Main.class, Shell.words(List.of("replica", "--end-with-input"), options));
+        launch(id, Main.class, Shell.commandLine(List.of("replica", "--end-with-input"), options));
     }
 
     private void launch(int id, Class<?> main, List<String> arguments) throws IOException {
         Path jdk = otherJdk.filter(other -> id % 2 == 1).orElse(Path.of(System.getProperty("java.home")));
         List<String> command = new ArrayList<>(List.of(jdk.resolve("bin/java").toString()));
-        command.addAll(JavaCommand.replicaOptions());
+        command.addAll(JavaCommand.replicaJvmOptions());
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
         command.addAll(arguments);
-        replicas.put(id, Child.server(Shell.words(command, "--dir", directory, "--id", id), log(id)));
+        replicas.put(id, Subprocess.startLogged(Shell.commandLine(command, "--dir", directory, "--id", id), log(id)));
     }
 
     Path log(int id) {
         return directory.resolve("replica-" + id + ".log");
     }
 
-    Child replica(int id) {
+    Subprocess replica(int id) {
         return Objects.requireNonNull(replicas.get(id));
     }
 
@@ -95,24 +95,24 @@ final class GuestCluster implements AutoCloseable {
     }
 
     /** Starts a guest with the commands that a user would type, and returns the local port of its forwarder. */
-    int serve(Server server) throws IOException, InterruptedException {
+    int startGuest(GuestServer server) throws IOException, InterruptedException {
         String name = server.debianPackage();
-        Integer running = ports.get(name);
+        Integer running = forwarderPorts.get(name);
         if (running != null) {
             return running;
         }
         List<String> start = List.of("guest", "start", "--dir", directory.toString(), name, "--image");
-        Shell.pbft(Shell.words(
-                        Shell.words(start, server.image(images), "--"),
+        Shell.runPbft(Shell.commandLine(
+                        Shell.commandLine(start, server.image(imageDirectory), "--"),
                         server.command().toArray())
                 .toArray());
-        int port = Ports.free(1).get(0);
+        int port = Ports.reserveConsecutive(1).get(0);
         Path log = directory.resolve(name + "-forwarder-" + port + ".log");
         forwarders.put(
                 name,
-                Child.server(
-                        Shell.words(
-                                List.of(Child.launcher(), "guest", "forward"),
+                Subprocess.startLogged(
+                        Shell.commandLine(
+                                List.of(Subprocess.launcherPath(), "guest", "forward"),
                                 "--dir",
                                 directory,
                                 name,
@@ -122,19 +122,20 @@ final class GuestCluster implements AutoCloseable {
                         log));
         Shell.await(
                 "the forwarder listens; see " + log, () -> Files.readString(log).contains("forwarding"));
-        ports.put(name, port);
+        forwarderPorts.put(name, port);
         return port;
     }
 
     /** Runs a {@code pbft guest} command for a running server, and returns its output. */
-    String command(String command, Server server, Object... arguments) throws IOException, InterruptedException {
+    String runGuestCommand(String command, GuestServer server, Object... arguments)
+            throws IOException, InterruptedException {
         List<String> start = List.of("guest", command, "--dir", directory.toString(), server.debianPackage());
-        return Shell.pbft(Shell.words(start, arguments).toArray());
+        return Shell.runPbft(Shell.commandLine(start, arguments).toArray());
     }
 
-    void remove(Server server) throws IOException, InterruptedException {
-        command("remove", server);
-        ports.remove(server.debianPackage());
+    void remove(GuestServer server) throws IOException, InterruptedException {
+        runGuestCommand("remove", server);
+        forwarderPorts.remove(server.debianPackage());
         Objects.requireNonNull(forwarders.remove(server.debianPackage())).kill();
     }
 
@@ -152,31 +153,33 @@ final class GuestCluster implements AutoCloseable {
         });
     }
 
-    long divergences(int id) throws IOException {
+    long divergenceCount(int id) throws IOException {
         return requireStatus(id).events().getOrDefault("CHECKPOINT_DIVERGED", 0L);
     }
 
-    private String disturbances() throws IOException {
+    private String viewsAndDivergences() throws IOException {
         StringBuilder text = new StringBuilder();
         for (int id = 0; id < REPLICAS; id++) {
-            text.append("[view " + requireStatus(id).view() + ", " + divergences(id) + " divergences]");
+            text.append("[view " + requireStatus(id).view() + ", " + divergenceCount(id) + " divergences]");
         }
         return text.toString();
     }
 
-    void acceptDisturbances() throws IOException {
-        disturbances = disturbances();
+    void recordBaseline() throws IOException {
+        expectedViewsAndDivergences = viewsAndDivergences();
     }
 
     /** Fails if a replica has diverged or the primary has changed without an injected fault. */
-    void checkUndisturbed() throws IOException {
-        String now = disturbances();
-        Shell.check(now.equals(disturbances), "The replicas changed from " + disturbances + " to " + now);
+    void checkBaselineUnchanged() throws IOException {
+        String now = viewsAndDivergences();
+        Shell.check(
+                now.equals(expectedViewsAndDivergences),
+                "The replicas changed from " + expectedViewsAndDivergences + " to " + now);
     }
 
     @Override
     public void close() {
-        forwarders.values().forEach(Child::kill);
-        replicas.values().forEach(Child::kill);
+        forwarders.values().forEach(Subprocess::kill);
+        replicas.values().forEach(Subprocess::kill);
     }
 }

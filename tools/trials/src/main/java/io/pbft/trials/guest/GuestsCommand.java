@@ -1,8 +1,8 @@
 package io.pbft.trials.guest;
 
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.PbftService;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.cli.run.JavaCommand;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -69,10 +69,11 @@ public final class GuestsCommand implements Callable<Integer> {
     private boolean noBaselines;
 
     @Option(names = "--keep", description = "Keep the logs and data even if all trials pass.")
-    private boolean keep;
+    private boolean keepFiles;
 
-    private final Path images = Path.of("tools/trials/target/guest-images").toAbsolutePath();
-    private final List<Child> localGuests = new ArrayList<>();
+    private final Path imageDirectory =
+            Path.of("tools/trials/target/guest-images").toAbsolutePath();
+    private final List<Subprocess> localGuests = new ArrayList<>();
     private Path scratch = Path.of("");
     private @Nullable GuestCluster cluster;
 
@@ -85,7 +86,7 @@ public final class GuestsCommand implements Callable<Integer> {
             try {
                 run(trial);
                 if (cluster != null) {
-                    cluster.checkUndisturbed();
+                    cluster.checkBaselineUnchanged();
                 }
             } catch (IOException e) {
                 passed = false;
@@ -94,8 +95,8 @@ public final class GuestsCommand implements Callable<Integer> {
             }
         }
         stopServers();
-        if (passed && !keep) {
-            PbftService.delete(root);
+        if (passed && !keepFiles) {
+            PbftService.deleteRecursively(root);
         } else {
             System.out.println("The logs are in " + root);
         }
@@ -104,13 +105,14 @@ public final class GuestsCommand implements Callable<Integer> {
 
     private void run(Trial trial) throws IOException, InterruptedException {
         switch (trial) {
-            case MEMCACHED -> memcached();
+            case MEMCACHED -> runMemcachedTrial();
             case NGINX -> {
-                NginxTrial.run(serve(Server.NGINX), scratch, seconds);
-                remove(Server.NGINX);
+                NginxTrial.run(startGuest(GuestServer.NGINX), scratch, seconds);
+                removeGuest(GuestServer.NGINX);
             }
-            case RATE -> rate();
-            case VALKEY -> new ValkeySuite().run(serve(Server.VALKEY), scratch, units, Duration.ofSeconds(unitSeconds));
+            case RATE -> runRateTrial();
+            case VALKEY ->
+                new ValkeySuite().run(startGuest(GuestServer.VALKEY), scratch, units, Duration.ofSeconds(unitSeconds));
             case FAULTS -> FaultsTrial.run(cluster());
             case COMMANDS -> CommandsTrial.run(cluster());
             case HOSTILE -> {
@@ -120,36 +122,40 @@ public final class GuestsCommand implements Callable<Integer> {
         }
     }
 
-    private void memcached() throws IOException, InterruptedException {
-        String report = Shell.run(
-                Shell.words(List.of("memccapable", "-h", "127.0.0.1", "-t", "10", "-p"), serve(Server.MEMCACHED)));
-        Shell.find("(All tests passed)", report);
+    private void runMemcachedTrial() throws IOException, InterruptedException {
+        String report = Shell.run(Shell.commandLine(
+                List.of("memccapable", "-h", "127.0.0.1", "-t", "10", "-p"), startGuest(GuestServer.MEMCACHED)));
+        Shell.requireMatch("(All tests passed)", report);
         long passed = report.lines().filter(line -> line.contains("[pass]")).count();
         System.out.println("memcached: all " + passed + " tests of memccapable passed");
-        remove(Server.MEMCACHED);
+        removeGuest(GuestServer.MEMCACHED);
     }
 
     /** Keeps an idle guest's timers from slowing down later trials. */
-    private void remove(Server server) throws IOException, InterruptedException {
+    private void removeGuest(GuestServer server) throws IOException, InterruptedException {
         if (cluster != null) {
             cluster.remove(server);
         }
     }
 
     /** Measures the baselines first, so that they have the machine to themselves and later trials get a warm cluster. */
-    private void rate() throws IOException, InterruptedException {
+    private void runRateTrial() throws IOException, InterruptedException {
         stopServers();
         if (unreplicated || noBaselines) {
-            RateTrial.measure(
-                    unreplicated ? "unreplicated guest" : "replicated guest", serve(Server.VALKEY), warmUp, seconds);
+            ThroughputTrial.measure(
+                    unreplicated ? "unreplicated guest" : "replicated guest",
+                    startGuest(GuestServer.VALKEY),
+                    warmUp,
+                    seconds);
             return;
         }
-        long direct = RateTrial.nativeServer(scratch, seconds);
-        long alone = RateTrial.measure("unreplicated guest", serveLocally(Server.VALKEY), warmUp / 3, seconds);
+        long direct = ThroughputTrial.measureNativeServer(scratch, seconds);
+        long alone = ThroughputTrial.measure(
+                "unreplicated guest", startUnreplicatedGuest(GuestServer.VALKEY), warmUp / 3, seconds);
         stopServers();
         // A running guest would slow down the key-value service, so the service is measured first.
-        long keyValue = RateTrial.keyValue(cluster().directory(), warmUp / 2, seconds);
-        long rate = RateTrial.measure("replicated guest", serve(Server.VALKEY), warmUp, seconds);
+        long keyValue = ThroughputTrial.measureKeyValueService(cluster().directory(), warmUp / 2, seconds);
+        long rate = ThroughputTrial.measure("replicated guest", startGuest(GuestServer.VALKEY), warmUp, seconds);
         System.out.printf(
                 Locale.ROOT,
                 "rate: the replicated guest takes %.1f times as long as the unreplicated guest, and %.1f times as long"
@@ -157,38 +163,43 @@ public final class GuestsCommand implements Callable<Integer> {
                 (double) alone / rate,
                 (double) direct / rate,
                 (double) rate / keyValue);
-        cluster().checkUndisturbed();
+        cluster().checkBaselineUnchanged();
         FaultsTrial.failover(cluster());
     }
 
     /** Starts a guest, and returns the local port for its clients. */
-    private int serve(Server server) throws IOException, InterruptedException {
-        return unreplicated ? serveLocally(server) : cluster().serve(server);
+    private int startGuest(GuestServer server) throws IOException, InterruptedException {
+        return unreplicated ? startUnreplicatedGuest(server) : cluster().startGuest(server);
     }
 
     private GuestCluster cluster() throws IOException, InterruptedException {
         if (cluster != null) {
             return cluster;
         }
-        GuestCluster started = new GuestCluster(scratch.resolve("cluster"), images, otherJdk);
+        GuestCluster started = new GuestCluster(scratch.resolve("cluster"), imageDirectory, otherJdk);
         cluster = started;
         started.start();
         return started;
     }
 
-    private int serveLocally(Server server) throws IOException, InterruptedException {
-        int port = Ports.free(1).get(0);
-        List<String> arguments = Shell.words(
-                List.of("guest-local", "--image"), server.image(images), "--port", server.port() + ":" + port, "--");
+    private int startUnreplicatedGuest(GuestServer server) throws IOException, InterruptedException {
+        int port = Ports.reserveConsecutive(1).get(0);
+        List<String> arguments = Shell.commandLine(
+                List.of("guest-local", "--image"),
+                server.image(imageDirectory),
+                "--port",
+                server.port() + ":" + port,
+                "--");
         arguments.addAll(server.command());
-        localGuests.add(Child.server(
-                Child.java("io.pbft.trials.Main", JavaCommand.COMPILER, arguments), scratch.resolve("guest.log")));
-        Shell.await("the unreplicated guest listens", () -> RateTrial.listens(port));
+        localGuests.add(Subprocess.startLogged(
+                Subprocess.javaCommand("io.pbft.trials.Main", JavaCommand.JIT_OPTIONS, arguments),
+                scratch.resolve("guest.log")));
+        Shell.await("the unreplicated guest listens", () -> ThroughputTrial.isListening(port));
         return port;
     }
 
     private void stopServers() {
-        localGuests.forEach(Child::kill);
+        localGuests.forEach(Subprocess::kill);
         localGuests.clear();
         if (cluster != null) {
             cluster.close();

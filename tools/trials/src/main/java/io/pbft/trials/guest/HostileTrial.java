@@ -28,22 +28,22 @@ import java.util.stream.IntStream;
 /** Floods the maximum number of worst-case guests with steps, while a different client writes to the key-value service. */
 final class HostileTrial {
     private static final int STEPS_PER_ROUND = 60;
-    private static final int RESTARTED = 2;
-    private static final List<String> NAMES =
+    private static final int RESTARTED_REPLICA = 2;
+    private static final List<String> GUEST_NAMES =
             IntStream.range(0, GuestLimits.GUESTS_MAX).mapToObj(i -> "g" + i).toList();
 
     private final GuestCluster cluster;
     private final PbftClient attacker;
     private final GuestClient guests;
-    private final KvClient store;
-    private final List<Long> putMillis = new ArrayList<>();
+    private final KvClient kvClient;
+    private final List<Long> putLatenciesMillis = new ArrayList<>();
     private int rounds;
 
     private HostileTrial(GuestCluster cluster, PbftClient attacker, PbftClient bystander) {
         this.cluster = cluster;
         this.attacker = attacker;
         this.guests = new GuestClient(attacker);
-        this.store = new KvClient(bystander);
+        this.kvClient = new KvClient(bystander);
     }
 
     /** @param cluster a cluster without guests */
@@ -66,15 +66,16 @@ final class HostileTrial {
         IntStream.range(0, 200).forEach(i -> put());
         report("no guests");
 
-        List<String> programs = List.of(HostileImage.LOOP, HostileImage.DIVIDE, HostileImage.MALFORMED);
-        for (int i = 0; i < NAMES.size(); i++) {
-            guests.start(NAMES.get(i), launch(image, programs.get(i % programs.size())));
+        List<String> programs =
+                List.of(HostileImage.LOOP_PROGRAM, HostileImage.DIVIDE_PROGRAM, HostileImage.MALFORMED_PROGRAM);
+        for (int i = 0; i < GUEST_NAMES.size(); i++) {
+            guests.start(GUEST_NAMES.get(i), launchSpec(image, programs.get(i % programs.size())));
         }
         floodFor(seconds);
         report("an endless loop, divisions and a malformed executable");
 
-        NAMES.forEach(name -> guests.restart(name, launch(image, HostileImage.FILL)));
-        for (String name : NAMES) {
+        GUEST_NAMES.forEach(name -> guests.restart(name, launchSpec(image, HostileImage.FILL_PROGRAM)));
+        for (String name : GUEST_NAMES) {
             Shell.await("the guest " + name + " has filled its memory", () -> {
                 floodFor(1);
                 GuestStatus status = guests.status(name);
@@ -84,27 +85,27 @@ final class HostileTrial {
         }
         report("all guests fill their sockets, names, code and memory");
 
-        cluster.replica(RESTARTED).kill();
-        cluster.startReplica(RESTARTED);
+        cluster.replica(RESTARTED_REPLICA).kill();
+        cluster.startReplica(RESTARTED_REPLICA);
         Shell.await("the restarted replica has loaded the guests", () -> {
             floodFor(1);
-            String log = Files.readString(cluster.log(RESTARTED));
-            return NAMES.stream().allMatch(name -> log.contains(name + ": loaded the snapshot"));
+            String log = Files.readString(cluster.log(RESTARTED_REPLICA));
+            return GUEST_NAMES.stream().allMatch(name -> log.contains(name + ": loaded the snapshot"));
         });
         report("a replica restarts");
 
-        putDuring(CompletableFuture.runAsync(() -> NAMES.forEach(guests::remove)));
+        putDuring(CompletableFuture.runAsync(() -> GUEST_NAMES.forEach(guests::remove)));
         Shell.await("the restarted replica catches up", () -> {
             IntStream.range(0, 20).forEach(i -> put());
             String root = cluster.requireStatus(0).stateRoot();
-            return cluster.status(RESTARTED)
+            return cluster.status(RESTARTED_REPLICA)
                     .filter(status -> status.stateRoot().equals(root))
                     .isPresent();
         });
         report("the guests are removed");
     }
 
-    private static LaunchSpec launch(Digest image, String program) {
+    private static LaunchSpec launchSpec(Digest image, String program) {
         return new LaunchSpec(image, List.of(program), List.of(), 0);
     }
 
@@ -115,7 +116,7 @@ final class HostileTrial {
                 List<CompletableFuture<Reply>> round = new ArrayList<>();
                 for (int i = 0; i < STEPS_PER_ROUND; i++) {
                     // Each round starts with a different guest, because the first one gets the main budget.
-                    GuestRequest step = GuestRequest.Step.idle(NAMES.get((rounds + i) % NAMES.size()));
+                    GuestRequest step = GuestRequest.Step.idle(GUEST_NAMES.get((rounds + i) % GUEST_NAMES.size()));
                     round.add(
                             attacker.submit(Service.prefix(GuestRequest.SERVICE).concat(step.encode())));
                 }
@@ -134,31 +135,31 @@ final class HostileTrial {
 
     private void put() {
         long start = System.nanoTime();
-        store.put(Bytes.utf8("key" + putMillis.size()), Bytes.utf8("value"));
-        putMillis.add((System.nanoTime() - start) / 1_000_000);
+        kvClient.put(Bytes.utf8("key" + putLatenciesMillis.size()), Bytes.utf8("value"));
+        putLatenciesMillis.add((System.nanoTime() - start) / 1_000_000);
     }
 
     private void report(String phase) throws IOException, InterruptedException {
         for (int id = 0; id < GuestCluster.REPLICAS; id++) {
             cluster.replica(id).checkAlive();
         }
-        Collections.sort(putMillis);
+        Collections.sort(putLatenciesMillis);
         System.out.printf(
                 Locale.ROOT,
                 "hostile: %s; %d puts, median %d ms, maximum %d ms; %d MiB of heap in use%n",
                 phase,
-                putMillis.size(),
-                putMillis.get(putMillis.size() / 2),
-                putMillis.get(putMillis.size() - 1),
-                liveBytes(1) >> 20);
-        putMillis.clear();
+                putLatenciesMillis.size(),
+                putLatenciesMillis.get(putLatenciesMillis.size() / 2),
+                putLatenciesMillis.get(putLatenciesMillis.size() - 1),
+                liveHeapBytes(1) >> 20);
+        putLatenciesMillis.clear();
     }
 
     /** A class histogram counts only the objects that survive a full collection. */
-    private long liveBytes(int replica) throws IOException, InterruptedException {
+    private long liveHeapBytes(int replica) throws IOException, InterruptedException {
         String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-        String histogram =
-                Shell.run(Shell.words(List.of(jcmd), cluster.replica(replica).pid(), "GC.class_histogram"));
-        return Long.parseLong(Shell.find("(?m)^Total\\s+\\d+\\s+(\\d+)", histogram));
+        String histogram = Shell.run(
+                Shell.commandLine(List.of(jcmd), cluster.replica(replica).pid(), "GC.class_histogram"));
+        return Long.parseLong(Shell.requireMatch("(?m)^Total\\s+\\d+\\s+(\\d+)", histogram));
     }
 }

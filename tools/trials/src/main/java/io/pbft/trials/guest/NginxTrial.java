@@ -53,18 +53,18 @@ final class NginxTrial {
         Shell.check(curl(url + "/large.txt").equals(large), "The large file differs");
         Shell.check(
                 curl("--range", "100-199", url + "/large.txt").equals(large.substring(100, 200)), "A range differs");
-        Shell.find("(404 Not Found)", curl(url + "/missing"));
+        Shell.requireMatch("(404 Not Found)", curl(url + "/missing"));
         curl("--upload-file", Files.writeString(scratch.resolve("upload"), large), url + "/uploads/copy");
         Shell.check(curl(url + "/uploads/copy").equals(large), "The uploaded file differs");
         System.out.println("nginx: curl passed for a page, a range, an error, and 3 MB in each direction");
         String report = Shell.run(List.of("wrk", "-t1", "-c50", "-d" + seconds + "s", url + "/"));
         Shell.check(
                 !report.contains("Socket errors") && !report.contains("Non-2xx"), "wrk reported errors:\n" + report);
-        String rate = Shell.find("Requests/sec:\\s+([1-9]\\d*)", report);
+        String rate = Shell.requireMatch("Requests/sec:\\s+([1-9]\\d*)", report);
         System.out.println("nginx: wrk made " + rate + " requests/s on 50 connections, without errors");
     }
 
     private static String curl(Object... arguments) throws IOException, InterruptedException {
-        return Shell.run(Shell.words(List.of("curl", "-sS", "--noproxy", "*", "--max-time", "30"), arguments));
+        return Shell.run(Shell.commandLine(List.of("curl", "-sS", "--noproxy", "*", "--max-time", "30"), arguments));
     }
 }

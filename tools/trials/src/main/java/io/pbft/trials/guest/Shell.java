@@ -1,6 +1,6 @@
 package io.pbft.trials.guest;
 
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -23,7 +23,7 @@ final class Shell {
 
     private Shell() {}
 
-    static List<String> words(List<String> start, Object... more) {
+    static List<String> commandLine(List<String> start, Object... more) {
         List<String> words = new ArrayList<>(start);
         for (Object word : more) {
             words.add(word.toString());
@@ -31,18 +31,18 @@ final class Shell {
         return words;
     }
 
-    static String pbft(Object... arguments) throws IOException, InterruptedException {
-        return run(words(List.of(Child.launcher()), arguments));
+    static String runPbft(Object... arguments) throws IOException, InterruptedException {
+        return run(commandLine(List.of(Subprocess.launcherPath()), arguments));
     }
 
     /** Returns the output of a program that must succeed. */
     static String run(List<String> command) throws IOException, InterruptedException {
-        Outcome outcome = attempt(command, Path.of("."), TIMEOUT);
+        Outcome outcome = tryRun(command, Path.of("."), TIMEOUT);
         check(outcome.exit() == 0, String.join(" ", command) + " failed:\n" + outcome.output());
         return outcome.output();
     }
 
-    static Outcome attempt(List<String> command, Path directory, Duration timeout)
+    static Outcome tryRun(List<String> command, Path directory, Duration timeout)
             throws IOException, InterruptedException {
         Path output = Files.createTempFile("pbft-guests", ".out");
         try {
@@ -63,7 +63,7 @@ final class Shell {
     }
 
     /** Returns the first group of the first match. */
-    static String find(String regex, String text) throws IOException {
+    static String requireMatch(String regex, String text) throws IOException {
         Matcher matcher = Pattern.compile(regex).matcher(text);
         check(matcher.find(), "Expected " + regex + " in:\n" + text);
         return matcher.group(1);

@@ -1,7 +1,7 @@
 package io.pbft.trials.guest;
 
 import io.pbft.benchmarks.compare.Ports;
-import io.pbft.benchmarks.programs.Programs;
+import io.pbft.benchmarks.programs.ProgramInstaller;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -16,19 +16,21 @@ import java.util.Objects;
 final class ValkeySuite {
     private static final int CONTROL_PORTS = 32;
 
-    private final List<String> plan;
+    private final List<String> planLines;
     private int passed;
     private int skipped;
     private final List<String> failures = new ArrayList<>();
 
     ValkeySuite() throws IOException {
         try (InputStream in = Objects.requireNonNull(ValkeySuite.class.getResourceAsStream("/valkey-tests.txt"))) {
-            plan = new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().toList();
+            planLines = new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .toList();
         }
     }
 
-    private List<String> entries(String kind) {
-        return plan.stream()
+    private List<String> planEntries(String kind) {
+        return planLines.stream()
                 .filter(line -> line.startsWith(kind + " "))
                 .map(line -> line.substring(kind.length() + 1))
                 .toList();
@@ -36,7 +38,7 @@ final class ValkeySuite {
 
     /** Runs the given units, or all units of the plan if there are none. */
     void run(int port, Path scratch, List<String> units, Duration timeout) throws IOException, InterruptedException {
-        Path source = Programs.debianSource("trixie", "valkey");
+        Path source = ProgramInstaller.debianSource("trixie", "valkey");
         // The suite writes into its own directory.
         Shell.run(List.of("cp", "-r", source.resolve("tests").toString(), scratch.toString()));
         Files.createDirectories(scratch.resolve("tests/tmp"));
@@ -46,17 +48,17 @@ final class ValkeySuite {
                     .replaceAll("socket -server (\\S+) (?!-myaddr)", "socket -server $1 -myaddr 127.0.0.1 ");
             Files.writeString(scratch.resolve(file), script, StandardCharsets.ISO_8859_1);
         }
-        Path skipFile = Files.write(scratch.resolve("skipped"), entries("skip"));
-        int basePort = Ports.free(1).get(0) + CONTROL_PORTS;
-        for (String line : entries("unit")) {
+        Path skipFile = Files.write(scratch.resolve("skipped"), planEntries("skip"));
+        int basePort = Ports.reserveConsecutive(1).get(0) + CONTROL_PORTS;
+        for (String line : planEntries("unit")) {
             // A unit's name may be followed by further tags to leave out.
             List<String> without = new ArrayList<>(List.of(line.split(" ", -1)));
             String unit = without.remove(0);
             if (!units.isEmpty() && !units.contains(unit)) {
                 continue;
             }
-            without.addAll(entries("without"));
-            List<String> command = Shell.words(
+            without.addAll(planEntries("without"));
+            List<String> command = Shell.commandLine(
                     List.of("tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--durable", "--no-latency"),
                     "--port",
                     port,
@@ -69,7 +71,7 @@ final class ValkeySuite {
                     "--tags",
                     "-" + String.join(" -", without));
             long start = System.nanoTime();
-            Shell.Outcome outcome = Shell.attempt(command, scratch, timeout);
+            Shell.Outcome outcome = Shell.tryRun(command, scratch, timeout);
             Files.writeString(scratch.resolve(unit.replace('/', '-') + ".log"), outcome.output());
             tally(unit, outcome, (System.nanoTime() - start) / 1_000_000_000);
         }

@@ -1,6 +1,6 @@
 package io.pbft.trials.guestcpu;
 
-import io.pbft.benchmarks.programs.Programs;
+import io.pbft.benchmarks.programs.ProgramInstaller;
 import io.pbft.guest.cpu.Processor;
 import io.pbft.guest.cpu.assembler.BareProcess;
 import io.pbft.guest.cpu.assembler.ElfWriter;
@@ -25,10 +25,10 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         showDefaultValues = true)
 public final class GuestCpuCommand implements Callable<Integer> {
-    private static final int LENGTH = 2000;
+    private static final int PROGRAM_LENGTH = 2000;
     private static final int ROUNDS = 200;
     /** Exactly RV64GC. With a specification before 1.11, QEMU follows an obsolete definition of {@code fmin}. */
-    private static final String CPU =
+    private static final String QEMU_CPU_MODEL =
             "rv64i,priv_spec=v1.12.0,m=true,a=true,f=true,d=true,c=true,zicsr=true,zifencei=true";
 
     @Option(names = "--programs", description = "Number of programs to generate.")
@@ -39,18 +39,18 @@ public final class GuestCpuCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path emulator = Programs.debian("trixie", Programs.debianArchitecture(), "qemu-user")
+        Path emulator = ProgramInstaller.debian("trixie", ProgramInstaller.debianArchitecture(), "qemu-user")
                 .resolve("usr/bin/qemu-riscv64");
         long records = 0;
         int failures = 0;
         for (long seed = firstSeed; seed < firstSeed + programs; seed++) {
-            byte[] code = RandomProgram.generate(seed, LENGTH, ROUNDS);
+            byte[] code = RandomProgram.generate(seed, PROGRAM_LENGTH, ROUNDS);
             byte[] expected = runQemu(emulator, code);
             CRC32 checksum = new CRC32();
             checksum.update(expected);
             System.out.printf("Seed %d: QEMU's output has the checksum %x%n", seed, checksum.getValue());
-            failures += agrees("interpreter", expected, run(code, new Processor(0))) ? 0 : 1;
-            failures += agrees("translator", expected, run(code, new Processor(3))) ? 0 : 1;
+            failures += matchesQemu("interpreter", expected, run(code, new Processor(0))) ? 0 : 1;
+            failures += matchesQemu("translator", expected, run(code, new Processor(3))) ? 0 : 1;
             records += expected.length / RandomProgram.RECORD_BYTES;
         }
         System.out.printf("Compared %,d results of %d programs. %d runs differed.%n", records, programs, failures);
@@ -71,7 +71,7 @@ public final class GuestCpuCommand implements Callable<Integer> {
         try {
             Files.write(executable, ElfWriter.executable(code, RandomProgram.DATA_BYTES));
             Files.setPosixFilePermissions(executable, PosixFilePermissions.fromString("rwx------"));
-            Process process = new ProcessBuilder(emulator.toString(), "-cpu", CPU, executable.toString())
+            Process process = new ProcessBuilder(emulator.toString(), "-cpu", QEMU_CPU_MODEL, executable.toString())
                     .redirectOutput(output.toFile())
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
                     .start();
@@ -86,7 +86,7 @@ public final class GuestCpuCommand implements Callable<Integer> {
         }
     }
 
-    private static boolean agrees(String engine, byte[] expected, byte[] actual) {
+    private static boolean matchesQemu(String engine, byte[] expected, byte[] actual) {
         int mismatch = Arrays.mismatch(expected, actual);
         if (mismatch >= 0) {
             int record = mismatch / RandomProgram.RECORD_BYTES;

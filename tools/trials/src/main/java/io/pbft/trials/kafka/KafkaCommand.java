@@ -2,8 +2,8 @@ package io.pbft.trials.kafka;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
@@ -74,67 +74,68 @@ public final class KafkaCommand implements Callable<Integer> {
             String address = "127.0.0.1:" + frontEnd.address().getPort();
             printProgress(REPLICAS + " replicas run, of which replica " + BYZANTINE_REPLICA
                     + " lies; a front end serves " + address);
-            return onFrontEnd(folder, replicas, address);
+            return startBrokersAndRun(folder, replicas, address);
         }
     }
 
-    private int onFrontEnd(Path folder, TestCluster replicas, String address) throws Exception {
-        try (KafkaPrograms kafka = new KafkaPrograms(folder, address, Ports.free(BROKERS));
+    private int startBrokersAndRun(Path folder, TestCluster replicas, String address) throws Exception {
+        try (KafkaProcesses kafka = new KafkaProcesses(folder, address, Ports.reserveConsecutive(BROKERS));
                 ZooKeeper zookeeper = new ZooKeeper(address, SESSION_MILLIS, event -> {})) {
             for (int id = 0; id < BROKERS; id++) {
                 kafka.startBroker(id);
             }
             for (int id = 0; id < BROKERS; id++) {
                 int broker = id;
-                await("broker " + id + " serves", () -> kafka.serves(broker));
+                await("broker " + id + " serves", () -> kafka.hasBrokerStarted(broker));
             }
-            return trial(folder, replicas, kafka, zookeeper);
+            return runTrial(folder, replicas, kafka, zookeeper);
         }
     }
 
-    private int trial(Path folder, TestCluster replicas, KafkaPrograms kafka, ZooKeeper zookeeper) throws Exception {
+    private int runTrial(Path folder, TestCluster replicas, KafkaProcesses kafka, ZooKeeper zookeeper)
+            throws Exception {
         makeTopic(kafka, folder, "first", BROKERS);
         Path sent = folder.resolve("producer.txt");
         Path read = folder.resolve("consumer.txt");
-        try (Child consumer =
-                        kafka.tool("VerifiableConsumer", read, "--topic", "first", "--group-id", "g", "--verbose");
-                Child producer = kafka.tool(
+        try (Subprocess consumer = kafka.startTool(
+                        "VerifiableConsumer", read, "--topic", "first", "--group-id", "g", "--verbose");
+                Subprocess producer = kafka.startTool(
                         "VerifiableProducer", sent, "--topic", "first", "--throughput", Integer.toString(rate))) {
             await(
                     "messages are produced and consumed",
-                    () -> !values(read, "record_data").isEmpty());
+                    () -> !messageValues(read, "record_data").isEmpty());
             int primary = (int) (replicas.replica(0).status().view() % REPLICAS);
             replicas.stop(primary);
             printProgress("replica " + primary + ", the primary, is stopped");
             makeTopic(kafka, folder, "second", BROKERS);
             AtomicInteger found = new AtomicInteger(-1);
             await("Kafka has a controller", () -> {
-                found.set(controller(zookeeper));
+                found.set(controllerId(zookeeper));
                 return found.get() >= 0;
             });
             int controller = found.get();
             kafka.killBroker(controller);
             printProgress("broker " + controller + ", Kafka's controller, is killed");
-            await("the other broker is the controller", () -> controller(zookeeper) == BROKERS - 1 - controller);
+            await("the other broker is the controller", () -> controllerId(zookeeper) == BROKERS - 1 - controller);
             makeTopic(kafka, folder, "third", 1);
-            int before = values(sent, "producer_send_success").size();
+            int before = messageValues(sent, "producer_send_success").size();
             await(
                     MESSAGES_AFTER_FAULTS + " messages more are produced",
-                    () -> values(sent, "producer_send_success").size() >= before + MESSAGES_AFTER_FAULTS);
+                    () -> messageValues(sent, "producer_send_success").size() >= before + MESSAGES_AFTER_FAULTS);
             producer.stop();
             await("the producer has ended", () -> !producer.isAlive());
-            TreeSet<String> acknowledged = values(sent, "producer_send_success");
+            TreeSet<String> acknowledged = messageValues(sent, "producer_send_success");
             await(
                     "the consumer has read all that was acknowledged",
-                    () -> values(read, "record_data").containsAll(acknowledged));
+                    () -> messageValues(read, "record_data").containsAll(acknowledged));
             printProgress(acknowledged.size() + " messages were acknowledged, and none of them is lost");
             return 0;
         }
     }
 
-    private void makeTopic(KafkaPrograms kafka, Path folder, String name, int replicas) throws Exception {
+    private void makeTopic(KafkaProcesses kafka, Path folder, String name, int replicas) throws Exception {
         Path output = folder.resolve("topic-" + name + ".txt");
-        try (Child tool = kafka.tool(
+        try (Subprocess tool = kafka.startTool(
                 "TopicCommand",
                 output,
                 "--create",
@@ -152,7 +153,7 @@ public final class KafkaCommand implements Callable<Integer> {
     }
 
     /** Returns the controller's broker ID from ZooKeeper, or -1 if there is no controller or the read fails. */
-    private static int controller(ZooKeeper zookeeper) throws IOException, InterruptedException {
+    private static int controllerId(ZooKeeper zookeeper) throws IOException, InterruptedException {
         try {
             return JSON.readTree(zookeeper.getData("/controller", false, null))
                     .path("brokerid")
@@ -163,7 +164,7 @@ public final class KafkaCommand implements Callable<Integer> {
     }
 
     /** Returns the message values of the named events in a Kafka tool's JSON lines output. */
-    private static TreeSet<String> values(Path output, String name) throws IOException {
+    private static TreeSet<String> messageValues(Path output, String name) throws IOException {
         TreeSet<String> values = new TreeSet<>();
         List<String> lines = new ArrayList<>(
                 Files.readString(output, StandardCharsets.UTF_8).lines().toList());

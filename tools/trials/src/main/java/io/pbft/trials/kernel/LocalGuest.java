@@ -19,13 +19,13 @@ import java.util.List;
 /** Runs a guest on the calling thread, without replication or snapshots, and connects one of its ports to a loopback port. */
 final class LocalGuest {
     private static final long STEP_BUDGET = 2_000_000;
-    private static final int CHUNK = 256 << 10;
+    private static final int CHUNK_BYTES = 256 << 10;
 
     private final Guest guest;
     private final byte[] seed = new byte[32];
-    private final ByteBuffer input = ByteBuffer.allocate(CHUNK);
+    private final ByteBuffer input = ByteBuffer.allocate(CHUNK_BYTES);
     private final List<Connection> connections = new ArrayList<>();
-    private long lastId;
+    private long lastConnectionId;
 
     LocalGuest(Image image, Program program) {
         new SecureRandom().nextBytes(seed);
@@ -41,9 +41,9 @@ final class LocalGuest {
     void serve(int guestPort, int hostPort, long endMillis) throws IOException {
         try (Selector selector = Selector.open();
                 ServerSocketChannel server = ServerSocketChannel.open()) {
-            while (guest.exit() == null && System.currentTimeMillis() < endMillis) {
+            while (guest.exitStatus() == null && System.currentTimeMillis() < endMillis) {
                 guest.run(STEP_BUDGET, System.currentTimeMillis(), seed);
-                if (!server.isRegistered() && guest.ports().contains(guestPort)) {
+                if (!server.isRegistered() && guest.listeningPorts().contains(guestPort)) {
                     server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), hostPort), 1024);
                     server.configureBlocking(false).register(selector, SelectionKey.OP_ACCEPT);
                 }
@@ -51,7 +51,7 @@ final class LocalGuest {
                 long idle = Math.min(guest.deadlineMillis(), endMillis) - System.currentTimeMillis();
                 // Unlike the selected-key set, this list preserves the order in which input arrived.
                 List<SelectionKey> ready = new ArrayList<>();
-                if (guest.runnable() || guest.exit() != null || idle <= 0) {
+                if (guest.isRunnable() || guest.exitStatus() != null || idle <= 0) {
                     selector.selectNow(ready::add);
                 } else {
                     selector.select(ready::add, idle);
@@ -71,8 +71,8 @@ final class LocalGuest {
 
     private void accept(ServerSocketChannel server, Selector selector, int guestPort) throws IOException {
         for (SocketChannel channel; (channel = server.accept()) != null; ) {
-            if (guest.connect(++lastId, guestPort, 0)) {
-                connections.add(new Connection(lastId, channel, selector));
+            if (guest.connect(++lastConnectionId, guestPort, 0)) {
+                connections.add(new Connection(lastConnectionId, channel, selector));
             } else {
                 channel.close();
             }
@@ -96,14 +96,14 @@ final class LocalGuest {
 
         void read() {
             try {
-                int count = channel.read(input.clear().limit(Math.min(CHUNK, guest.capacity(id))));
+                int count = channel.read(input.clear().limit(Math.min(CHUNK_BYTES, guest.inputCapacity(id))));
                 if (count < 0) {
                     inputEnded = true;
-                    guest.shutdown(id);
+                    guest.endInput(id);
                 } else {
                     byte[] bytes = new byte[count];
                     input.get(0, bytes);
-                    guest.send(id, bytes);
+                    guest.sendInput(id, bytes);
                 }
             } catch (IOException e) {
                 broken = true;
@@ -114,14 +114,14 @@ final class LocalGuest {
         boolean flush() {
             try {
                 do {
-                    output = output.hasRemaining() ? output : ByteBuffer.wrap(guest.receive(id, CHUNK));
+                    output = output.hasRemaining() ? output : ByteBuffer.wrap(guest.takeOutput(id, CHUNK_BYTES));
                 } while (output.hasRemaining() && channel.write(output) > 0);
-                boolean ended = !output.hasRemaining() && guest.ended(id);
+                boolean ended = !output.hasRemaining() && guest.isOutputEnded(id);
                 if (ended) {
                     channel.shutdownOutput();
                 }
-                if (!broken && !(ended && guest.closed(id))) {
-                    int reading = !inputEnded && guest.capacity(id) > 0 ? SelectionKey.OP_READ : 0;
+                if (!broken && !(ended && guest.isSocketClosed(id))) {
+                    int reading = !inputEnded && guest.inputCapacity(id) > 0 ? SelectionKey.OP_READ : 0;
                     key.interestOps(reading | (output.hasRemaining() ? SelectionKey.OP_WRITE : 0));
                     return true;
                 }

@@ -56,7 +56,7 @@ public final class LocalGuestCommand implements Callable<Integer> {
         local.serve(ports.get(0), ports.get(1), System.currentTimeMillis() + 1000 * seconds);
         System.out.writeBytes(local.guest().log());
         System.out.println("Unsupported system calls: " + local.guest().unsupportedCalls());
-        Guest.Exit exit = local.guest().exit();
+        Guest.Exit exit = local.guest().exitStatus();
         System.out.println(exit == null ? "Stopped after " + seconds + " seconds." : exit.reason());
         return exit == null ? 0 : exit.status();
     }

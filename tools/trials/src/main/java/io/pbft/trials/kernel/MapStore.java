@@ -1,12 +1,12 @@
 package io.pbft.trials.kernel;
 
-import io.pbft.guest.linux.Store;
+import io.pbft.guest.linux.SnapshotStorage;
 import java.util.Arrays;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps a guest's snapshot in memory. */
-final class MapStore implements Store {
+final class MapStore implements SnapshotStorage {
     private final TreeMap<byte[], byte[]> entries = new TreeMap<>(Arrays::compare);
 
     @Override

@@ -1,12 +1,12 @@
 package io.pbft.trials.kernel;
 
-import io.pbft.benchmarks.programs.Programs;
+import io.pbft.benchmarks.programs.ProgramInstaller;
 import io.pbft.crypto.Bytes;
 import io.pbft.guest.image.RootFileSystem;
 import io.pbft.guest.linux.Guest;
 import io.pbft.guest.linux.Image;
 import io.pbft.guest.linux.Program;
-import io.pbft.guest.linux.Store;
+import io.pbft.guest.linux.SnapshotStorage;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +33,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
     static final String COMPILER_PACKAGES = "the Debian packages gcc-riscv64-linux-gnu and libc6-dev-riscv64-cross";
 
     private static final int STEPS_MAX = 10_000;
-    private static final int RESTORE_INTERVAL = 5;
+    private static final int STEPS_PER_RESTORE = 5;
 
     @Option(names = "--seeds", description = "Compare this many sequences. Default: ${DEFAULT-VALUE}.")
     int seeds = 200;
@@ -65,7 +65,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
             System.err.println("Cannot compile calls.c. Install " + COMPILER_PACKAGES + ". " + e.getMessage());
             return 2;
         }
-        Path emulator = Programs.debian("trixie", Programs.debianArchitecture(), "qemu-user")
+        Path emulator = ProgramInstaller.debian("trixie", ProgramInstaller.debianArchitecture(), "qemu-user")
                 .resolve("usr/bin/qemu-riscv64");
         Image image = new RootFileSystem()
                 .addFile("/calls", 0755, Bytes.copyOf(Files.readAllBytes(directory.resolve("calls"))))
@@ -80,7 +80,7 @@ public final class SystemCallsCommand implements Callable<Integer> {
             lines += expected.size();
             if (!expected.equals(actual)) {
                 different++;
-                report(seed, expected, actual);
+                reportFirstDifference(seed, expected, actual);
             }
         }
         System.out.printf("%d of %d runs differ (%d results compared).%n", different, seeds + 1, lines);
@@ -100,28 +100,28 @@ public final class SystemCallsCommand implements Callable<Integer> {
 
     /** Runs the program in small steps, and restores it from a snapshot after some of them. */
     private List<String> runGuest(Image image, int seed) {
-        Store store = new MapStore();
+        SnapshotStorage store = new MapStore();
         Guest guest = Guest.create(image, store);
         long now = System.currentTimeMillis();
         Program program = new Program(List.of("/calls", "" + seed, "" + calls), List.of(), 64 << 20, 64 << 20);
         guest.start(image, program, now, new byte[0]);
-        for (int step = 1; guest.exit() == null && step <= STEPS_MAX; step++) {
-            now = guest.runnable() ? now : guest.deadlineMillis();
+        for (int step = 1; guest.exitStatus() == null && step <= STEPS_MAX; step++) {
+            now = guest.isRunnable() ? now : guest.deadlineMillis();
             guest.run(100_000, now, new byte[0]);
-            if (step % RESTORE_INTERVAL == 0) {
+            if (step % STEPS_PER_RESTORE == 0) {
                 guest.snapshot();
                 guest = Guest.restore(image, store, guest.processor());
             }
         }
         byte[] output = guest.readFile(seed + ".out", 0, 64 << 20);
-        Guest.Exit exit = guest.exit();
+        Guest.Exit exit = guest.exitStatus();
         String ending = exit == null ? "The program did not finish." : exit.status() == 0 ? "" : exit.reason();
         return ((output == null ? "" : new String(output, StandardCharsets.UTF_8)) + ending)
                 .lines()
                 .toList();
     }
 
-    private static void report(int seed, List<String> expected, List<String> actual) {
+    private static void reportFirstDifference(int seed, List<String> expected, List<String> actual) {
         int line = 0;
         while (line < expected.size()
                 && line < actual.size()

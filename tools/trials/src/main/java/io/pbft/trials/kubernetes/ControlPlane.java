@@ -1,7 +1,7 @@
 package io.pbft.trials.kubernetes;
 
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,27 +22,27 @@ import java.util.concurrent.TimeUnit;
  */
 public final class ControlPlane implements AutoCloseable {
     /** The conda-forge packages that contain the programs. */
-    public static final List<String> PACKAGES = List.of("kubernetes-server=1.34", "kubernetes-client=1.34");
+    public static final List<String> CONDA_PACKAGES = List.of("kubernetes-server=1.34", "kubernetes-client=1.34");
 
-    private static final Poll START = Poll.everyMillis(500, Duration.ofSeconds(90));
+    private static final Poll STARTUP_POLL = Poll.everyMillis(500, Duration.ofSeconds(90));
     private static final long KUBECTL_SECONDS_MAX = 90;
 
-    private final Path programs;
+    private final Path programDirectory;
     private final Path directory;
-    private final List<Child> processes = new ArrayList<>();
+    private final List<Subprocess> processes = new ArrayList<>();
 
     /** The exit code and output of kubectl. */
     public record Result(int exit, String out, String err) {}
 
-    private ControlPlane(Path programs, Path directory) {
-        this.programs = programs;
+    private ControlPlane(Path programDirectory, Path directory) {
+        this.programDirectory = programDirectory;
         this.directory = directory;
     }
 
     /**
      * Starts kube-apiserver and waits until it is ready.
      *
-     * @param programs the directory that contains the programs of {@link #PACKAGES}
+     * @param programs the directory that contains the programs of {@link #CONDA_PACKAGES}
      * @param directory a new directory for credentials and logs
      * @param etcd one or more etcd endpoints, such as {@code http://127.0.0.1:2379}, separated by commas
      * @param options additional options for kube-apiserver
@@ -62,7 +62,7 @@ public final class ControlPlane implements AutoCloseable {
     }
 
     private void startApiServer(String etcd, List<String> options) throws IOException, InterruptedException {
-        int port = Ports.free(1).get(0);
+        int port = Ports.reserveConsecutive(1).get(0);
         String token = UUID.randomUUID().toString();
         Path tokens = Files.writeString(directory.resolve("tokens.csv"), token + ",admin,admin,system:masters\n");
         Path key = Files.writeString(directory.resolve("service-accounts.pem"), newSigningKey());
@@ -91,8 +91,8 @@ public final class ControlPlane implements AutoCloseable {
                 "--service-account-signing-key-file=" + key,
                 "--service-cluster-ip-range=10.96.0.0/24"));
         arguments.addAll(options);
-        Child server = start("kube-apiserver", arguments);
-        START.until("kube-apiserver is ready; see " + log("kube-apiserver"), () -> {
+        Subprocess server = start("kube-apiserver", arguments);
+        STARTUP_POLL.until("kube-apiserver is ready; see " + log("kube-apiserver"), () -> {
             server.checkAlive();
             return Files.exists(directory.resolve("apiserver.crt"))
                     && tryKubectl("get", "--raw=/readyz").exit() == 0;
@@ -104,7 +104,7 @@ public final class ControlPlane implements AutoCloseable {
      *
      * @param options additional options, such as {@code --controllers=...} or {@code --leader-elect=false}
      */
-    public Child startControllerManager(String... options) throws IOException {
+    public Subprocess startControllerManager(String... options) throws IOException {
         List<String> arguments = new ArrayList<>(List.of(
                 "--kubeconfig=" + kubeconfig(),
                 "--bind-address=127.0.0.1",
@@ -115,10 +115,11 @@ public final class ControlPlane implements AutoCloseable {
         return start("kube-controller-manager", arguments);
     }
 
-    private Child start(String program, List<String> arguments) throws IOException {
-        List<String> command = new ArrayList<>(List.of(programs.resolve(program).toString()));
+    private Subprocess start(String program, List<String> arguments) throws IOException {
+        List<String> command =
+                new ArrayList<>(List.of(programDirectory.resolve(program).toString()));
         command.addAll(arguments);
-        Child child = Child.server(command, log(program));
+        Subprocess child = Subprocess.startLogged(command, log(program));
         processes.add(child);
         return child;
     }
@@ -135,7 +136,7 @@ public final class ControlPlane implements AutoCloseable {
     /** Returns the command line that runs kubectl as an administrator, for example to start a watch. */
     public List<String> kubectlCommand(String... arguments) {
         List<String> command = new ArrayList<>(List.of(
-                programs.resolve("kubectl").toString(),
+                programDirectory.resolve("kubectl").toString(),
                 "--kubeconfig=" + kubeconfig(),
                 "--cache-dir=" + directory.resolve("cache")));
         command.addAll(List.of(arguments));
@@ -189,6 +190,6 @@ public final class ControlPlane implements AutoCloseable {
     /** Kills the processes. Their state is in etcd. */
     @Override
     public void close() {
-        processes.forEach(Child::kill);
+        processes.forEach(Subprocess::kill);
     }
 }

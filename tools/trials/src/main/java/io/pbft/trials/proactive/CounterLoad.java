@@ -18,10 +18,10 @@ final class CounterLoad implements AutoCloseable {
     private static final int OUTSTANDING_PER_CLIENT = 25;
 
     private final List<PbftClient> clients = new ArrayList<>();
-    private final CountDownLatch ended = new CountDownLatch(CLIENTS * OUTSTANDING_PER_CLIENT);
-    private final BitSet results = new BitSet();
-    private long completed;
-    private long lastNanos = System.nanoTime();
+    private final CountDownLatch loopsEnded = new CountDownLatch(CLIENTS * OUTSTANDING_PER_CLIENT);
+    private final BitSet seenValues = new BitSet();
+    private long completedCount;
+    private long lastReplyNanos = System.nanoTime();
     private long longestPauseNanos;
     private Optional<Throwable> failure = Optional.empty();
     private volatile boolean stopping;
@@ -41,35 +41,35 @@ final class CounterLoad implements AutoCloseable {
             if (error == null) {
                 record(answer.value());
             } else {
-                failed(error);
+                recordFailure(error);
             }
             if (error == null && !stopping) {
                 increment(kv);
             } else {
-                ended.countDown();
+                loopsEnded.countDown();
             }
         });
     }
 
     private synchronized void record(long result) {
         long now = System.nanoTime();
-        longestPauseNanos = Math.max(longestPauseNanos, now - lastNanos);
-        lastNanos = now;
-        results.set(Math.toIntExact(result));
-        completed++;
+        longestPauseNanos = Math.max(longestPauseNanos, now - lastReplyNanos);
+        lastReplyNanos = now;
+        seenValues.set(Math.toIntExact(result));
+        completedCount++;
     }
 
-    private synchronized void failed(Throwable error) {
+    private synchronized void recordFailure(Throwable error) {
         failure = Optional.of(error);
     }
 
-    synchronized long completed() {
-        return completed;
+    synchronized long completedCount() {
+        return completedCount;
     }
 
     /** Returns the longest time without a completed write since the previous call, including an ongoing pause. */
     synchronized double takeLongestPauseMillis() {
-        long longest = Math.max(longestPauseNanos, System.nanoTime() - lastNanos);
+        long longest = Math.max(longestPauseNanos, System.nanoTime() - lastReplyNanos);
         longestPauseNanos = 0;
         return longest / 1e6;
     }
@@ -77,11 +77,11 @@ final class CounterLoad implements AutoCloseable {
     /** Stops the load, and returns a description of any failed, lost or duplicated operation. */
     Optional<String> stopAndCheck(KvClient reader) throws InterruptedException {
         stopping = true;
-        ended.await();
+        loopsEnded.await();
         long stored = Long.parseLong(reader.get(KEY).orElseThrow().toUtf8());
         synchronized (this) {
-            if (stored != completed || results.nextClearBit(1) != completed + 1) {
-                return Optional.of(completed + " increments had " + results.cardinality()
+            if (stored != completedCount || seenValues.nextClearBit(1) != completedCount + 1) {
+                return Optional.of(completedCount + " increments had " + seenValues.cardinality()
                         + " different results, and the counter is " + stored);
             }
             return failure.map(error -> "an operation failed: " + error);

@@ -9,11 +9,11 @@ import java.util.Map;
 
 /** Attributes the CPU time of an interval to the restarted replica, the other replicas, the agents and the load. */
 final class CpuMeter {
-    private record Seconds(double total, double compiling) {
-        static final Seconds NONE = new Seconds(0, 0);
+    private record CpuSeconds(double total, double compiling) {
+        static final CpuSeconds NONE = new CpuSeconds(0, 0);
 
-        Seconds plus(Seconds other) {
-            return new Seconds(total + other.total, compiling + other.compiling);
+        CpuSeconds plus(CpuSeconds other) {
+            return new CpuSeconds(total + other.total, compiling + other.compiling);
         }
 
         @Override
@@ -23,7 +23,7 @@ final class CpuMeter {
     }
 
     private final List<RecoveringHost> hosts;
-    private final Map<Long, Seconds> used = new HashMap<>();
+    private final Map<Long, CpuSeconds> lastSampleByPid = new HashMap<>();
 
     CpuMeter(List<RecoveringHost> hosts) {
         this.hosts = hosts;
@@ -31,12 +31,12 @@ final class CpuMeter {
 
     /** Describes the interval since the previous call. It omits the last moments of a replica that was stopped. */
     String describeInterval() {
-        Seconds restarted = Seconds.NONE;
-        Seconds others = Seconds.NONE;
-        Seconds agents = Seconds.NONE;
+        CpuSeconds restarted = CpuSeconds.NONE;
+        CpuSeconds others = CpuSeconds.NONE;
+        CpuSeconds agents = CpuSeconds.NONE;
         for (RecoveringHost host : hosts) {
             long replica = host.replicaPid();
-            if (used.containsKey(replica)) {
+            if (lastSampleByPid.containsKey(replica)) {
                 others = others.plus(describeInterval(replica));
             } else {
                 restarted = restarted.plus(describeInterval(replica));
@@ -47,10 +47,10 @@ final class CpuMeter {
                 + ", load " + describeInterval(ProcessHandle.current().pid());
     }
 
-    private Seconds describeInterval(long pid) {
-        Seconds before = used.getOrDefault(pid, Seconds.NONE);
-        Seconds now = new Seconds(ProcessUsage.of(pid).cpuSeconds(), JvmCpuTime.compilerSeconds(pid));
-        used.put(pid, now);
-        return new Seconds(now.total - before.total, now.compiling - before.compiling);
+    private CpuSeconds describeInterval(long pid) {
+        CpuSeconds before = lastSampleByPid.getOrDefault(pid, CpuSeconds.NONE);
+        CpuSeconds now = new CpuSeconds(ProcessUsage.of(pid).cpuSeconds(), JvmCpuTime.compilerSeconds(pid));
+        lastSampleByPid.put(pid, now);
+        return new CpuSeconds(now.total - before.total, now.compiling - before.compiling);
     }
 }

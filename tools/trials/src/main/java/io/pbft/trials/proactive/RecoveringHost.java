@@ -1,6 +1,6 @@
 package io.pbft.trials.proactive;
 
-import io.pbft.benchmarks.compare.Child;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.benchmarks.programs.Poll;
 import io.pbft.cli.run.JavaCommand;
 import io.pbft.crypto.Bytes;
@@ -26,25 +26,25 @@ final class RecoveringHost implements AutoCloseable {
 
     private final int id;
     private final Path root;
-    private final Path data;
-    private final Path wanted;
-    private final Path running;
+    private final Path dataDirectory;
+    private final Path runMarker;
+    private final Path runningMarker;
     private final Thread supervisor = new Thread(this::supervise);
-    private final AtomicLong starts = new AtomicLong();
+    private final AtomicLong startCount = new AtomicLong();
     private volatile long replicaPid;
-    private @Nullable Child agent;
+    private @Nullable Subprocess agent;
 
     /** Moves replica {@code id} out of the operator's directory and starts it. */
     RecoveringHost(Path root, Path operator, int id) throws IOException {
         this.id = id;
         this.root = root;
-        this.data = Files.createDirectories(root.resolve("data"));
-        this.wanted = Files.createFile(root.resolve("wanted"));
-        this.running = root.resolve("running");
-        Files.copy(operator.resolve("cluster.json"), data.resolve("cluster.json"));
+        this.dataDirectory = Files.createDirectories(root.resolve("data"));
+        this.runMarker = Files.createFile(root.resolve("wanted"));
+        this.runningMarker = root.resolve("running");
+        Files.copy(operator.resolve("cluster.json"), dataDirectory.resolve("cluster.json"));
         Files.move(
                 ReplicaFolder.of(operator, id).path(),
-                ReplicaFolder.of(data, id).path());
+                ReplicaFolder.of(dataDirectory, id).path());
         supervisor.setDaemon(true);
         supervisor.start();
     }
@@ -52,27 +52,27 @@ final class RecoveringHost implements AutoCloseable {
     private void supervise() {
         List<String> command = List.of(
                 "env",
-                "PBFT_JAVA_OPTS=" + String.join(" ", JavaCommand.replicaOptions()),
-                Child.launcher(),
+                "PBFT_JAVA_OPTS=" + String.join(" ", JavaCommand.replicaJvmOptions()),
+                Subprocess.launcherPath(),
                 "replica",
                 "--dir",
-                data.toString(),
+                dataDirectory.toString(),
                 "--id",
                 Integer.toString(id),
                 "--end-with-input");
         try {
             while (!Thread.currentThread().isInterrupted()) {
-                awaitWanted(true);
-                Files.createFile(running);
-                Child replica = Child.server(command, root.resolve("replica.log"));
+                awaitRunMarker(true);
+                Files.createFile(runningMarker);
+                Subprocess replica = Subprocess.startLogged(command, root.resolve("replica.log"));
                 try {
                     replicaPid = replica.pid();
-                    starts.incrementAndGet();
-                    awaitWanted(false);
+                    startCount.incrementAndGet();
+                    awaitRunMarker(false);
                 } finally {
                     replica.close();
                 }
-                Files.delete(running);
+                Files.delete(runningMarker);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -81,17 +81,17 @@ final class RecoveringHost implements AutoCloseable {
         }
     }
 
-    private void awaitWanted(boolean exists) throws IOException, InterruptedException {
-        POLL.until("the agent starts or stops the replica", () -> Files.exists(wanted) == exists);
+    private void awaitRunMarker(boolean exists) throws IOException, InterruptedException {
+        POLL.until("the agent starts or stops the replica", () -> Files.exists(runMarker) == exists);
     }
 
     private List<String> agentCommand(String subcommand, String... more) {
         List<String> command = new ArrayList<>(List.of(
-                Child.launcher(),
+                Subprocess.launcherPath(),
                 "recover",
                 subcommand,
                 "--dir",
-                data.toString(),
+                dataDirectory.toString(),
                 "--id",
                 Integer.toString(id),
                 "--agent-dir",
@@ -102,9 +102,9 @@ final class RecoveringHost implements AutoCloseable {
 
     /** Creates the agent's directory, with the digest of the launcher's jar, and returns the public recovery key. */
     String initAgent() throws IOException {
-        try (Child init = Child.client(agentCommand("init"), root.resolve("agent.log"))) {
-            String key = init.await("");
-            Path jar = Path.of(Child.launcher()).resolveSibling("pbft-cli/target/pbft.jar");
+        try (Subprocess init = Subprocess.startPiped(agentCommand("init"), root.resolve("agent.log"))) {
+            String key = init.awaitLine("");
+            Path jar = Path.of(Subprocess.launcherPath()).resolveSibling("pbft-cli/target/pbft.jar");
             Files.writeString(
                     root.resolve("agent/program.sha256"),
                     Digest.of(Bytes.wrap(Files.readAllBytes(jar))).toHex() + "  " + jar + "\n");
@@ -113,14 +113,14 @@ final class RecoveringHost implements AutoCloseable {
     }
 
     void startAgent() throws IOException {
-        String stop = "rm -f '" + wanted + "'; while [ -e '" + running + "' ]; do sleep 0.05; done";
-        agent = Child.server(
-                agentCommand("run", "--stop", stop, "--start", "touch '" + wanted + "'"), root.resolve("agent.log"));
+        String stop = "rm -f '" + runMarker + "'; while [ -e '" + runningMarker + "' ]; do sleep 0.05; done";
+        agent = Subprocess.startLogged(
+                agentCommand("run", "--stop", stop, "--start", "touch '" + runMarker + "'"), root.resolve("agent.log"));
     }
 
     /** Returns the number of restarts. The trial checks separately that each one came with a new key. */
-    long restarts() {
-        return starts.get() - 1;
+    long restartCount() {
+        return startCount.get() - 1;
     }
 
     long replicaPid() {

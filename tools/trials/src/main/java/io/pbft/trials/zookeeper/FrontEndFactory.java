@@ -26,22 +26,22 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FrontEndFactory extends ServerCnxnFactory {
     private static @Nullable TestCluster cluster;
-    private static Path clusterDirectory = Path.of("");
+    private static Path lastDataDirectory = Path.of("");
 
     private InetSocketAddress address = new InetSocketAddress(0);
     private @Nullable ZookeeperFrontEnd frontEnd;
     private @Nullable SessionBeans beans;
 
-    private static synchronized ClientConfig cluster(Path folder) {
+    private static synchronized ClientConfig startOrResetCluster(Path folder) {
         if (cluster == null) {
             cluster = TestCluster.of(
                             () -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new ResettableTree()))
                     .withClients(2)
                     .start();
-        } else if (!folder.equals(clusterDirectory)) {
+        } else if (!folder.equals(lastDataDirectory)) {
             cluster.client(1).call(ResettableTree.RESET_OPERATION);
         }
-        clusterDirectory = folder;
+        lastDataDirectory = folder;
         return cluster.clientConfig(0);
     }
 
@@ -65,7 +65,7 @@ public final class FrontEndFactory extends ServerCnxnFactory {
             server.startup();
         }
         Path folder = server.getTxnLogFactory().getDataLogDir().toPath();
-        frontEnd = ZookeeperFrontEnd.start(cluster(folder), address);
+        frontEnd = ZookeeperFrontEnd.start(startOrResetCluster(folder), address);
         beans = new SessionBeans(frontEnd.address());
     }
 

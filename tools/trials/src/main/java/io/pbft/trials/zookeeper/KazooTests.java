@@ -1,7 +1,7 @@
 package io.pbft.trials.zookeeper;
 
-import io.pbft.benchmarks.compare.Child;
 import io.pbft.benchmarks.compare.Ports;
+import io.pbft.benchmarks.compare.Subprocess;
 import io.pbft.replica.kv.KvStateMachine;
 import io.pbft.replica.service.Services;
 import io.pbft.testing.TestCluster;
@@ -26,9 +26,10 @@ final class KazooTests {
     private static final int FRONT_ENDS = 3;
 
     /** Matches pytest's summary line. It may not be the last line, because leaked clients can still print. */
-    private static final Pattern SUMMARY = Pattern.compile("=+ .* in [\\d.]+s.* =+");
+    private static final Pattern SUMMARY_PATTERN = Pattern.compile("=+ .* in [\\d.]+s.* =+");
 
-    private static final Pattern COUNT = Pattern.compile("(?<count>\\d+) (?<what>passed|failed|errors?|skipped)\\b");
+    private static final Pattern COUNT_PATTERN =
+            Pattern.compile("(?<count>\\d+) (?<what>passed|failed|errors?|skipped)\\b");
 
     /**
      * The result of a run.
@@ -39,16 +40,16 @@ final class KazooTests {
     record Outcome(int passed, int failed, int skipped, List<String> failures) {}
 
     private final String python;
-    private final int seconds;
+    private final int timeoutSeconds;
 
     /** @param python a Python interpreter that has kazoo's tests and pytest installed */
-    KazooTests(String python, int seconds) {
+    KazooTests(String python, int timeoutSeconds) {
         this.python = python;
-        this.seconds = seconds;
+        this.timeoutSeconds = timeoutSeconds;
     }
 
     /** Returns whether the required Python modules are installed. */
-    boolean isPossible() throws InterruptedException {
+    boolean hasRequiredModules() throws InterruptedException {
         try {
             Process process = new ProcessBuilder(python, "-c", "import kazoo.tests, pytest, mock, objgraph")
                     .redirectErrorStream(true)
@@ -70,7 +71,7 @@ final class KazooTests {
         try (TestCluster cluster = TestCluster.of(
                         () -> Services.of(new KvStateMachine()).with(TreeRequest.SERVICE, new TreeMachine()))
                 .start()) {
-            return read(pytest(cluster.directory(), leftOut, log));
+            return parseOutput(pytest(cluster.directory(), leftOut, log));
         }
     }
 
@@ -90,15 +91,19 @@ final class KazooTests {
         builder.environment().put("PYTHONPATH", log.toString());
         builder.environment().put("PBFT_NO_BUILD", "1");
         builder.environment()
-                .put("PBFT_ZOOKEEPER", String.join("\n", Child.launcher(), "zookeeper", "--dir", cluster.toString()));
+                .put(
+                        "PBFT_ZOOKEEPER",
+                        String.join("\n", Subprocess.launcherPath(), "zookeeper", "--dir", cluster.toString()));
         builder.environment()
                 .put(
                         "PBFT_PORTS",
-                        Ports.free(FRONT_ENDS).stream().map(String::valueOf).collect(Collectors.joining(",")));
+                        Ports.reserveConsecutive(FRONT_ENDS).stream()
+                                .map(String::valueOf)
+                                .collect(Collectors.joining(",")));
         builder.environment()
                 .put("PBFT_LOG", log.resolve("kazoo-front-ends.txt").toString());
         Process process = builder.start();
-        if (!process.waitFor(seconds, TimeUnit.SECONDS)) {
+        if (!process.waitFor(timeoutSeconds, TimeUnit.SECONDS)) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly().waitFor();
         }
@@ -106,13 +111,14 @@ final class KazooTests {
     }
 
     /** Parses pytest's output. */
-    static Outcome read(String said) {
+    static Outcome parseOutput(String said) {
         int passed = 0;
         int failed = 0;
         int skipped = 0;
         List<String> lines = said.lines().toList();
-        Matcher counts = COUNT.matcher(
-                lines.stream().filter(line -> SUMMARY.matcher(line).matches()).collect(Collectors.joining()));
+        Matcher counts = COUNT_PATTERN.matcher(lines.stream()
+                .filter(line -> SUMMARY_PATTERN.matcher(line).matches())
+                .collect(Collectors.joining()));
         while (counts.find()) {
             int count = Integer.parseInt(counts.group("count"));
             switch (counts.group("what")) {

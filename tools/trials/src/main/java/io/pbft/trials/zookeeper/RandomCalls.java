@@ -36,7 +36,7 @@ final class RandomCalls {
     /** Exceeds the size limit of a single pbft operation. */
     private static final int LARGE_BYTES = 600_000;
 
-    private static final String[] NAMES = {"a", "b", "c"};
+    private static final String[] NODE_NAMES = {"a", "b", "c"};
     private static final CreateMode[] MODES = {
         CreateMode.PERSISTENT,
         CreateMode.PERSISTENT,
@@ -52,7 +52,7 @@ final class RandomCalls {
     private final Random random;
     private final List<ZooKeeper> sessions = new ArrayList<>();
     private final List<BlockingQueue<String>> events = new ArrayList<>();
-    private final List<String> lines = new ArrayList<>();
+    private final List<String> transcript = new ArrayList<>();
     private final String root;
     private long firstZxid;
 
@@ -67,13 +67,13 @@ final class RandomCalls {
         try {
             run.connect(server);
             for (int i = 0; i < calls; i++) {
-                run.call(i);
+                run.makeCall(i);
             }
-            return run.lines;
+            return run.transcript;
         } catch (KeeperException e) {
             throw new IOException("Cannot create the root node on " + server + ": " + e.getMessage(), e);
         } finally {
-            run.end();
+            run.closeSessions();
         }
     }
 
@@ -98,10 +98,10 @@ final class RandomCalls {
         firstZxid = stat.getCzxid();
     }
 
-    private void call(int index) throws InterruptedException {
+    private void makeCall(int index) throws InterruptedException {
         int at = random.nextInt(SESSIONS);
         StringBuilder line = new StringBuilder(index + " session " + at + ": ");
-        Call call = choose(sessions.get(at), line);
+        Call call = chooseCall(sessions.get(at), line);
         try {
             line.append(" -> ").append(call.run());
         } catch (KeeperException e) {
@@ -110,20 +110,20 @@ final class RandomCalls {
             line.append(" -> refused by the client");
         }
         for (int i = 0; i < SESSIONS; i++) {
-            settle(sessions.get(i));
+            awaitWatchEvents(sessions.get(i));
             List<String> seen = new ArrayList<>();
             events.get(i).drainTo(seen);
             if (!seen.isEmpty()) {
                 line.append(" | session ").append(i).append(" saw ").append(seen);
             }
         }
-        lines.add(line.toString());
+        transcript.add(line.toString());
     }
 
     /**
      * Waits for pending watch events. A response follows all earlier events, and the event thread runs them in order.
      */
-    private static void settle(ZooKeeper session) throws InterruptedException {
+    private static void awaitWatchEvents(ZooKeeper session) throws InterruptedException {
         CountDownLatch answered = new CountDownLatch(1);
         session.exists("/", false, (code, path, context, stat) -> answered.countDown(), null);
         if (!answered.await(CONNECT_SECONDS_MAX, TimeUnit.SECONDS)) {
@@ -131,16 +131,16 @@ final class RandomCalls {
         }
     }
 
-    private String path() {
-        String path = root + "/" + NAMES[random.nextInt(NAMES.length)];
-        return random.nextBoolean() ? path : path + "/" + NAMES[random.nextInt(NAMES.length)];
+    private String randomPath() {
+        String path = root + "/" + NODE_NAMES[random.nextInt(NODE_NAMES.length)];
+        return random.nextBoolean() ? path : path + "/" + NODE_NAMES[random.nextInt(NODE_NAMES.length)];
     }
 
-    private int version() {
+    private int randomVersion() {
         return random.nextInt(3) == 0 ? random.nextInt(3) : -1;
     }
 
-    private byte @Nullable [] data() {
+    private byte @Nullable [] randomData() {
         return switch (random.nextInt(40)) {
             case 0, 1, 2, 3 -> null;
             case 4 -> new byte[LARGE_BYTES];
@@ -148,7 +148,7 @@ final class RandomCalls {
         };
     }
 
-    private List<ACL> acl() {
+    private List<ACL> randomAcl() {
         return switch (random.nextInt(12)) {
             case 0 -> ZooDefs.Ids.READ_ACL_UNSAFE;
             case 1 -> ZooDefs.Ids.CREATOR_ALL_ACL;
@@ -164,13 +164,13 @@ final class RandomCalls {
         return Collections.singletonList(new ACL(ZooDefs.Perms.ALL & ~permission, ZooDefs.Ids.ANYONE_ID_UNSAFE));
     }
 
-    private Call choose(ZooKeeper zk, StringBuilder line) {
-        String path = path();
+    private Call chooseCall(ZooKeeper zk, StringBuilder line) {
+        String path = randomPath();
         return switch (random.nextInt(20)) {
             case 0, 1, 2, 3 -> {
                 CreateMode mode = MODES[random.nextInt(MODES.length)];
-                byte[] data = data();
-                List<ACL> acl = acl();
+                byte[] data = randomData();
+                List<ACL> acl = randomAcl();
                 line.append("create ")
                         .append(path)
                         .append(' ')
@@ -179,11 +179,11 @@ final class RandomCalls {
                         .append(acl);
                 yield () -> {
                     Stat stat = new Stat();
-                    return zk.create(path, data, acl, mode, stat) + " " + text(stat);
+                    return zk.create(path, data, acl, mode, stat) + " " + describe(stat);
                 };
             }
             case 4, 5, 6 -> {
-                int version = version();
+                int version = randomVersion();
                 line.append("delete ").append(path).append(' ').append(version);
                 yield () -> {
                     zk.delete(path, version);
@@ -191,22 +191,22 @@ final class RandomCalls {
                 };
             }
             case 7, 8 -> {
-                int version = version();
-                byte[] data = data();
+                int version = randomVersion();
+                byte[] data = randomData();
                 line.append("set ").append(path).append(' ').append(version);
-                yield () -> text(zk.setData(path, data, version));
+                yield () -> describe(zk.setData(path, data, version));
             }
             case 9, 10 -> multi(zk, line);
             case 11 -> {
-                List<ACL> acl = acl();
-                int version = version();
+                List<ACL> acl = randomAcl();
+                int version = randomVersion();
                 line.append("setACL ")
                         .append(path)
                         .append(' ')
                         .append(acl)
                         .append(' ')
                         .append(version);
-                yield () -> text(zk.setACL(path, acl, version));
+                yield () -> describe(zk.setACL(path, acl, version));
             }
             case 12 -> watch(zk, path, line);
             default -> read(zk, path, line);
@@ -222,11 +222,11 @@ final class RandomCalls {
             return switch (what) {
                 case 0, 1 -> {
                     byte[] data = zk.getData(path, watch, stat);
-                    yield text(data) + " " + text(stat);
+                    yield describe(data) + " " + describe(stat);
                 }
-                case 2 -> text(zk.exists(path, watch));
-                case 3 -> sorted(zk.getChildren(path, watch, stat)) + " " + text(stat);
-                case 4 -> zk.getACL(path, stat) + " " + text(stat);
+                case 2 -> describe(zk.exists(path, watch));
+                case 3 -> sorted(zk.getChildren(path, watch, stat)) + " " + describe(stat);
+                case 4 -> zk.getACL(path, stat) + " " + describe(stat);
                 default -> zk.getAllChildrenNumber(path) + " below, own " + sorted(zk.getEphemerals(root));
             };
         };
@@ -250,9 +250,9 @@ final class RandomCalls {
         List<Op> parts = new ArrayList<>();
         boolean hasLarge = false;
         for (int i = 0; i <= random.nextInt(4); i++) {
-            String path = path();
+            String path = randomPath();
             int what = random.nextInt(4);
-            int version = version();
+            int version = randomVersion();
             CreateMode mode = MODES[random.nextInt(MODES.length)];
             line.append(what)
                     .append(' ')
@@ -262,7 +262,7 @@ final class RandomCalls {
                     .append(' ')
                     .append(mode)
                     .append(", ");
-            byte @Nullable [] data = what == 0 || what == 2 ? data() : null;
+            byte @Nullable [] data = what == 0 || what == 2 ? randomData() : null;
             if (data != null && data.length == LARGE_BYTES) {
                 // Two large values would exceed the packet limit, and the server would close the connection.
                 data = hasLarge ? new byte[0] : data;
@@ -278,22 +278,22 @@ final class RandomCalls {
         }
         return () -> {
             try {
-                return text(zk.multi(parts));
+                return describe(zk.multi(parts));
             } catch (KeeperException e) {
                 // The results are null if the connection was lost.
                 List<OpResult> results = e.getResults();
-                return e.code() + " " + (results == null ? "without results" : text(results));
+                return e.code() + " " + (results == null ? "without results" : describe(results));
             }
         };
     }
 
-    private String text(List<OpResult> results) {
+    private String describe(List<OpResult> results) {
         List<String> texts = new ArrayList<>();
         for (OpResult result : results) {
             if (result instanceof OpResult.CreateResult made) {
                 texts.add(made.getPath());
             } else if (result instanceof OpResult.SetDataResult set) {
-                texts.add(text(set.getStat()));
+                texts.add(describe(set.getStat()));
             } else if (result instanceof OpResult.ErrorResult error) {
                 texts.add("error " + error.getErr());
             } else {
@@ -303,7 +303,7 @@ final class RandomCalls {
         return texts.toString();
     }
 
-    private static String text(byte @Nullable [] data) {
+    private static String describe(byte @Nullable [] data) {
         if (data == null) {
             return "null";
         }
@@ -316,7 +316,7 @@ final class RandomCalls {
         return sorted;
     }
 
-    private String text(Stat stat) {
+    private String describe(Stat stat) {
         if (stat == null) {
             return "no node";
         }
@@ -330,7 +330,7 @@ final class RandomCalls {
                 + stat.getDataLength() + " bytes " + stat.getNumChildren() + " children";
     }
 
-    private void end() throws InterruptedException {
+    private void closeSessions() throws InterruptedException {
         for (ZooKeeper session : sessions) {
             session.close();
         }

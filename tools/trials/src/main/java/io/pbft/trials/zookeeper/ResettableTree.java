@@ -15,7 +15,7 @@ final class ResettableTree implements StateMachine {
     /** The encoded reset operation. */
     static final Bytes RESET_OPERATION = Service.prefix(TreeRequest.SERVICE).concat(Bytes.utf8("empty"));
 
-    private static final int ENTRIES = 100;
+    private static final int ENTRIES_PER_SCAN = 100;
 
     private final TreeMachine tree = new TreeMachine();
 
@@ -24,10 +24,10 @@ final class ResettableTree implements StateMachine {
         if (!operation.payload().equals(Bytes.utf8("empty"))) {
             return tree.apply(operation, state);
         }
-        List<StateView.Entry> entries = state.scan(Bytes.EMPTY, Bytes.EMPTY, ENTRIES);
+        List<StateView.Entry> entries = state.scan(Bytes.EMPTY, Bytes.EMPTY, ENTRIES_PER_SCAN);
         while (!entries.isEmpty()) {
             entries.forEach(entry -> state.delete(entry.key()));
-            entries = state.scan(Bytes.EMPTY, Bytes.EMPTY, ENTRIES);
+            entries = state.scan(Bytes.EMPTY, Bytes.EMPTY, ENTRIES_PER_SCAN);
         }
         return Bytes.EMPTY;
     }

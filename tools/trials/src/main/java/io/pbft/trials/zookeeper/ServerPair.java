@@ -55,7 +55,8 @@ final class ServerPair implements AutoCloseable {
      * Makes the same random calls to both servers and reports each call to {@code shown}. Returns the first difference,
      * or empty if all results match.
      */
-    Optional<String> difference(long seed, int calls, Consumer<String> shown) throws IOException, InterruptedException {
+    Optional<String> firstDifference(long seed, int calls, Consumer<String> shown)
+            throws IOException, InterruptedException {
         List<String> expected = RandomCalls.run(address(apacheServer), seed, calls);
         List<String> found = RandomCalls.run(address(pbftServer), seed, calls);
         for (int i = 0; i < calls; i++) {

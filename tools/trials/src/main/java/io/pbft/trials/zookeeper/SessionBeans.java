@@ -19,7 +19,7 @@ import javax.management.ObjectName;
  * session.
  */
 final class SessionBeans implements AutoCloseable {
-    private static final Pattern SESSION = Pattern.compile("sid=(0x[1-9a-f][0-9a-f]*)");
+    private static final Pattern SESSION_ID_PATTERN = Pattern.compile("sid=(0x[1-9a-f][0-9a-f]*)");
     private static final int POLL_MILLIS = 25;
     private static final int RESPONSE_MILLIS_MAX = 2_000;
 
@@ -31,7 +31,7 @@ final class SessionBeans implements AutoCloseable {
 
     private final MBeanServer beans = ManagementFactory.getPlatformMBeanServer();
     private final InetSocketAddress frontEnd;
-    private final Thread thread = new Thread(this::follow, "session-beans");
+    private final Thread thread = new Thread(this::pollSessions, "session-beans");
     private final Set<String> registeredNames = new HashSet<>();
 
     SessionBeans(InetSocketAddress frontEnd) {
@@ -40,10 +40,10 @@ final class SessionBeans implements AutoCloseable {
         thread.start();
     }
 
-    private void follow() {
+    private void pollSessions() {
         try {
             while (!Thread.currentThread().isInterrupted()) {
-                name(sessions());
+                syncBeans(sessions());
                 TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
             }
         } catch (InterruptedException e) {
@@ -58,7 +58,7 @@ final class SessionBeans implements AutoCloseable {
             socket.setSoTimeout(RESPONSE_MILLIS_MAX);
             socket.getOutputStream().write("cons".getBytes(StandardCharsets.US_ASCII));
             String said = new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
-            Matcher session = SESSION.matcher(said);
+            Matcher session = SESSION_ID_PATTERN.matcher(said);
             while (session.find()) {
                 sessions.add(session.group(1));
             }
@@ -68,16 +68,16 @@ final class SessionBeans implements AutoCloseable {
         }
     }
 
-    private void name(Set<String> sessions) {
+    private void syncBeans(Set<String> sessions) {
         try {
             for (String session : sessions) {
                 if (registeredNames.add(session)) {
-                    beans.registerMBean(new Name(), bean(session));
+                    beans.registerMBean(new Name(), beanName(session));
                 }
             }
             for (String gone : Set.copyOf(registeredNames)) {
                 if (!sessions.contains(gone)) {
-                    beans.unregisterMBean(bean(gone));
+                    beans.unregisterMBean(beanName(gone));
                     registeredNames.remove(gone);
                 }
             }
@@ -86,7 +86,7 @@ final class SessionBeans implements AutoCloseable {
         }
     }
 
-    private static ObjectName bean(String session) throws JMException {
+    private static ObjectName beanName(String session) throws JMException {
         return new ObjectName("org.apache.ZooKeeperService:name0=pbft,name1=Connections,name2=" + session);
     }
 
@@ -98,6 +98,6 @@ final class SessionBeans implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        name(Set.of());
+        syncBeans(Set.of());
     }
 }

@@ -30,23 +30,24 @@ import picocli.CommandLine.Parameters;
             "Tests that need server internals or unsupported features are excluded. Each class runs in its own JVM."
         })
 public final class SuiteCommand implements Callable<Integer> {
-    private static final String BASE = "org.apache.zookeeper.test.ClientBase";
+    private static final String CLIENT_TEST_BASE_CLASS = "org.apache.zookeeper.test.ClientBase";
 
     /** The timeout for kazoo's tests, which all run in one process, as a multiple of the timeout per class. */
-    private static final int KAZOO_TIMES = 2;
+    private static final int KAZOO_TIMEOUT_FACTOR = 2;
 
-    private static final Pattern SUMMARY = Pattern.compile("\\[\\s*(?<count>\\d+) tests (?<what>successful|failed)");
-    private static final Pattern FAILURE =
+    private static final Pattern SUMMARY_PATTERN =
+            Pattern.compile("\\[\\s*(?<count>\\d+) tests (?<what>successful|failed)");
+    private static final Pattern FAILURE_PATTERN =
             Pattern.compile("JUnit Jupiter:(?<test>.*)\\R(\\s+MethodSource.*\\R)?\\s+=> (?<why>.*)");
 
     @Parameters(paramLabel = "CLASS", description = "Classes to run, such as MultiOperationTest (default: all).")
-    private final List<String> chosen = new ArrayList<>();
+    private final List<String> selectedClasses = new ArrayList<>();
 
     @Option(names = "--python", paramLabel = "PROGRAM", description = "Interpreter for kazoo tests (${DEFAULT-VALUE}).")
     private String python = "/usr/bin/python3";
 
     @Option(names = "--seconds", paramLabel = "S", description = "Timeout per test class (${DEFAULT-VALUE}).")
-    private int seconds = 900;
+    private int timeoutSeconds = 900;
 
     @Option(names = "--server", description = "Use a real ZooKeeper server, for comparison.")
     private boolean useApacheServer;
@@ -60,19 +61,19 @@ public final class SuiteCommand implements Callable<Integer> {
         Path log = Files.createTempDirectory("zookeeper-tests-");
         System.out.println("The test output is in " + log);
         SuitePlan plan = SuitePlan.read();
-        for (String name : classes(plan)) {
-            List<SuitePlan.Exclusion> tests = plan.ofTestsIn(simple(name));
+        for (String name : selectClasses(plan)) {
+            List<SuitePlan.Exclusion> tests = plan.testExclusions(simpleName(name));
             excluded.addAll(tests);
             String said = run(name, tests, log);
             List<String> failures = new ArrayList<>();
-            Matcher failure = FAILURE.matcher(said);
+            Matcher failure = FAILURE_PATTERN.matcher(said);
             while (failure.find()) {
                 failures.add(failure.group("test") + ": " + failure.group("why"));
             }
             count(name, count(said, "successful"), count(said, "failed"), failures);
         }
-        if (!useApacheServer && (chosen.isEmpty() || chosen.contains(KazooTests.NAME))) {
-            kazoo(plan, log);
+        if (!useApacheServer && (selectedClasses.isEmpty() || selectedClasses.contains(KazooTests.NAME))) {
+            runKazooTests(plan, log);
         }
         for (SuitePlan.ExclusionReason why : SuitePlan.ExclusionReason.values()) {
             List<SuitePlan.Exclusion> these =
@@ -80,7 +81,7 @@ public final class SuiteCommand implements Callable<Integer> {
             System.out.println("excluded because they " + why.text + (these.isEmpty() ? ": none" : ":"));
             these.forEach(each -> System.out.println("  " + each.name() + ": " + each.requiredFeatures()));
         }
-        System.out.println(passed + " passed, " + failed + " failed, excluded " + summary());
+        System.out.println(passed + " passed, " + failed + " failed, excluded " + summarizeExclusions());
         return failed == 0 ? 0 : 1;
     }
 
@@ -91,18 +92,18 @@ public final class SuiteCommand implements Callable<Integer> {
         System.out.println(name + ": "
                 + (ended
                         ? good + " passed, " + bad + " failed"
-                        : "did not start, or did not finish within " + seconds + " s"));
+                        : "did not start, or did not finish within " + timeoutSeconds + " s"));
         failures.forEach(failure -> System.out.println("  " + failure));
     }
 
-    private void kazoo(SuitePlan plan, Path log) throws IOException, InterruptedException {
-        KazooTests kazoo = new KazooTests(python, KAZOO_TIMES * seconds);
-        if (!kazoo.isPossible()) {
+    private void runKazooTests(SuitePlan plan, Path log) throws IOException, InterruptedException {
+        KazooTests kazoo = new KazooTests(python, KAZOO_TIMEOUT_FACTOR * timeoutSeconds);
+        if (!kazoo.hasRequiredModules()) {
             System.out.println("kazoo: skipped because " + python + " lacks required modules;"
                     + " Debian: apt install python3-kazoo python3-pytest python3-mock python3-objgraph");
             return;
         }
-        List<SuitePlan.Exclusion> tests = plan.ofTestsIn(KazooTests.NAME);
+        List<SuitePlan.Exclusion> tests = plan.testExclusions(KazooTests.NAME);
         excluded.addAll(tests);
         KazooTests.Outcome outcome = kazoo.run(tests, log);
         count(KazooTests.NAME, outcome.passed(), outcome.failed(), outcome.failures());
@@ -111,21 +112,21 @@ public final class SuiteCommand implements Callable<Integer> {
         }
     }
 
-    private String summary() {
+    private String summarizeExclusions() {
         return Arrays.stream(SuitePlan.ExclusionReason.values())
                 .map(why ->
                         excluded.stream().filter(each -> each.reason() == why).count() + " that " + why.text)
                 .collect(Collectors.joining(", "));
     }
 
-    private static String simple(String name) {
+    private static String simpleName(String name) {
         return name.substring(name.lastIndexOf('.') + 1);
     }
 
-    private List<String> classes(SuitePlan plan) throws IOException, ClassNotFoundException {
+    private List<String> selectClasses(SuitePlan plan) throws IOException, ClassNotFoundException {
         List<String> names = new ArrayList<>();
         ClassLoader loader = getClass().getClassLoader();
-        Class<?> base = Class.forName(BASE, false, loader);
+        Class<?> base = Class.forName(CLIENT_TEST_BASE_CLASS, false, loader);
         try (JarFile jar = new JarFile(testsJar())) {
             for (String name : jar.stream().map(JarEntry::getName).sorted().toList()) {
                 if (!name.endsWith("Test.class")) {
@@ -136,10 +137,10 @@ public final class SuiteCommand implements Callable<Integer> {
                 if (!meant || Modifier.isAbstract(test.getModifiers())) {
                     continue;
                 }
-                Optional<SuitePlan.Exclusion> out = plan.ofClass(test.getSimpleName());
-                if (chosen.contains(test.getSimpleName()) || (chosen.isEmpty() && out.isEmpty())) {
+                Optional<SuitePlan.Exclusion> out = plan.classExclusion(test.getSimpleName());
+                if (selectedClasses.contains(test.getSimpleName()) || (selectedClasses.isEmpty() && out.isEmpty())) {
                     names.add(test.getName());
-                } else if (chosen.isEmpty()) {
+                } else if (selectedClasses.isEmpty()) {
                     excluded.add(out.orElseThrow());
                 }
             }
@@ -174,25 +175,25 @@ public final class SuiteCommand implements Callable<Integer> {
         command.addAll(List.of(
                 "-cp",
                 System.getProperty("java.class.path"),
-                useApacheServer ? SuiteLauncher.JUNIT : SuiteLauncher.class.getName(),
+                useApacheServer ? SuiteLauncher.JUNIT_LAUNCHER_CLASS : SuiteLauncher.class.getName(),
                 "execute",
                 "--disable-banner",
                 "--disable-ansi-colors",
                 "--details=summary",
                 "--select-class=" + name));
-        without.forEach(test -> command.add("--exclude-methodname=" + test.test()));
+        without.forEach(test -> command.add("--exclude-methodname=" + test.testNamePattern()));
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(file.toFile())
                 .start();
-        if (!process.waitFor(seconds, TimeUnit.SECONDS)) {
+        if (!process.waitFor(timeoutSeconds, TimeUnit.SECONDS)) {
             process.destroyForcibly().waitFor();
         }
         return Files.readString(file, StandardCharsets.ISO_8859_1);
     }
 
     private static int count(String said, String what) {
-        Matcher summary = SUMMARY.matcher(said);
+        Matcher summary = SUMMARY_PATTERN.matcher(said);
         int count = 0;
         while (summary.find()) {
             count = summary.group("what").equals(what) ? Integer.parseInt(summary.group("count")) : count;

@@ -11,20 +11,20 @@ import org.jspecify.annotations.Nullable;
  * against a real ZooKeeper server. This launcher makes such a test fail instead.
  */
 public final class SuiteLauncher {
-    static final String JUNIT = "org.junit.platform.console.ConsoleLauncher";
+    static final String JUNIT_LAUNCHER_CLASS = "org.junit.platform.console.ConsoleLauncher";
 
     private SuiteLauncher() {}
 
     public static void main(String[] args) throws ReflectiveOperationException {
-        System.setProperties(new PinnedFactory(System.getProperties()));
-        Class.forName(JUNIT).getMethod("main", String[].class).invoke(null, (Object) args);
+        System.setProperties(new PinnedProperties(System.getProperties()));
+        Class.forName(JUNIT_LAUNCHER_CLASS).getMethod("main", String[].class).invoke(null, (Object) args);
     }
 
     /** System properties in which the connection factory cannot be changed. */
-    static final class PinnedFactory extends Properties {
+    static final class PinnedProperties extends Properties {
         private static final long serialVersionUID = 1L;
 
-        PinnedFactory(Properties initial) {
+        PinnedProperties(Properties initial) {
             putAll(initial);
             super.put(ServerCnxnFactory.ZOOKEEPER_SERVER_CNXN_FACTORY, FrontEndFactory.class.getName());
         }

@@ -33,16 +33,16 @@ final class SuitePlan {
             return name.replace(".", "#").replace("*", ".*");
         }
 
-        private boolean isClass(String simpleName) {
+        private boolean excludesClass(String simpleName) {
             return simpleName.matches(pattern());
         }
 
-        private boolean isInClass(String simpleName) {
+        private boolean excludesTestIn(String simpleName) {
             return name.contains(".") && name.startsWith(simpleName + ".");
         }
 
         /** Returns a pattern that matches the fully qualified test name. */
-        String test() {
+        String testNamePattern() {
             return ".*\\." + pattern();
         }
     }
@@ -54,11 +54,11 @@ final class SuitePlan {
         this.rows = rows;
         this.exclusions = rows.stream()
                 .filter(row -> !row[0].equals("also"))
-                .map(row -> new Exclusion(why(row[0]), row[1], row[2]))
+                .map(row -> new Exclusion(parseReason(row[0]), row[1], row[2]))
                 .toList();
     }
 
-    private static ExclusionReason why(String word) {
+    private static ExclusionReason parseReason(String word) {
         return ExclusionReason.valueOf(word.toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
@@ -80,11 +80,11 @@ final class SuitePlan {
         return rows.stream().anyMatch(row -> row[0].equals("also") && row[1].equals(simpleName));
     }
 
-    Optional<Exclusion> ofClass(String simpleName) {
-        return exclusions.stream().filter(row -> row.isClass(simpleName)).findFirst();
+    Optional<Exclusion> classExclusion(String simpleName) {
+        return exclusions.stream().filter(row -> row.excludesClass(simpleName)).findFirst();
     }
 
-    List<Exclusion> ofTestsIn(String simpleName) {
-        return exclusions.stream().filter(row -> row.isInClass(simpleName)).toList();
+    List<Exclusion> testExclusions(String simpleName) {
+        return exclusions.stream().filter(row -> row.excludesTestIn(simpleName)).toList();
     }
 }

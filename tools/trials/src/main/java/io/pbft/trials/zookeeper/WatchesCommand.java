@@ -61,22 +61,22 @@ public final class WatchesCommand implements Callable<Integer> {
                     ZooKeeper near = connect(first);
                     ZooKeeper far = connect(second)) {
                 writer.create(PATH, new byte[0], ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);
-                measure(writer, near);
-                print("at the writer's front end", measure(writer, near));
-                measure(writer, far);
-                print("at another front end", measure(writer, far));
+                measureWatchLatency(writer, near);
+                print("at the writer's front end", measureWatchLatency(writer, near));
+                measureWatchLatency(writer, far);
+                print("at another front end", measureWatchLatency(writer, far));
             }
-            idle("no session", seconds);
+            measureIdleCpu("no session", seconds);
             long begun = System.nanoTime();
-            try (Heartbeats heartbeats = new Heartbeats(first.address(), sessions)) {
-                while (heartbeats.answered() < sessions) {
+            try (IdleSessions heartbeats = new IdleSessions(first.address(), sessions)) {
+                while (heartbeats.replyCount() < sessions) {
                     TimeUnit.MILLISECONDS.sleep(100);
                 }
                 System.out.printf(
                         Locale.ROOT, "%d sessions began within %.1f s%n", sessions, (System.nanoTime() - begun) / 1e9);
-                idle(sessions + " sessions", seconds);
+                measureIdleCpu(sessions + " sessions", seconds);
                 // Throws if a session was lost during the measurement.
-                heartbeats.answered();
+                heartbeats.replyCount();
             }
         }
         return 0;
@@ -86,7 +86,7 @@ public final class WatchesCommand implements Callable<Integer> {
         return new ZooKeeper("127.0.0.1:" + frontEnd.address().getPort(), SESSION_MILLIS, event -> {});
     }
 
-    private Histogram measure(ZooKeeper writer, ZooKeeper watcher) throws Exception {
+    private Histogram measureWatchLatency(ZooKeeper writer, ZooKeeper watcher) throws Exception {
         Histogram micros = new Histogram(3);
         for (int i = 0; i < events; i++) {
             CompletableFuture<Long> told = new CompletableFuture<>();
@@ -108,7 +108,7 @@ public final class WatchesCommand implements Callable<Integer> {
                 micros.getValueAtPercentile(99) / 1e3);
     }
 
-    private static void idle(String what, int seconds) throws Exception {
+    private static void measureIdleCpu(String what, int seconds) throws Exception {
         long self = ProcessHandle.current().pid();
         TimeUnit.SECONDS.sleep(2);
         ProcessUsage before = ProcessUsage.of(self);

@@ -28,7 +28,8 @@ public final class ZookeeperCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         try (ServerPair both = new ServerPair()) {
             for (long next = seed; next < seed + seeds; next++) {
-                Optional<String> difference = both.difference(next, calls, show ? System.out::println : line -> {});
+                Optional<String> difference =
+                        both.firstDifference(next, calls, show ? System.out::println : line -> {});
                 if (difference.isPresent()) {
                     System.out.println("different: " + difference.get());
                     return 1;

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class KazooTestsTest {
     @Test
     void summaryIsParsedDespiteTrailingOutput() {
-        assertThat(KazooTests.read("""
+        assertThat(KazooTests.parseOutput("""
                         test_barrier.py ..F
                         =========================== short test summary info ============================
                         FAILED test_barrier.py::Barrier::test_exists - assert False
@@ -18,6 +18,6 @@ class KazooTestsTest {
                         """))
                 .isEqualTo(new KazooTests.Outcome(
                         302, 1, 2, List.of("FAILED test_barrier.py::Barrier::test_exists - assert False")));
-        assertThat(KazooTests.read("")).isEqualTo(new KazooTests.Outcome(0, 0, 0, List.of()));
+        assertThat(KazooTests.parseOutput("")).isEqualTo(new KazooTests.Outcome(0, 0, 0, List.of()));
     }
 }

@@ -13,7 +13,7 @@ class SameAnswersTest {
     void randomCallsHaveIdenticalResults() throws Exception {
         try (ServerPair both = new ServerPair()) {
             for (int seed = 0; seed < SEEDS; seed++) {
-                assertThat(both.difference(seed, CALLS, line -> {})).isEmpty();
+                assertThat(both.firstDifference(seed, CALLS, line -> {})).isEmpty();
             }
         }
     }

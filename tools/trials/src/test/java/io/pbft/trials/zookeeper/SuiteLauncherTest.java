@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class SuiteLauncherTest {
     @Test
     void upstreamTestsCannotReplaceTheFrontEnd() {
-        Properties properties = new SuiteLauncher.PinnedFactory(System.getProperties());
+        Properties properties = new SuiteLauncher.PinnedProperties(System.getProperties());
         assertThatIllegalStateException().isThrownBy(() -> properties.setProperty(ZOOKEEPER_SERVER_CNXN_FACTORY, "x"));
         assertThatIllegalStateException().isThrownBy(() -> properties.remove(ZOOKEEPER_SERVER_CNXN_FACTORY));
         assertThat(properties.getProperty(ZOOKEEPER_SERVER_CNXN_FACTORY)).isEqualTo(FrontEndFactory.class.getName());

@@ -10,21 +10,21 @@ class SuitePlanTest {
     @Test
     void classesAndTestsAreLeftOutByTheirNames() throws IOException {
         SuitePlan plan = SuitePlan.read();
-        assertThat(plan.ofClass("SaslAuthTest"))
+        assertThat(plan.classExclusion("SaslAuthTest"))
                 .hasValueSatisfying(why -> assertThat(why.reason()).isEqualTo(SuitePlan.ExclusionReason.NOT_OFFERED));
-        assertThat(plan.ofClass("HierarchicalQuorumTest"))
+        assertThat(plan.classExclusion("HierarchicalQuorumTest"))
                 .hasValueSatisfying(why -> assertThat(why.reason()).isEqualTo(SuitePlan.ExclusionReason.INSIDE));
-        assertThat(plan.ofClass("AuthTest")).as("most of its tests run").isEmpty();
-        assertThat(plan.ofClass("MultiOperationTest")).isEmpty();
+        assertThat(plan.classExclusion("AuthTest")).as("most of its tests run").isEmpty();
+        assertThat(plan.classExclusion("MultiOperationTest")).isEmpty();
         assertThat(plan.isExplicitlyIncluded("SessionTest")).isTrue();
         assertThat(plan.isExplicitlyIncluded("StandaloneTest")).isFalse();
 
-        assertThat(plan.ofTestsIn("ZKUtilTest"))
+        assertThat(plan.testExclusions("ZKUtilTest"))
                 .singleElement()
                 .satisfies(test -> assertThat(test.reason()).isEqualTo(SuitePlan.ExclusionReason.NO_SERVER));
-        assertThat(plan.ofTestsIn("AuthTest"))
+        assertThat(plan.testExclusions("AuthTest"))
                 .as("as the launcher of the tests names them")
-                .anyMatch(test -> "org.apache.zookeeper.test.AuthTest#testSuperACL".matches(test.test()))
-                .noneMatch(test -> "org.apache.zookeeper.test.AuthTest#testDigest".matches(test.test()));
+                .anyMatch(test -> "org.apache.zookeeper.test.AuthTest#testSuperACL".matches(test.testNamePattern()))
+                .noneMatch(test -> "org.apache.zookeeper.test.AuthTest#testDigest".matches(test.testNamePattern()));
     }
 }

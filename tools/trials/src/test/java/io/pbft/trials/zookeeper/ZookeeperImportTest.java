@@ -230,7 +230,7 @@ class ZookeeperImportTest {
                 "--dir",
                 cluster.toString(),
                 temp.resolve("zk").toString()));
-        Ports.free(4).forEach(port -> arguments.add("--replica=127.0.0.1:" + port));
+        Ports.reserveConsecutive(4).forEach(port -> arguments.add("--replica=127.0.0.1:" + port));
         return Main.run(arguments.toArray(String[]::new));
     }
 
@@ -280,7 +280,7 @@ class ZookeeperImportTest {
 
         TreeMirror mirror = new TreeMirror(entries(tree));
         assertThat(mirror.node("/late/ttl").owner()).isEqualTo(0xffL << 56 | TTL_MILLIS);
-        assertThat(mirror.node("/early/container").owner()).isEqualTo(Node.CONTAINER);
+        assertThat(mirror.node("/early/container").owner()).isEqualTo(Node.CONTAINER_OWNER);
     }
 
     @Test

@@ -37,10 +37,10 @@ public final class Assembler {
     public static final int S5 = 21;
 
     /** One or two instructions whose immediate is the distance to a label. */
-    private record Reference(int position, String label, IntToLongFunction immediateBits) {}
+    private record LabelReference(int position, String label, IntToLongFunction immediateBits) {}
 
     private final Map<String, Integer> labels = new TreeMap<>();
-    private final List<Reference> references = new ArrayList<>();
+    private final List<LabelReference> references = new ArrayList<>();
     private byte[] code = new byte[256];
     private int size;
 
@@ -72,13 +72,13 @@ public final class Assembler {
     }
 
     /** Appends 16 bits, such as a compressed instruction. */
-    public Assembler half(int bits) {
+    public Assembler halfWord(int bits) {
         return bytes(new byte[] {(byte) bits, (byte) (bits >> 8)});
     }
 
     /** Appends 32 bits, such as an instruction. */
     public Assembler word(int bits) {
-        return half(bits).half(bits >> 16);
+        return halfWord(bits).halfWord(bits >> 16);
     }
 
     public Assembler doubleWord(long bits) {
@@ -86,50 +86,50 @@ public final class Assembler {
     }
 
     /** Appends an instruction in the R format. */
-    public Assembler r(int opcode, int funct3, int funct7, int rd, int rs1, int rs2) {
+    public Assembler rType(int opcode, int funct3, int funct7, int rd, int rs1, int rs2) {
         return word(funct7 << 25 | rs2 << 20 | rs1 << 15 | funct3 << 12 | rd << 7 | opcode);
     }
 
     /** Appends an instruction in the I format. */
-    public Assembler i(int opcode, int funct3, int rd, int rs1, int immediate) {
-        return r(opcode, funct3, signed(immediate, 12) >> 5, rd, rs1, immediate & 31);
+    public Assembler iType(int opcode, int funct3, int rd, int rs1, int immediate) {
+        return rType(opcode, funct3, requireSignedBits(immediate, 12) >> 5, rd, rs1, immediate & 31);
     }
 
     /** Appends an instruction in the S format. */
-    public Assembler s(int opcode, int funct3, int rs2, int rs1, int immediate) {
-        return r(opcode, funct3, signed(immediate, 12) >> 5, immediate & 31, rs1, rs2);
+    public Assembler sType(int opcode, int funct3, int rs2, int rs1, int immediate) {
+        return rType(opcode, funct3, requireSignedBits(immediate, 12) >> 5, immediate & 31, rs1, rs2);
     }
 
     public Assembler add(int rd, int rs1, int rs2) {
-        return r(0x33, 0, 0, rd, rs1, rs2);
+        return rType(0x33, 0, 0, rd, rs1, rs2);
     }
 
     public Assembler sub(int rd, int rs1, int rs2) {
-        return r(0x33, 0, 0x20, rd, rs1, rs2);
+        return rType(0x33, 0, 0x20, rd, rs1, rs2);
     }
 
     public Assembler xor(int rd, int rs1, int rs2) {
-        return r(0x33, 4, 0, rd, rs1, rs2);
+        return rType(0x33, 4, 0, rd, rs1, rs2);
     }
 
     public Assembler mul(int rd, int rs1, int rs2) {
-        return r(0x33, 0, 1, rd, rs1, rs2);
+        return rType(0x33, 0, 1, rd, rs1, rs2);
     }
 
     public Assembler addi(int rd, int rs1, int immediate) {
-        return i(0x13, 0, rd, rs1, immediate);
+        return iType(0x13, 0, rd, rs1, immediate);
     }
 
     public Assembler andi(int rd, int rs1, int immediate) {
-        return i(0x13, 7, rd, rs1, immediate);
+        return iType(0x13, 7, rd, rs1, immediate);
     }
 
     public Assembler slli(int rd, int rs1, int shift) {
-        return i(0x13, 1, rd, rs1, shift);
+        return iType(0x13, 1, rd, rs1, shift);
     }
 
     public Assembler srli(int rd, int rs1, int shift) {
-        return i(0x13, 5, rd, rs1, shift);
+        return iType(0x13, 5, rd, rs1, shift);
     }
 
     public Assembler mv(int rd, int rs) {
@@ -146,32 +146,32 @@ public final class Assembler {
 
     /** Loads the address of a label. */
     public Assembler la(int rd, String label) {
-        references.add(new Reference(size, label, d -> ((d + 0x800) & 0xffff_f000L) | (long) d << 52));
+        references.add(new LabelReference(size, label, d -> ((d + 0x800) & 0xffff_f000L) | (long) d << 52));
         return word(rd << 7 | 0x17).addi(rd, rd, 0);
     }
 
     public Assembler lbu(int rd, int base, int offset) {
-        return i(0x03, 4, rd, base, offset);
+        return iType(0x03, 4, rd, base, offset);
     }
 
     public Assembler lw(int rd, int base, int offset) {
-        return i(0x03, 2, rd, base, offset);
+        return iType(0x03, 2, rd, base, offset);
     }
 
     public Assembler ld(int rd, int base, int offset) {
-        return i(0x03, 3, rd, base, offset);
+        return iType(0x03, 3, rd, base, offset);
     }
 
     public Assembler sb(int value, int base, int offset) {
-        return s(0x23, 0, value, base, offset);
+        return sType(0x23, 0, value, base, offset);
     }
 
     public Assembler sw(int value, int base, int offset) {
-        return s(0x23, 2, value, base, offset);
+        return sType(0x23, 2, value, base, offset);
     }
 
     public Assembler sd(int value, int base, int offset) {
-        return s(0x23, 3, value, base, offset);
+        return sType(0x23, 3, value, base, offset);
     }
 
     public Assembler beq(int rs1, int rs2, String label) {
@@ -191,25 +191,29 @@ public final class Assembler {
     }
 
     public Assembler branch(int funct3, int rs1, int rs2, String label) {
-        references.add(new Reference(
+        references.add(new LabelReference(
                 size,
                 label,
-                d -> Integer.toUnsignedLong(
-                        (signed(d, 13) >> 12) << 31 | (d & 0x7e0) << 20 | (d & 0x1e) << 7 | (d & 0x800) >> 4)));
-        return r(0x63, funct3, 0, 0, rs1, rs2);
+                d -> Integer.toUnsignedLong((requireSignedBits(d, 13) >> 12) << 31
+                        | (d & 0x7e0) << 20
+                        | (d & 0x1e) << 7
+                        | (d & 0x800) >> 4)));
+        return rType(0x63, funct3, 0, 0, rs1, rs2);
     }
 
     public Assembler jal(int rd, String label) {
-        references.add(new Reference(
+        references.add(new LabelReference(
                 size,
                 label,
-                d -> Integer.toUnsignedLong(
-                        (signed(d, 21) >> 20) << 31 | (d & 0x7fe) << 20 | (d & 0x800) << 9 | (d & 0xff000))));
+                d -> Integer.toUnsignedLong((requireSignedBits(d, 21) >> 20) << 31
+                        | (d & 0x7fe) << 20
+                        | (d & 0x800) << 9
+                        | (d & 0xff000))));
         return word(rd << 7 | 0x6f);
     }
 
     public Assembler jalr(int rd, int base, int offset) {
-        return i(0x67, 0, rd, base, offset);
+        return iType(0x67, 0, rd, base, offset);
     }
 
     public Assembler j(String label) {
@@ -239,7 +243,7 @@ public final class Assembler {
     /** Returns the code with all labels resolved. */
     public byte[] assemble() {
         ByteBuffer out = ByteBuffer.wrap(Arrays.copyOf(code, size + 4)).order(ByteOrder.LITTLE_ENDIAN);
-        for (Reference reference : references) {
+        for (LabelReference reference : references) {
             Integer target = labels.get(reference.label());
             if (target == null) {
                 throw new IllegalStateException("Undefined label " + reference.label());
@@ -250,7 +254,7 @@ public final class Assembler {
         return Arrays.copyOf(out.array(), size);
     }
 
-    private static int signed(int value, int bits) {
+    private static int requireSignedBits(int value, int bits) {
         if (value << -bits >> -bits != value) {
             throw new IllegalArgumentException(value + " does not fit into " + bits + " bits");
         }

@@ -24,16 +24,16 @@ public final class BareProcess implements PageSource, PageSink {
         this.code = code.clone();
         memory = new Memory(this, dataBytes);
         long codeBytes = ((long) code.length + Memory.PAGE_SIZE) & -Memory.PAGE_SIZE;
-        memory.map(ElfWriter.CODE, codeBytes, Memory.READ | Memory.EXECUTE, 0, 0);
-        memory.map(ElfWriter.DATA, dataBytes, Memory.READ | Memory.WRITE);
-        hart.setPc(ElfWriter.CODE);
+        memory.map(ElfWriter.CODE_ADDRESS, codeBytes, Memory.READ | Memory.EXECUTE, 0, 0);
+        memory.map(ElfWriter.DATA_ADDRESS, dataBytes, Memory.READ | Memory.WRITE);
+        hart.setPc(ElfWriter.CODE_ADDRESS);
     }
 
     /** Runs part of a {@link RandomProgram} and stands in for its kernel and signal handler. Returns false at its exit. */
     public boolean step(Processor processor, long budget) {
         Trap trap = processor.run(hart, memory, budget, 0);
         if (trap == Trap.ILLEGAL_INSTRUCTION) {
-            hart.set(RandomProgram.ILLEGAL_COUNT, hart.get(RandomProgram.ILLEGAL_COUNT) + 1);
+            hart.set(RandomProgram.ILLEGAL_COUNT_REGISTER, hart.get(RandomProgram.ILLEGAL_COUNT_REGISTER) + 1);
             hart.setPc(hart.pc() + ((memory.readByte(hart.pc()) & 3) == 3 ? 4 : 2));
         } else if (trap == Trap.SYSTEM_CALL) {
             if (hart.get(Hart.A7) == 64) {
@@ -61,7 +61,7 @@ public final class BareProcess implements PageSource, PageSink {
     }
 
     @Override
-    public void readStored(long address, byte[] into) {
+    public void readSnapshotPage(long address, byte[] into) {
         System.arraycopy(Objects.requireNonNull(storedPages.get(address)), 0, into, 0, into.length);
     }
 

@@ -23,24 +23,24 @@ public final class RandomProgram {
     /** The size of the writable segment that the program needs. */
     public static final long DATA_BYTES = 64 << 20;
     /** The register in which the signal handler counts. */
-    public static final int ILLEGAL_COUNT = 30;
+    public static final int ILLEGAL_COUNT_REGISTER = 30;
 
-    private static final int OPERANDS = 3;
-    private static final int LOG = 4;
-    private static final int SCRATCH = 29;
-    private static final int ROUNDS = 31;
+    private static final int OPERANDS_REGISTER = 3;
+    private static final int LOG_REGISTER = 4;
+    private static final int SCRATCH_REGISTER = 29;
+    private static final int ROUNDS_REGISTER = 31;
     /** Straddles a page boundary, and leaves room below it for signal frames. */
-    private static final long BUFFER = ElfWriter.DATA + 0x8000 - 64;
+    private static final long BUFFER_ADDRESS = ElfWriter.DATA_ADDRESS + 0x8000 - 64;
 
     private static final int BUFFER_BYTES = 1024;
-    private static final long LOG_START = ElfWriter.DATA + 0x1_0000;
+    private static final long LOG_START = ElfWriter.DATA_ADDRESS + 0x1_0000;
     private static final int OPERAND_WINDOW = 256;
-    private static final int FUNCTIONS = 4;
+    private static final int FUNCTION_COUNT = 4;
     private static final int[] FLOAT_FUNCTIONS = {0, 0, 1, 1, 2, 2, 3, 3, 4, 5, 8, 8, 11, 20, 24, 24, 26, 26, 28, 30};
 
     private final Random random;
     private final Assembler asm = new Assembler();
-    private int labels;
+    private int labelCount;
 
     private RandomProgram(long seed) {
         random = new Random(seed);
@@ -52,8 +52,11 @@ public final class RandomProgram {
     }
 
     private byte[] program(int length, int rounds) {
-        asm.li(SP, BUFFER).li(LOG, LOG_START).li(ROUNDS, rounds).la(OPERANDS, "operands");
-        asm.li(A1, ElfWriter.DATA)
+        asm.li(SP, BUFFER_ADDRESS)
+                .li(LOG_REGISTER, LOG_START)
+                .li(ROUNDS_REGISTER, rounds)
+                .la(OPERANDS_REGISTER, "operands");
+        asm.li(A1, ElfWriter.DATA_ADDRESS)
                 .la(A0, "handler")
                 .sd(A0, A1, 0)
                 .li(A2, 0)
@@ -61,50 +64,50 @@ public final class RandomProgram {
                 .syscall(134, 4);
         asm.label("round");
         for (int i = 0; i < length; i++) {
-            statement();
+            emitStatement();
         }
-        asm.addi(OPERANDS, OPERANDS, 8)
-                .addi(ROUNDS, ROUNDS, -1)
-                .beq(ROUNDS, ZERO, "end")
+        asm.addi(OPERANDS_REGISTER, OPERANDS_REGISTER, 8)
+                .addi(ROUNDS_REGISTER, ROUNDS_REGISTER, -1)
+                .beq(ROUNDS_REGISTER, ZERO, "end")
                 .j("round");
-        asm.label("end").li(A1, LOG_START).sub(A2, LOG, A1).syscall(64, 1);
-        asm.syscall(64, 1, BUFFER, BUFFER_BYTES).syscall(93, 0);
-        for (int i = 0; i < FUNCTIONS; i++) {
+        asm.label("end").li(A1, LOG_START).sub(A2, LOG_REGISTER, A1).syscall(64, 1);
+        asm.syscall(64, 1, BUFFER_ADDRESS, BUFFER_BYTES).syscall(93, 0);
+        for (int i = 0; i < FUNCTION_COUNT; i++) {
             asm.label("function" + i);
-            instruction();
-            instruction();
+            emitInstruction();
+            emitInstruction();
             asm.ret();
         }
         signalHandler();
         asm.align(8).label("operands");
         for (int i = 0; i < OPERAND_WINDOW + rounds; i++) {
-            asm.doubleWord(Operands.next(random));
+            asm.doubleWord(RandomOperands.next(random));
         }
         return asm.assemble();
     }
 
     /** The saved program counter is at offset 176 of the context, and the registers follow it. */
     private void signalHandler() {
-        int count = 176 + 8 * ILLEGAL_COUNT;
+        int count = 176 + 8 * ILLEGAL_COUNT_REGISTER;
         asm.label("handler").ld(A0, A2, count).addi(A0, A0, 1).sd(A0, A2, count);
         asm.ld(A0, A2, 176).lbu(A1, A0, 0).andi(A1, A1, 3).addi(A1, A1, -3).bne(A1, ZERO, "compressed");
         asm.addi(A0, A0, 2).label("compressed").addi(A0, A0, 2).sd(A0, A2, 176).ret();
     }
 
-    private void statement() {
-        String function = "function" + random.nextInt(FUNCTIONS);
-        String label = "skip" + labels++;
+    private void emitStatement() {
+        String function = "function" + random.nextInt(FUNCTION_COUNT);
+        String label = "skip" + labelCount++;
         switch (random.nextInt(24)) {
             case 0 -> asm.call(function);
             // An indirect call ignores the lowest bit of its target.
             case 1 -> asm.la(RA, function).jalr(RA, RA, random.nextInt(2));
             case 2 -> compressedJump();
             case 3, 4, 5 -> {
-                asm.branch(random.nextInt(8), operand(), operand(), label);
-                statement();
+                asm.branch(random.nextInt(8), loadOperand(), loadOperand(), label);
+                emitStatement();
                 asm.label(label);
             }
-            default -> instruction();
+            default -> emitInstruction();
         }
     }
 
@@ -112,29 +115,29 @@ public final class RandomProgram {
     private void compressedJump() {
         int funct3 = random.nextInt(8) == 0 ? 5 : 6 + random.nextInt(2);
         int bits = funct3 << 13 | random.nextInt(1 << 10) << 2 | 1 << (2 + random.nextInt(5)) | 1;
-        asm.half(bits);
+        asm.halfWord(bits);
         for (int i = 0; i < (funct3 == 5 ? 1024 : 128); i++) {
-            asm.half(A0 << 7 | 1 << 2 | 1);
+            asm.halfWord(A0 << 7 | 1 << 2 | 1);
         }
-        record(bits, A0);
+        emitResultRecord(bits, A0);
     }
 
-    private void instruction() {
-        int rd = random.nextInt(16) == 0 ? ZERO : register();
+    private void emitInstruction() {
+        int rd = random.nextInt(16) == 0 ? ZERO : randomRegister();
         int common = rd << 7 | random.nextInt(8) << 12;
         // The other widths encode vector accesses, some of which QEMU executes even without the V extension.
         int floatLoad = rd << 7 | (1 + random.nextInt(4)) << 12 | 0x07;
         switch (random.nextInt(18)) {
-            case 0, 1 -> emit(common | pick(0x33, 0x3b) | operand() << 15 | operand() << 20 | funct7());
-            case 2 -> emit(common | pick(0x13, 0x1b) | operand() << 15 | random.nextInt(64) << 20 | funct7());
-            case 3 -> emit(common | pick(0x13, 0x13, 0x1b, 0x17, 0x37) | operand() << 15 | random.nextInt() << 20);
+            case 0, 1 -> emit(common | pick(0x33, 0x3b) | loadOperand() << 15 | loadOperand() << 20 | funct7());
+            case 2 -> emit(common | pick(0x13, 0x1b) | loadOperand() << 15 | random.nextInt(64) << 20 | funct7());
+            case 3 -> emit(common | pick(0x13, 0x13, 0x1b, 0x17, 0x37) | loadOperand() << 15 | random.nextInt() << 20);
             case 4 -> emit(pick(common | 0x03, common | 0x03, floatLoad) | SP << 15 | random.nextInt(128) << 20);
-            case 5 -> asm.s(0x23, random.nextInt(5), operand(), SP, random.nextInt(128));
-            case 6 -> asm.s(0x27, 1 + random.nextInt(4), floatOperand(), SP, random.nextInt(128));
-            case 7 -> atomic(rd);
-            case 8, 9 -> compressed();
-            case 10 -> emit(common | 0x73 | register() << 15 | pick(1, 2, 3, 3, 0x300) << 20 | 1 << 12);
-            default -> floatingPoint(rd);
+            case 5 -> asm.sType(0x23, random.nextInt(5), loadOperand(), SP, random.nextInt(128));
+            case 6 -> asm.sType(0x27, 1 + random.nextInt(4), loadFloatOperand(), SP, random.nextInt(128));
+            case 7 -> emitAtomic(rd);
+            case 8, 9 -> emitCompressed();
+            case 10 -> emit(common | 0x73 | randomRegister() << 15 | pick(1, 2, 3, 3, 0x300) << 20 | 1 << 12);
+            default -> emitFloatingPoint(rd);
         }
     }
 
@@ -142,19 +145,19 @@ public final class RandomProgram {
         return pick(0, 0, 0, 1, 1, 1, 0x20, random.nextInt(128)) << 25;
     }
 
-    private void atomic(int rd) {
+    private void emitAtomic(int rd) {
         int width = pick(2, 2, 3, 3, random.nextInt(8));
         int function = pick(1, 2, 2, 3, 4 * random.nextInt(8), 4 * random.nextInt(8), random.nextInt(32));
-        int rs2 = function == 2 ? ZERO : operand();
-        asm.addi(SCRATCH, SP, 8 * random.nextInt(16));
-        asm.r(0x2f, width, function << 2 | random.nextInt(4), rd, SCRATCH, rs2);
+        int rs2 = function == 2 ? ZERO : loadOperand();
+        asm.addi(SCRATCH_REGISTER, SP, 8 * random.nextInt(16));
+        asm.rType(0x2f, width, function << 2 | random.nextInt(4), rd, SCRATCH_REGISTER, rs2);
         // The store-conditional also ensures that no reservation outlives this case.
-        asm.r(0x2f, width, 3 << 2, A3, SCRATCH, register());
-        record(function << 27 | width << 12 | 0x2f, rd);
-        record(3 << 27 | width << 12 | 0x2f, A3);
+        asm.rType(0x2f, width, 3 << 2, A3, SCRATCH_REGISTER, randomRegister());
+        emitResultRecord(function << 27 | width << 12 | 0x2f, rd);
+        emitResultRecord(3 << 27 | width << 12 | 0x2f, A3);
     }
 
-    private void compressed() {
+    private void emitCompressed() {
         int quadrant = random.nextInt(3);
         int funct3 = random.nextInt(quadrant == 1 ? 5 : 8);
         int bits = funct3 << 13 | random.nextInt(1 << 11) << 2 | quadrant;
@@ -164,32 +167,36 @@ public final class RandomProgram {
             rd = 8 + (bits >> 2 & 7);
         } else if (quadrant == 1 && funct3 == 4) {
             rd = 8 + (rd & 7);
-        } else if (rd == RA || rd == OPERANDS || rd == LOG || rd >= SCRATCH || (bits & 0xe07f) == 0x8002) {
+        } else if (rd == RA
+                || rd == OPERANDS_REGISTER
+                || rd == LOG_REGISTER
+                || rd >= SCRATCH_REGISTER
+                || (bits & 0xe07f) == 0x8002) {
             return; // It would destroy a reserved register, or jump.
         }
-        asm.half(bits);
-        record(bits, rd);
+        asm.halfWord(bits);
+        emitResultRecord(bits, rd);
         if (rd == SP) {
-            asm.li(SP, BUFFER);
+            asm.li(SP, BUFFER_ADDRESS);
         }
     }
 
-    private void floatingPoint(int rd) {
+    private void emitFloatingPoint(int rd) {
         int format = random.nextInt(64) == 0 ? 2 + random.nextInt(2) : random.nextInt(2);
-        int rs1 = floatOperand();
-        int rs2 = floatOperand();
+        int rs1 = loadFloatOperand();
+        int rs2 = loadFloatOperand();
         int rounding = pick(0, 0, 1, 2, 3, 4, 7, 7, random.nextInt(8));
-        asm.ld(rs1, OPERANDS, 8 * random.nextInt(OPERAND_WINDOW));
-        asm.addi(SCRATCH, ZERO, pick(0, 1, 2, 3, 4, random.nextInt(8)) << 5 | random.nextInt(2));
-        asm.i(0x73, 1, ZERO, SCRATCH, 3);
+        asm.ld(rs1, OPERANDS_REGISTER, 8 * random.nextInt(OPERAND_WINDOW));
+        asm.addi(SCRATCH_REGISTER, ZERO, pick(0, 1, 2, 3, 4, random.nextInt(8)) << 5 | random.nextInt(2));
+        asm.iType(0x73, 1, ZERO, SCRATCH_REGISTER, 3);
         int opcode = 0x53;
         int function = random.nextInt(32) == 0 ? random.nextInt(32) : pick(FLOAT_FUNCTIONS);
         if (random.nextInt(5) == 0) {
             opcode = 0x43 + 4 * random.nextInt(4);
-            function = floatOperand();
+            function = loadFloatOperand();
             if (random.nextBoolean()) {
                 // Use the rounded product as the addend, which cancels all but the rounding error.
-                asm.r(0x53, 0, 2 << 2 | format, function, rs1, rs2);
+                asm.rType(0x53, 0, 2 << 2 | format, function, rs1, rs2);
             }
         } else if (function >= 8 && function != 20) {
             rs2 = function == 8 ? pick(1 - (format & 1), random.nextInt(2)) : pick(0, random.nextInt(5));
@@ -201,32 +208,37 @@ public final class RandomProgram {
 
     private void emit(int bits) {
         asm.word(bits);
-        record(bits, bits >> 7 & 31);
+        emitResultRecord(bits, bits >> 7 & 31);
     }
 
-    private void record(int bits, int rd) {
-        asm.sd(rd, LOG, 8).s(0x27, 3, rd, LOG, 16).li(SCRATCH, bits).sd(SCRATCH, LOG, 0);
-        asm.i(0x73, 2, SCRATCH, ZERO, 3).sb(SCRATCH, LOG, 24).sw(ILLEGAL_COUNT, LOG, 28);
-        asm.addi(LOG, LOG, RECORD_BYTES);
+    private void emitResultRecord(int bits, int rd) {
+        asm.sd(rd, LOG_REGISTER, 8)
+                .sType(0x27, 3, rd, LOG_REGISTER, 16)
+                .li(SCRATCH_REGISTER, bits)
+                .sd(SCRATCH_REGISTER, LOG_REGISTER, 0);
+        asm.iType(0x73, 2, SCRATCH_REGISTER, ZERO, 3)
+                .sb(SCRATCH_REGISTER, LOG_REGISTER, 24)
+                .sw(ILLEGAL_COUNT_REGISTER, LOG_REGISTER, 28);
+        asm.addi(LOG_REGISTER, LOG_REGISTER, RECORD_BYTES);
     }
 
     /** Returns a register that usually holds a new operand, and otherwise an earlier result or zero. */
-    private int operand() {
-        int register = register();
+    private int loadOperand() {
+        int register = randomRegister();
         if (random.nextInt(4) != 0) {
-            asm.ld(register, OPERANDS, 8 * random.nextInt(OPERAND_WINDOW));
+            asm.ld(register, OPERANDS_REGISTER, 8 * random.nextInt(OPERAND_WINDOW));
         }
         return random.nextInt(16) == 0 ? ZERO : register;
     }
 
-    private int floatOperand() {
-        int register = register();
-        asm.i(0x07, 3, register, OPERANDS, 8 * random.nextInt(OPERAND_WINDOW));
+    private int loadFloatOperand() {
+        int register = randomRegister();
+        asm.iType(0x07, 3, register, OPERANDS_REGISTER, 8 * random.nextInt(OPERAND_WINDOW));
         return register;
     }
 
-    private int register() {
-        return 5 + random.nextInt(SCRATCH - 5);
+    private int randomRegister() {
+        return 5 + random.nextInt(SCRATCH_REGISTER - 5);
     }
 
     private int pick(int... choices) {

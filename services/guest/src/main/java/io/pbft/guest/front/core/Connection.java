@@ -13,18 +13,18 @@ final class Connection {
     private Bytes pendingInput = Bytes.EMPTY;
 
     /** The last capacity that the guest reported. It is a hint, because the guest reports what it has accepted. */
-    private int capacity = BUFFER_BYTES;
+    private int guestCapacity = BUFFER_BYTES;
 
     /** Orders the connections of a step, so that the guest sees input in the order in which it arrived. */
     long arrivalOrder;
 
-    private boolean opened;
+    private boolean connectSent;
     private boolean inputEnded;
     private boolean shutdownDelivered;
     private boolean disconnected;
 
     /** The size of the data that the outstanding step carries along with a shutdown, or -1. */
-    private int shutdownAfter = -1;
+    private int shutdownAfterBytes = -1;
 
     Connection(int number) {
         this.number = number;
@@ -52,36 +52,38 @@ final class Connection {
 
     /** Returns whether this connection has a reason to start a step. */
     boolean hasInput() {
-        return !opened || disconnected || (pendingInput.isEmpty() ? inputEnded && !shutdownDelivered : capacity > 0);
+        return !connectSent
+                || disconnected
+                || (pendingInput.isEmpty() ? inputEnded && !shutdownDelivered : guestCapacity > 0);
     }
 
     /** Returns whether each step must include this connection, in order to learn when the guest has read its input. */
-    boolean isFull() {
-        return capacity == 0;
+    boolean isGuestBufferFull() {
+        return guestCapacity == 0;
     }
 
     /** Returns the input for the next step, with at most {@code max} bytes. */
-    SocketInput next(int port, int max) {
-        Bytes data = pendingInput.view(0, Math.min(pendingInput.size(), Math.min(capacity, max)));
+    SocketInput nextInput(int port, int max) {
+        Bytes data = pendingInput.view(0, Math.min(pendingInput.size(), Math.min(guestCapacity, max)));
         SocketInput.End end = SocketInput.End.NONE;
-        if (disconnected && (pendingInput.isEmpty() || capacity == 0)) {
+        if (disconnected && (pendingInput.isEmpty() || guestCapacity == 0)) {
             // A close carries no data, because the guest might accept only a part of it.
             end = SocketInput.End.CLOSE;
         } else if (inputEnded && !shutdownDelivered && data.size() == pendingInput.size()) {
             end = SocketInput.End.SHUTDOWN;
-            shutdownAfter = data.size();
+            shutdownAfterBytes = data.size();
         }
-        SocketInput input = new SocketInput(number, opened ? 0 : port, data, end);
-        opened = true;
+        SocketInput input = new SocketInput(number, connectSent ? 0 : port, data, end);
+        connectSent = true;
         return input;
     }
 
     void acknowledge(SocketOutput output) {
-        pendingInput = output.accepted() == pendingInput.size()
+        pendingInput = output.acceptedBytes() == pendingInput.size()
                 ? Bytes.EMPTY
-                : pendingInput.view(output.accepted(), pendingInput.size());
-        capacity = output.capacity();
-        shutdownDelivered |= shutdownAfter == output.accepted();
-        shutdownAfter = -1;
+                : pendingInput.view(output.acceptedBytes(), pendingInput.size());
+        guestCapacity = output.inputCapacity();
+        shutdownDelivered |= shutdownAfterBytes == output.acceptedBytes();
+        shutdownAfterBytes = -1;
     }
 }

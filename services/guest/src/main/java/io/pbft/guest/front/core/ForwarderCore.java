@@ -33,7 +33,7 @@ public final class ForwarderCore {
     /** The delay before a step is sent again after the cluster failed to return its result. */
     static final long RETRY_MILLIS = 1_000;
 
-    static final long WARNING_MILLIS = 10_000;
+    static final long WARNING_INTERVAL_MILLIS = 10_000;
 
     /** A step waits for more input for at most this long, and for at most a third of the previous step's duration. */
     static final long GATHER_MILLIS_MAX = 5;
@@ -44,16 +44,16 @@ public final class ForwarderCore {
     private final NavigableMap<Integer, Connection> connections = new TreeMap<>();
 
     /** The connections that may belong into the next step, so that idle connections cost nothing. */
-    private final NavigableSet<Integer> active = new TreeSet<>();
+    private final NavigableSet<Integer> activeConnections = new TreeSet<>();
 
-    private final NavigableSet<Integer> blocked = new TreeSet<>();
+    private final NavigableSet<Integer> blockedConnections = new TreeSet<>();
 
     /** The connections that received output from the last step and have been silent since. */
     private final NavigableSet<Integer> awaitingInput = new TreeSet<>();
 
-    private long arrivals;
+    private long arrivalCount;
     private long session;
-    private long nextStep;
+    private long nextStepNumber;
 
     /** The step whose outcome is not known yet. */
     private GuestRequest.@Nullable Step unresolvedStep;
@@ -70,7 +70,7 @@ public final class ForwarderCore {
     private long nextWarningMillis = Long.MIN_VALUE;
 
     /** The connection that the last step served last. The next step starts after it. */
-    private int cursor;
+    private int lastServedConnection;
 
     private boolean stopping;
     private boolean stopped;
@@ -88,18 +88,18 @@ public final class ForwarderCore {
     }
 
     /** Registers a new client, and returns false if there are too many. */
-    public boolean connected(int connection) {
+    public boolean onConnected(int connection) {
         if (connections.size() >= GuestLimits.CONNECTIONS_MAX) {
             return false;
         }
         Connection added = new Connection(connection);
-        added.arrivalOrder = ++arrivals;
+        added.arrivalOrder = ++arrivalCount;
         connections.put(connection, added);
-        active.add(connection);
+        activeConnections.add(connection);
         return true;
     }
 
-    public void received(int connection, Bytes data) {
+    public void onReceived(int connection, Bytes data) {
         Connection known = activate(connection);
         if (known != null) {
             known.append(data);
@@ -107,7 +107,7 @@ public final class ForwarderCore {
     }
 
     /** Reports that a client will send no more. It may still be waiting for output. */
-    public void inputEnded(int connection) {
+    public void onInputEnded(int connection) {
         Connection known = activate(connection);
         if (known != null) {
             known.endInput();
@@ -115,7 +115,7 @@ public final class ForwarderCore {
     }
 
     /** Reports that a client's socket has failed. */
-    public void disconnected(int connection) {
+    public void onDisconnected(int connection) {
         Connection known = activate(connection);
         if (known != null) {
             known.disconnect();
@@ -125,8 +125,8 @@ public final class ForwarderCore {
     private @Nullable Connection activate(int connection) {
         Connection known = connections.get(connection);
         if (known != null) {
-            known.arrivalOrder = known.hasInput() ? known.arrivalOrder : ++arrivals;
-            active.add(connection);
+            known.arrivalOrder = known.hasInput() ? known.arrivalOrder : ++arrivalCount;
+            activeConnections.add(connection);
             awaitingInput.remove(connection);
         }
         return known;
@@ -141,15 +141,15 @@ public final class ForwarderCore {
     /** Reports whether a client has so much unwritten output that further output should stay in the guest. */
     public void setBlocked(int connection, boolean isBlocked) {
         if (isBlocked && connections.containsKey(connection)) {
-            blocked.add(connection);
-        } else if (blocked.remove(connection)) {
+            blockedConnections.add(connection);
+        } else if (blockedConnections.remove(connection)) {
             guestBusy = true;
         }
     }
 
     /** Reports the key of an event of the guest service. */
-    public void notified(Bytes key) {
-        guestBusy |= key.equals(GuestRequest.wakeKey(session));
+    public void onEvent(Bytes key) {
+        guestBusy |= key.equals(GuestRequest.outputEventKey(session));
     }
 
     /** Makes the next step end the session, so that the guest sees its connections close immediately. */
@@ -179,8 +179,9 @@ public final class ForwarderCore {
                 }
             }
             guestBusy = false;
-            List<SocketInput> inputs = nextStep == 0 ? List.of() : takeInputs();
-            unresolvedStep = new GuestRequest.Step(guest, session, nextStep, inputs, List.copyOf(blocked), stopping);
+            List<SocketInput> inputs = nextStepNumber == 0 ? List.of() : takeInputs();
+            unresolvedStep = new GuestRequest.Step(
+                    guest, session, nextStepNumber, inputs, List.copyOf(blockedConnections), stopping);
         }
         stepInFlight = true;
         submittedMillis = nowMillis;
@@ -189,27 +190,27 @@ public final class ForwarderCore {
     }
 
     private boolean hasInput() {
-        return active.stream().map(connections::get).anyMatch(known -> known != null && known.hasInput());
+        return activeConnections.stream().map(connections::get).anyMatch(known -> known != null && known.hasInput());
     }
 
     private List<SocketInput> takeInputs() {
-        List<Integer> candidates = new ArrayList<>(active.tailSet(cursor, false));
-        candidates.addAll(active.headSet(cursor, true));
+        List<Integer> candidates = new ArrayList<>(activeConnections.tailSet(lastServedConnection, false));
+        candidates.addAll(activeConnections.headSet(lastServedConnection, true));
         NavigableMap<Long, SocketInput> inputs = new TreeMap<>();
         int space = GuestLimits.STEP_BYTES_MAX;
         for (int number : candidates) {
             Connection connection = connections.get(number);
-            if (connection == null || !(connection.hasInput() || connection.isFull())) {
-                active.remove(number);
+            if (connection == null || !(connection.hasInput() || connection.isGuestBufferFull())) {
+                activeConnections.remove(number);
                 continue;
             }
             if (space == 0 || inputs.size() == GuestLimits.STEP_CONNECTIONS_MAX) {
                 break;
             }
-            SocketInput input = connection.next(port, space);
+            SocketInput input = connection.nextInput(port, space);
             inputs.put(connection.arrivalOrder, input);
             space -= input.data().size();
-            cursor = number;
+            lastServedConnection = number;
             if (input.end() == SocketInput.End.CLOSE) {
                 removeConnection(number);
             }
@@ -218,21 +219,21 @@ public final class ForwarderCore {
     }
 
     /** Reports the result of the outstanding step, as confirmed by f + 1 replicas. */
-    public void completed(StepResult result, long nowMillis) {
+    public void onStepCompleted(StepResult result, long nowMillis) {
         if (result.equals(StepResult.DEFERRED)) {
             stepInFlight = false;
             return;
         }
         if (!result.executed()) {
-            reset("Its session has expired, or a result was lost", nowMillis);
+            resetSession("Its session has expired, or a result was lost", nowMillis);
             return;
         }
-        stopped = unresolvedStep != null && unresolvedStep.last();
+        stopped = unresolvedStep != null && unresolvedStep.endsSession();
         stepInFlight = false;
         unresolvedStep = null;
-        nextStep++;
-        guestBusy |= result.busy();
-        dueMillis = nowMillis + Math.min(HEARTBEAT_MILLIS, Math.max(TIMER_MILLIS_MIN, result.waitMillis()));
+        nextStepNumber++;
+        guestBusy |= result.hasMoreWork();
+        dueMillis = nowMillis + Math.min(HEARTBEAT_MILLIS, Math.max(TIMER_MILLIS_MIN, result.millisUntilTimer()));
         gatherUntilMillis = nowMillis + Math.min(GATHER_MILLIS_MAX, (nowMillis - submittedMillis) / 3);
         awaitingInput.clear();
         result.outputs().forEach(output -> deliver(output, nowMillis));
@@ -270,44 +271,44 @@ public final class ForwarderCore {
     }
 
     /** Reports that the outstanding step has no known result. It is sent again under the same number. */
-    public void retry(long nowMillis) {
+    public void scheduleRetry(long nowMillis) {
         stepInFlight = false;
         backoffUntilMillis = nowMillis + RETRY_MILLIS;
     }
 
     /** Reports that the service has rejected the outstanding step, for example because the guest was removed. */
-    public void rejected(String reason, long nowMillis) {
-        reset(reason, nowMillis);
+    public void onStepRejected(String reason, long nowMillis) {
+        resetSession(reason, nowMillis);
         backoffUntilMillis = nowMillis + HEARTBEAT_MILLIS;
     }
 
-    private void reset(String reason, long nowMillis) {
+    private void resetSession(String reason, long nowMillis) {
         warn(
                 "Cannot continue to forward to the guest " + guest + ". " + reason + ". All connections were reset",
                 nowMillis);
         connections.keySet().forEach(effects::abort);
         connections.clear();
-        active.clear();
-        blocked.clear();
+        activeConnections.clear();
+        blockedConnections.clear();
         awaitingInput.clear();
         stopped = stopping;
         stepInFlight = false;
         unresolvedStep = null;
         session = effects.newSessionId();
-        nextStep = 0;
+        nextStepNumber = 0;
         dueMillis = nowMillis;
     }
 
     private void removeConnection(int connection) {
         connections.remove(connection);
-        active.remove(connection);
-        blocked.remove(connection);
+        activeConnections.remove(connection);
+        blockedConnections.remove(connection);
         awaitingInput.remove(connection);
     }
 
     private void warn(String message, long nowMillis) {
         if (nowMillis >= nextWarningMillis) {
-            nextWarningMillis = nowMillis + WARNING_MILLIS;
+            nextWarningMillis = nowMillis + WARNING_INTERVAL_MILLIS;
             effects.warn(message);
         }
     }

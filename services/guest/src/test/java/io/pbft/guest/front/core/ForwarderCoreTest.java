@@ -26,7 +26,7 @@ class ForwarderCoreTest {
 
     @BeforeEach
     void establishSession() {
-        core.connected(1);
+        core.onConnected(1);
         assertThat(next().inputs()).isEmpty();
         complete();
         assertThat(next().inputs()).containsExactly(new SocketInput(1, PORT, Bytes.EMPTY, SocketInput.End.NONE));
@@ -35,11 +35,11 @@ class ForwarderCoreTest {
 
     @Test
     void inputThatArrivesDuringAStepFormsTheNextStep() {
-        core.received(1, Bytes.utf8("a"));
+        core.onReceived(1, Bytes.utf8("a"));
         next();
-        core.received(1, Bytes.utf8("b"));
-        core.received(1, Bytes.utf8("c"));
-        core.connected(2);
+        core.onReceived(1, Bytes.utf8("b"));
+        core.onReceived(1, Bytes.utf8("c"));
+        core.onConnected(2);
         assertIdle();
         complete(accepted(1, 1, 1_000));
         assertThat(next().inputs())
@@ -51,7 +51,7 @@ class ForwarderCoreTest {
     void stepWaitsForAClientThatHasJustReceivedOutput() {
         respondWhileASecondClientConnects(6);
         assertIdle();
-        core.received(1, Bytes.utf8("b"));
+        core.onReceived(1, Bytes.utf8("b"));
         assertThat(next().inputs()).extracting(SocketInput::connection).containsExactly(2, 1);
     }
 
@@ -65,25 +65,25 @@ class ForwarderCoreTest {
     }
 
     private void respondWhileASecondClientConnects(long stepMillis) {
-        core.received(1, Bytes.utf8("a"));
+        core.onReceived(1, Bytes.utf8("a"));
         next();
-        core.connected(2);
+        core.onConnected(2);
         now += stepMillis;
         complete(new SocketOutput(1, 1, 1_000, Bytes.utf8("response"), SocketOutput.End.NONE));
     }
 
     @Test
     void inputsKeepTheOrderOfTheirArrival() {
-        core.connected(2);
-        core.received(1, Bytes.utf8("a"));
-        core.received(2, Bytes.utf8("b"));
+        core.onConnected(2);
+        core.onReceived(1, Bytes.utf8("a"));
+        core.onReceived(2, Bytes.utf8("b"));
         assertThat(next().inputs()).extracting(SocketInput::connection).containsExactly(2, 1);
     }
 
     @Test
     void unacceptedInputIsSentAgainBeforeTheShutdown() {
-        core.received(1, Bytes.utf8("abc"));
-        core.inputEnded(1);
+        core.onReceived(1, Bytes.utf8("abc"));
+        core.onInputEnded(1);
         next();
         complete(accepted(1, 1, 0));
         assertIdle();
@@ -97,8 +97,8 @@ class ForwarderCoreTest {
 
     @Test
     void unacceptedInputIsSentAgainBeforeTheClose() {
-        core.received(1, Bytes.utf8("abc"));
-        core.disconnected(1);
+        core.onReceived(1, Bytes.utf8("abc"));
+        core.onDisconnected(1);
         assertThat(next().inputs()).containsExactly(input("abc", SocketInput.End.NONE));
         complete(accepted(1, 1, 10));
         assertThat(next().inputs()).containsExactly(input("bc", SocketInput.End.NONE));
@@ -108,8 +108,8 @@ class ForwarderCoreTest {
 
     @Test
     void closeDoesNotWaitForAGuestThatHasStoppedReading() {
-        core.received(1, Bytes.utf8("abc"));
-        core.disconnected(1);
+        core.onReceived(1, Bytes.utf8("abc"));
+        core.onDisconnected(1);
         next();
         complete(accepted(1, 1, 0));
         assertThat(next().inputs()).containsExactly(input("", SocketInput.End.CLOSE));
@@ -117,10 +117,10 @@ class ForwarderCoreTest {
 
     @Test
     void stepWithoutAResultIsRepeatedUnchanged() {
-        core.received(1, Bytes.utf8("a"));
+        core.onReceived(1, Bytes.utf8("a"));
         GuestRequest.Step first = next();
-        core.retry(now);
-        core.received(1, Bytes.utf8("b"));
+        core.scheduleRetry(now);
+        core.onReceived(1, Bytes.utf8("b"));
         assertIdle();
         now += ForwarderCore.RETRY_MILLIS;
         assertThat(next()).isEqualTo(first);
@@ -128,26 +128,26 @@ class ForwarderCoreTest {
 
     @Test
     void deferredStepIsRepeatedImmediately() {
-        core.received(1, Bytes.utf8("a"));
+        core.onReceived(1, Bytes.utf8("a"));
         GuestRequest.Step first = next();
-        core.completed(StepResult.DEFERRED, now);
+        core.onStepCompleted(StepResult.DEFERRED, now);
         assertThat(next()).isEqualTo(first);
     }
 
     @Test
     void lostResultResetsAllConnectionsAndBeginsANewSession() {
-        core.received(1, Bytes.utf8("a"));
+        core.onReceived(1, Bytes.utf8("a"));
         long session = next().session();
-        core.completed(StepResult.OUT_OF_SEQUENCE, now);
+        core.onStepCompleted(StepResult.OUT_OF_SEQUENCE, now);
         assertThat(effects.events).containsExactly("warn", "abort 1");
         assertThat(next()).isEqualTo(new GuestRequest.Step("web", session + 1, 0, List.of(), List.of(), false));
     }
 
     @Test
     void timersAreServedAtALimitedRate() {
-        core.received(1, Bytes.utf8("a"));
+        core.onReceived(1, Bytes.utf8("a"));
         next();
-        core.completed(new StepResult(true, false, 1, List.of(accepted(1, 1, 10))), now);
+        core.onStepCompleted(new StepResult(true, false, 1, List.of(accepted(1, 1, 10))), now);
         assertThat(core.poll(now)).isEqualTo(now + ForwarderCore.TIMER_MILLIS_MIN);
         assertIdle();
         now += ForwarderCore.TIMER_MILLIS_MIN;
@@ -156,9 +156,9 @@ class ForwarderCoreTest {
 
     @Test
     void onlyNotificationsForTheOwnSessionStartAStep() {
-        core.notified(GuestRequest.wakeKey(2));
+        core.onEvent(GuestRequest.outputEventKey(2));
         assertIdle();
-        core.notified(GuestRequest.wakeKey(1));
+        core.onEvent(GuestRequest.outputEventKey(1));
         assertThat(next().inputs()).isEmpty();
     }
 
@@ -166,19 +166,19 @@ class ForwarderCoreTest {
     void outputIsFetchedOnceASlowClientHasCaughtUp() {
         core.setBlocked(1, true);
         now += ForwarderCore.HEARTBEAT_MILLIS;
-        assertThat(next().blocked()).containsExactly(1);
+        assertThat(next().blockedConnections()).containsExactly(1);
         complete();
         assertIdle();
         core.setBlocked(1, false);
-        assertThat(next().blocked()).isEmpty();
+        assertThat(next().blockedConnections()).isEmpty();
     }
 
     @Test
     void busyConnectionsTakeTurnsWithinTheSizeOfAnOperation() {
         TreeSet<Integer> served = new TreeSet<>();
         for (int connection = 2; connection < 8; connection++) {
-            core.connected(connection);
-            core.received(connection, Bytes.wrap(new byte[4 * Connection.BUFFER_BYTES]));
+            core.onConnected(connection);
+            core.onReceived(connection, Bytes.wrap(new byte[4 * Connection.BUFFER_BYTES]));
             assertThat(core.wantsInput(connection)).isFalse();
         }
         for (int i = 0; i < 3; i++) {
@@ -195,9 +195,9 @@ class ForwarderCoreTest {
     @Test
     void connectionsBeyondTheLimitAreRejected() {
         for (int connection = 2; connection <= GuestLimits.CONNECTIONS_MAX; connection++) {
-            assertThat(core.connected(connection)).isTrue();
+            assertThat(core.onConnected(connection)).isTrue();
         }
-        assertThat(core.connected(0)).isFalse();
+        assertThat(core.onConnected(0)).isFalse();
         assertThat(next().inputs()).hasSize(GuestLimits.STEP_CONNECTIONS_MAX);
     }
 
@@ -213,7 +213,7 @@ class ForwarderCoreTest {
     }
 
     private void complete(SocketOutput... outputs) {
-        core.completed(new StepResult(true, false, NO_TIMER, List.of(outputs)), now);
+        core.onStepCompleted(new StepResult(true, false, NO_TIMER, List.of(outputs)), now);
     }
 
     private static SocketInput input(String data, SocketInput.End end) {

@@ -1,0 +1,176 @@
+package io.pbft.checkpoint.durable;
+
+import io.pbft.checkpoint.lmdb.LmdbEnvironment;
+import io.pbft.checkpoint.lmdb.LmdbEnvironment.TransactionLimit;
+import io.pbft.checkpoint.nodelog.CorruptRecord;
+import io.pbft.checkpoint.nodelog.LogWriter;
+import io.pbft.checkpoint.nodelog.NodeRef;
+import io.pbft.checkpoint.nodelog.StoredTree;
+import io.pbft.checkpoint.nodelog.TreeRepair;
+import io.pbft.checkpoint.store.StateStore;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.protocol.message.StateNodes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import org.lmdbjava.Txn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks and repairs corrupt state records. The key index is repaired from the tree, and a block from the page cache.
+ * A node or large value is fetched from peers. The tree contains its digest, so the sender need not be trusted.
+ *
+ * <p>Confined to the writer thread, except for {@link #lostNodes} and {@link #repairCounts}.
+ */
+final class CorruptRecordRepairer {
+    private static final Logger LOG = LoggerFactory.getLogger(CorruptRecordRepairer.class);
+
+    /** Beyond this number of corrupt records, a state transfer is faster than repairing each. */
+    private static final int UNREPAIRED_MAX = 4096;
+
+    private static final TransactionLimit ONE_TRANSACTION = new TransactionLimit(Long.MAX_VALUE, () -> {});
+
+    private final LmdbEnvironment env;
+    private final StateTables tables;
+    private final Consumer<Runnable> growMap;
+    private final Runnable onRepaired;
+
+    /** The records that are not repaired yet. */
+    private final TreeSet<CorruptRecordId> unrepaired = new TreeSet<>();
+
+    private volatile StateStore.LostNodes lostNodes = StateStore.LostNodes.NONE;
+    private volatile LmdbStateStore.RepairCounts repairCounts = new LmdbStateStore.RepairCounts(0, 0);
+
+    /**
+     * Creates the tracker.
+     *
+     * @param growMap enlarges the map while no read transaction is open
+     * @param onRepaired called after a repair, so that readers can switch to a new transaction
+     */
+    CorruptRecordRepairer(LmdbEnvironment env, StateTables tables, Consumer<Runnable> growMap, Runnable onRepaired) {
+        this.env = env;
+        this.tables = tables;
+        this.growMap = growMap;
+        this.onRepaired = onRepaired;
+    }
+
+    /** Returns the records that must be fetched from peers. */
+    StateStore.LostNodes lostNodes() {
+        return lostNodes;
+    }
+
+    LmdbStateStore.RepairCounts repairCounts() {
+        return repairCounts;
+    }
+
+    void reportCorrupt(Collection<CorruptRecordId> places) {
+        if (addUnrepaired(places)) {
+            repairLocally();
+        }
+    }
+
+    private boolean addUnrepaired(Collection<CorruptRecordId> places) {
+        boolean more = false;
+        for (CorruptRecordId place : places) {
+            if (unrepaired.add(place)) {
+                LOG.warn(
+                        "{} is damaged at {}. Repairing it. Check the disk's health", env.dataFile(), place.describe());
+                repairCounts = new LmdbStateStore.RepairCounts(repairCounts.found() + 1, repairCounts.repaired());
+                more = true;
+            }
+        }
+        if (unrepaired.size() > UNREPAIRED_MAX) {
+            throw env.corruptionFailure(unrepaired.size() + " records", "that is too many to repair one by one");
+        }
+        return more;
+    }
+
+    /** Locates the corrupt records again after a change of the state, which may also have found more. */
+    void recheckAfterStateChange(Collection<CorruptRecordId> more) {
+        addUnrepaired(more);
+        if (!unrepaired.isEmpty()) {
+            repairLocally();
+        }
+    }
+
+    /** Repairs a record in all retained checkpoints with a node from a peer. Ignores a node that is not needed. */
+    void repairFromPeer(StateNodes.Node node) {
+        Digest digest = StateStore.digest(node);
+        if (!Objects.equals(digest, lostNodes.nodes().get(node.path()))) {
+            return;
+        }
+        List<CorruptRecordId> below = new ArrayList<>();
+        env.writeInTransactions(
+                ONE_TRANSACTION,
+                parts -> {
+                    try (Txn<ByteBuffer> old = env.read()) {
+                        StoredTree tree = tables.tree(old);
+                        LogWriter log = new LogWriter(tables.nodeLog(), parts);
+                        StoredCheckpoints repaired = tables.checkpoints(old)
+                                .withMovedRoots(root -> new TreeRepair(
+                                                tree, log, root, child -> below.add(CorruptRecordId.of(child)))
+                                        .repairRecord(node.path(), node.content(), digest));
+                        log.flush();
+                        tables.putCheckpoints(parts.txn(), repaired);
+                    } catch (CorruptRecord corrupt) {
+                        throw env.corruptionFailure(corrupt.getMessage());
+                    }
+                },
+                growMap);
+        onRepaired.run();
+        recheckAfterStateChange(below);
+    }
+
+    private void repairLocally() {
+        TreeMap<Bytes, Digest> missing = new TreeMap<>();
+        List<CorruptRecordId> whole = new ArrayList<>();
+        long[] seq = new long[1];
+        env.write(
+                txn -> {
+                    missing.clear();
+                    whole.clear();
+                    try (Txn<ByteBuffer> old = env.read()) {
+                        StoredCheckpoint current = tables.checkpoints(old).current();
+                        StoredTree tree = tables.tree(old);
+                        seq[0] = current.seq();
+                        for (CorruptRecordId place : unrepaired) {
+                            try {
+                                repair(txn, tree, current.root(), place);
+                                whole.add(place);
+                            } catch (CorruptRecord first) {
+                                missing.put(first.path(), first.digest());
+                            }
+                        }
+                    }
+                },
+                growMap);
+        if (!whole.isEmpty()) {
+            onRepaired.run();
+        }
+        whole.forEach(unrepaired::remove);
+        lostNodes = new StateStore.LostNodes(seq[0], missing);
+        repairCounts = new LmdbStateStore.RepairCounts(repairCounts.found(), repairCounts.repaired() + whole.size());
+    }
+
+    /** Repairs a record or finds it intact. Throws for the first record on its path that only peers can provide. */
+    private void repair(Txn<ByteBuffer> txn, StoredTree tree, NodeRef root, CorruptRecordId place) {
+        switch (place.kind()) {
+            case BLOCK -> tables.nodeLog().rewriteBlock(txn, place.id().getLong(0));
+            case NODE -> tree.verifiedContent(root, place.id());
+            case ENTRY -> {
+                Bytes path = tree.pathOf(root, place.id());
+                if (path != null) {
+                    tree.verifiedContent(root, path);
+                    tables.keyIndex().add(txn, place.id());
+                }
+            }
+        }
+    }
+}

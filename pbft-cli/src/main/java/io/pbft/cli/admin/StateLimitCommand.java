@@ -1,0 +1,60 @@
+package io.pbft.cli.admin;
+
+import io.pbft.cli.support.CliException;
+import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code pbft limit}. */
+@Command(
+        name = "limit",
+        description = {
+            "Limit the size of the replicated state, so that clients cannot fill the disks.",
+            "At the limit, writes that add data fail. Reads, deletes and administration still work. 'pbft config'"
+                    + " shows the limit and the current size."
+        },
+        footer = {"Examples:", "  pbft limit --dir D 20GiB", "  pbft limit --dir D none"})
+public final class StateLimitCommand implements Callable<Integer> {
+    private static final Pattern SIZE_PATTERN = Pattern.compile("([1-9][0-9]{0,17})(?:([KMGT])iB)?");
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    private AdminOptions options;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "SIZE",
+            description = "A whole number of bytes, KiB, MiB, GiB or TiB, or 'none' to remove the limit.")
+    private String size;
+
+    @Override
+    public Integer call() {
+        long bytes = parseSize(size);
+        return SettingsReport.applyAndPrint(
+                settings -> settings.setStateLimit(bytes, options.dryRun()),
+                options,
+                spec.commandLine().getOut());
+    }
+
+    private static long parseSize(String text) {
+        if (text.equals("none")) {
+            return 0;
+        }
+        Matcher matcher = SIZE_PATTERN.matcher(text);
+        if (matcher.matches()) {
+            long number = Long.parseLong(matcher.group(1));
+            int shift = matcher.group(2) == null ? 0 : 10 * (1 + "KMGT".indexOf(matcher.group(2)));
+            if (number <= Long.MAX_VALUE >> shift) {
+                return number << shift;
+            }
+        }
+        throw CliException.usage("SIZE: expected a positive size such as 500MiB or 20GiB, or none, found " + text);
+    }
+}

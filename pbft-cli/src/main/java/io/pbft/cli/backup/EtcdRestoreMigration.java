@@ -1,0 +1,34 @@
+package io.pbft.cli.backup;
+
+import io.pbft.checkpoint.State;
+import io.pbft.etcd.store.EtcdMachine;
+import io.pbft.replica.Releases;
+import io.pbft.replica.VersionedService;
+import io.pbft.replica.service.Services;
+import java.util.OptionalLong;
+
+/** Adapts the etcd service's part of a restored state to the new cluster. */
+final class EtcdRestoreMigration {
+    private EtcdRestoreMigration() {}
+
+    /**
+     * Activates the version at which new clusters start, and optionally advances the revision.
+     *
+     * @return the new revision, or empty if it is unchanged
+     */
+    static OptionalLong apply(State restored, boolean advance) {
+        OptionalLong[] revision = {OptionalLong.empty()};
+        Services.migration(EtcdMachine.SERVICE, state -> {
+                    Releases releases = Releases.of(EtcdMachine.SERVICE, 3, new EtcdMachine());
+                    VersionedService etcd = VersionedService.find(releases, EtcdMachine.SERVICE);
+                    if (etcd.activeVersion(state) == 2) {
+                        etcd.activation().activate(2, 3, state);
+                    }
+                    if (advance && etcd.activeVersion(state) == 3) {
+                        revision[0] = EtcdMachine.advanceAfterRestore(state, System.currentTimeMillis());
+                    }
+                })
+                .accept(restored);
+        return revision[0];
+    }
+}

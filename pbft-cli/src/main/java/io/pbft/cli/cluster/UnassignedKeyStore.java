@@ -1,0 +1,74 @@
+package io.pbft.cli.cluster;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Ed25519;
+import io.pbft.crypto.KeyFiles;
+import io.pbft.crypto.PublicKey;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
+
+/**
+ * Stores private keys that were generated on this machine and do not belong to a replica or client yet. Each key is in
+ * {@code new-keys/PUBLIC_KEY.pem} until the cluster has assigned it an ID.
+ *
+ * @param clusterDirectory the directory that contains, or will contain, {@code cluster.json}
+ */
+public record UnassignedKeyStore(Path clusterDirectory) {
+    public Path directory() {
+        return clusterDirectory.resolve("new-keys");
+    }
+
+    Path file(PublicKey key) {
+        return directory().resolve(key + ".pem");
+    }
+
+    public boolean contains(PublicKey key) {
+        return Files.exists(file(key));
+    }
+
+    public PublicKey generate() throws IOException {
+        Files.createDirectories(clusterDirectory);
+        createPrivateDirectory(directory());
+        Bytes privateKey = Ed25519.newPrivateKey(new SecureRandom());
+        PublicKey key = new Ed25519().signer(privateKey).publicKey();
+        KeyFiles.writePrivate(file(key), privateKey);
+        return key;
+    }
+
+    /**
+     * Moves a key to {@code key.pem} in a node's directory, replacing any previous key. Because the key is moved and
+     * not copied, a key that is still in this store has never signed anything.
+     */
+    public void install(PublicKey key, Path nodeDirectory) throws IOException {
+        if (!publicKeyOf(file(key)).equals(key)) {
+            throw new IOException(file(key) + " contains a different key than its name states");
+        }
+        createPrivateDirectory(nodeDirectory);
+        Files.move(file(key), nodeDirectory.resolve("key.pem"), StandardCopyOption.ATOMIC_MOVE);
+        sync(nodeDirectory);
+        sync(directory());
+    }
+
+    /** Returns the public half of the private key in {@code file}. */
+    public static PublicKey publicKeyOf(Path file) {
+        return new Ed25519().signer(KeyFiles.readPrivate(file)).publicKey();
+    }
+
+    private static void createPrivateDirectory(Path directory) throws IOException {
+        Files.createDirectories(
+                directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        sync(directory.resolve(".."));
+    }
+
+    private static void sync(Path directory) throws IOException {
+        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+            channel.force(true);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package io.pbft.cli.support;
+
+import java.io.File;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.IDefaultValueProvider;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.OptionSpec;
+
+/**
+ * Supplies option defaults from environment variables, for example {@code PBFT_DIR} for {@code --dir}. Command-line
+ * options take precedence.
+ */
+public final class EnvironmentDefaults implements IDefaultValueProvider {
+    private static final Set<String> SUPPORTED_OPTIONS =
+            Set.of("--dir", "--id", "--client", "--timeout", "--listen", "--admin", "--pack", "--log-format");
+
+    private final UnaryOperator<@Nullable String> variables;
+
+    public EnvironmentDefaults(UnaryOperator<@Nullable String> variables) {
+        this.variables = variables;
+    }
+
+    @Override
+    public @Nullable String defaultValue(ArgSpec argument) {
+        // Only a replica takes a list of files. For other commands, --service has a different meaning.
+        if (argument instanceof OptionSpec service && service.longestName().equals("--service")) {
+            boolean jars =
+                    service.isMultiValue() && List.of(service.auxiliaryTypes()).contains(Path.class);
+            return jars ? variable("PBFT_SERVICE") : null;
+        }
+        if (!(argument instanceof OptionSpec option) || !SUPPORTED_OPTIONS.contains(option.longestName())) {
+            return null;
+        }
+        if (option.longestName().equals("--admin")) {
+            return adminOptionDefault(List.of(option.auxiliaryTypes()).contains(Path.class));
+        }
+        return variable(
+                "PBFT" + option.longestName().substring(1).replace('-', '_').toUpperCase(Locale.ROOT));
+    }
+
+    /**
+     * {@code --admin} is an HTTP address for a replica and a key file for administrative commands. The key file has its
+     * own variable, but release 0.2.0 read both from {@code PBFT_ADMIN}, so a file named there still counts as a key.
+     */
+    private @Nullable String adminOptionDefault(boolean wantsKeyFile) {
+        String keyFile = variable("PBFT_ADMIN_KEY");
+        if (wantsKeyFile && keyFile != null) {
+            return keyFile;
+        }
+        String shared = variable("PBFT_ADMIN");
+        boolean isKeyFile = shared != null && new File(shared).exists();
+        if (wantsKeyFile) {
+            return isKeyFile || (shared != null && !shared.contains(":")) ? shared : null;
+        }
+        return isKeyFile ? null : shared;
+    }
+
+    private @Nullable String variable(String name) {
+        String value = variables.apply(name);
+        return value == null || value.isEmpty() ? null : value;
+    }
+}

@@ -1,0 +1,43 @@
+package io.pbft.cli.support;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.pbft.cli.Main;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+class EnvironmentDefaultsTest {
+    private static final CommandLine PBFT = Main.commandLine();
+
+    @Test
+    void addressInPbftAdminIsNotReadAsAKeyFile() {
+        Map<String, String> variables = Map.of("PBFT_ADMIN", "127.0.0.1:9700");
+        assertThat(admin("replica", variables)).isEqualTo("127.0.0.1:9700");
+        assertThat(admin("config", variables)).isNull();
+    }
+
+    @Test
+    void keyFileHasItsOwnVariable() {
+        Map<String, String> variables = Map.of("PBFT_ADMIN", "[::1]:9700", "PBFT_ADMIN_KEY", "admin.pem");
+        assertThat(admin("replica", variables)).isEqualTo("[::1]:9700");
+        assertThat(admin("config", variables)).isEqualTo("admin.pem");
+    }
+
+    @Test
+    void keyFileInPbftAdminStillWorksAndIsNotReadAsAnAddress(@TempDir Path temp) throws IOException {
+        String file = Files.createFile(temp.resolve("key.pem")).toString();
+        assertThat(admin("replica", Map.of("PBFT_ADMIN", file))).isNull();
+        assertThat(admin("config", Map.of("PBFT_ADMIN", file))).isEqualTo(file);
+    }
+
+    private static String admin(String command, Map<String, String> variables) {
+        return new EnvironmentDefaults(variables::get)
+                .defaultValue(
+                        PBFT.getSubcommands().get(command).getCommandSpec().findOption("--admin"));
+    }
+}

@@ -1,0 +1,51 @@
+package io.pbft.cli.support;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
+
+class LogSetupTest {
+    @Test
+    void textLogEscapesControlCharacters() {
+        PrintStream before = System.err;
+        ByteArrayOutputStream log = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(log, true, StandardCharsets.UTF_8));
+        try {
+            LogSetup.setUp(Level.INFO, false, LogSetup.Format.TEXT);
+            LoggerFactory.getLogger("a.b.Peer").warn("name \033[2J", new IllegalStateException("two\r\nlines"));
+        } finally {
+            System.setErr(before);
+            LogSetup.setUp(Level.WARN, false, LogSetup.Format.TEXT);
+        }
+        assertThat(log.toString(StandardCharsets.UTF_8))
+                .contains("Peer: name \\x1b[2J <- java.lang.IllegalStateException: two\\x0d lines");
+    }
+
+    @Test
+    void jsonLogWritesOneDocumentPerLine() throws Exception {
+        PrintStream before = System.err;
+        ByteArrayOutputStream said = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(said, true, StandardCharsets.UTF_8));
+        try {
+            LogSetup.setUp(Level.INFO, false, LogSetup.Format.JSON);
+            LoggerFactory.getLogger("a.b.Place").warn("two\nlines", new IllegalStateException("why"));
+        } finally {
+            System.setErr(before);
+            LogSetup.setUp(Level.WARN, false, LogSetup.Format.TEXT);
+        }
+        String text = said.toString(StandardCharsets.UTF_8);
+        assertThat(text.lines()).hasSize(1);
+        JsonNode line = new ObjectMapper().readTree(text);
+        assertThat(line.get("level").asText()).isEqualTo("WARN");
+        assertThat(line.get("logger").asText()).isEqualTo("Place");
+        assertThat(line.get("message").asText()).isEqualTo("two\nlines");
+        assertThat(line.get("error").asText()).contains("IllegalStateException: why");
+    }
+}

@@ -1,0 +1,102 @@
+package io.pbft.client.core;
+
+import io.pbft.protocol.Administrators;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Quorum;
+import io.pbft.protocol.RangeCheck;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.membership.RecoveryAgentIds;
+import io.pbft.protocol.message.client.Request;
+
+/**
+ * The identity, cluster membership and limits of a client core. Times are in ticks.
+ *
+ * @param members the replicas whose replies count
+ * @param era the era of that membership
+ * @param sessionWindow the maximum number of outstanding operation numbers per session, as enforced by the replicas
+ * @param requestsInFlightMax the maximum number of requests in flight; further operations are batched for the next request
+ * @param readsInFlightMax the maximum number of unordered reads in flight
+ * @param queueMax the maximum number of operations and reads waiting to be sent
+ * @param retransmitTicks the minimum time before an unanswered request is broadcast; it doubles with each attempt
+ * @param retransmitTicksMax the upper bound for the retransmission timeout
+ * @param fetchDelayTicks how long to wait for a result whose digest is agreed before fetching it from a different replica
+ * @param readTimeoutTicks how long a read waits for enough matching replies before it falls back to ordering
+ * @param smallResultBytes while recent results are smaller than this, all replicas send full results
+ * @param bufferedBytesMax the maximum total size of the results buffered per replica before a digest is agreed
+ * @param broadcastBytesMin the total operation size at which a request is sent to all replicas, or 0 to disable this
+ */
+public record ClientCoreConfig(
+        int client,
+        Members members,
+        long era,
+        int sessionWindow,
+        int requestsInFlightMax,
+        int readsInFlightMax,
+        int queueMax,
+        int retransmitTicks,
+        int retransmitTicksMax,
+        int fetchDelayTicks,
+        int readTimeoutTicks,
+        int smallResultBytes,
+        int bufferedBytesMax,
+        int broadcastBytesMin) {
+
+    /** The default limit on requests in flight. It covers the round trip, but forces larger requests under load. */
+    public static final int DEFAULT_REQUESTS_MAX = 4;
+
+    static final int DEFAULT_READS_MAX = 1_024;
+    static final int DEFAULT_QUEUE_MAX = 65_536;
+    static final int SMALL_RESULT_BYTES = 1_024;
+    static final int BUFFERED_BYTES_MAX = 8 << 20;
+
+    public ClientCoreConfig {
+        RangeCheck.check("client", client, 0, RecoveryAgentIds.LAST_ID);
+        RangeCheck.check("window", sessionWindow, 1, Limits.SESSION_WINDOW_MAX);
+        RangeCheck.check("requestsMax", requestsInFlightMax, 1, sessionWindow);
+        RangeCheck.check("readsMax", readsInFlightMax, 1, Integer.MAX_VALUE);
+        RangeCheck.check("queueMax", queueMax, 1, Integer.MAX_VALUE);
+        RangeCheck.check("retransmitTicks", retransmitTicks, 1, retransmitTicksMax);
+        RangeCheck.check("fetchTicks", fetchDelayTicks, 1, retransmitTicksMax);
+        RangeCheck.check("readTicks", readTimeoutTicks, 1, Integer.MAX_VALUE);
+        RangeCheck.check("smallBytes", smallResultBytes, 0, Limits.RESULT_BYTES_MAX);
+        RangeCheck.check("heldBytesMax", bufferedBytesMax, 0, Integer.MAX_VALUE);
+        RangeCheck.check("spreadBytes", broadcastBytesMin, 0, Limits.REQUEST_BYTES_MAX);
+    }
+
+    boolean isLargeRequest(Request request) {
+        return broadcastBytesMin > 0 && request.operationBytes() >= broadcastBytesMin;
+    }
+
+    /** Derives the configuration for a cluster in era 0. */
+    public static ClientCoreConfig of(int client, Quorum quorum, ProtocolParameters parameters) {
+        return of(client, Members.initial(quorum.replicas()), 0, parameters, 0);
+    }
+
+    /**
+     * Derives the configuration from the cluster's parameters. A request is broadcast after half of the replicas'
+     * request timeout, so that they learn of it in time.
+     *
+     * <p>Administrators get a longer read timeout. They read the active era in order to start a new member, and falling
+     * back to ordering cannot succeed if the cluster needs that member to order requests.
+     */
+    public static ClientCoreConfig of(
+            int client, Members members, long era, ProtocolParameters parameters, int spreadBytes) {
+        int retransmit = Math.max(2, parameters.requestTimeoutMillis() / 2 / parameters.tickMillis());
+        return new ClientCoreConfig(
+                client,
+                members,
+                era,
+                parameters.sessionWindow(),
+                Math.min(DEFAULT_REQUESTS_MAX, parameters.sessionWindow()),
+                DEFAULT_READS_MAX,
+                DEFAULT_QUEUE_MAX,
+                retransmit,
+                8 * retransmit,
+                Math.max(1, 20 / parameters.tickMillis()),
+                client < Administrators.FIRST_ID ? Math.max(2, retransmit / 2) : 8 * retransmit,
+                SMALL_RESULT_BYTES,
+                BUFFERED_BYTES_MAX,
+                spreadBytes);
+    }
+}

@@ -1,9 +1,0 @@
-package io.pbft.protocol;
-
-/** The result of a {@link Verifier} check: either the verified message or the reason for its rejection. */
-public sealed interface Verdict {
-    record Accepted(Verified<?> message) implements Verdict {}
-
-    /** A rejection. The {@code detail} gives the expected and actual values for logging. */
-    record Rejected(Rejection reason, String detail) implements Verdict {}
-}

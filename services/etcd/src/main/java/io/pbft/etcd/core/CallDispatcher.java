@@ -1,0 +1,300 @@
+package io.pbft.etcd.core;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.etcd.api.EtcdError;
+import io.pbft.etcd.api.EtcdException;
+import io.pbft.etcd.codec.Call;
+import io.pbft.etcd.codec.CallCodec;
+import io.pbft.etcd.codec.Command;
+import io.pbft.etcd.codec.EtcdLimits;
+import io.pbft.etcd.codec.Result;
+import io.pbft.etcd.codec.ResultCodec;
+import io.pbft.etcd.core.Effects.Mode;
+import io.pbft.replica.frontend.Upload;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends calls to the cluster. Calls that wait at the same time share one command, which amortizes signatures, replies
+ * and the update of the store's counters. A call is sent again only if the cluster reports that it did not run.
+ *
+ * <p>A linearizable read never joins a command that was sent before the read arrived. Not thread-safe.
+ */
+final class CallDispatcher {
+    /** A call that could not be sent within this time fails. */
+    private static final int QUEUE_MILLIS_MAX = 10_000;
+
+    /** While a command of their lane is in flight, calls wait until they fill a command or have lingered this long. */
+    private static final int LINGER_MILLIS = 20;
+
+    private static final int COMMANDS_IN_FLIGHT_MAX = 16;
+
+    /** New requests are rejected while this many bytes are queued. Each call counts at least its overhead. */
+    private static final long QUEUED_BYTES_MAX = 64 << 20;
+
+    private static final int CALL_OVERHEAD_BYTES = 512;
+
+    /** A call that exceeded the work limit of its command is padded to at least this size, and then grows eightfold. */
+    private static final int PADDED_BYTES_MIN = 4 << 10;
+
+    private record QueuedCall(Bytes call, long queuedAtMillis, Callback<Result> callback) {
+        /** Returns the call with more padding, or null if it already fills a command. */
+        @Nullable
+        QueuedCall padded() {
+            int size = Math.min(EtcdLimits.COMMAND_BYTES_MAX, Math.max(PADDED_BYTES_MIN, call.size() * 8));
+            Bytes padded = CallCodec.pad(call, size);
+            return padded.size() > call.size() ? new QueuedCall(padded, queuedAtMillis, callback) : null;
+        }
+    }
+
+    private final Effects effects;
+    private final long frontEndId;
+    private final Map<Long, Callback<List<Result>>> inFlight = new TreeMap<>();
+    private final CallQueue writes = new CallQueue(Mode.ORDERED, EtcdLimits.CALLS_MAX);
+    private final CallQueue reads = new CallQueue(Mode.FAST, EtcdLimits.CALLS_MAX);
+
+    /** A page may fill a whole result, so each has its own command. */
+    private final CallQueue historyReads = new CallQueue(Mode.STALE, 1);
+
+    /** Heartbeats expire leases without waiting for other writes, so renewals must not wait for them either. */
+    private final CallQueue renewals = new CallQueue(Mode.ORDERED, EtcdLimits.CALLS_MAX);
+
+    private final CallQueue heartbeats = new CallQueue(Mode.ORDERED, 1);
+    private final CallQueue uploads = new CallQueue(Mode.ORDERED, 1);
+    private final List<CallQueue> callQueues = List.of(renewals, heartbeats, writes, reads, historyReads, uploads);
+    private long lastCommandId;
+    private long nowMillis;
+
+    CallDispatcher(Effects effects, long frontEndId) {
+        this.effects = effects;
+        this.frontEndId = frontEndId;
+    }
+
+    void setTime(long millis) {
+        nowMillis = millis;
+    }
+
+    long nowMillis() {
+        return nowMillis;
+    }
+
+    /** Runs a call on the current state. An etcd error reaches the callback as a failure. */
+    void call(Call call, Callback<Result> callback) {
+        Bytes encoded = CallCodec.encode(call);
+        if (encoded.size() > Upload.PARTS_MAX * EtcdLimits.COMMAND_BYTES_MAX) {
+            callback.fail(new EtcdException(EtcdError.REQUEST_TOO_LARGE));
+        } else if (writes.queuedBytes + reads.queuedBytes + uploads.queuedBytes > QUEUED_BYTES_MAX) {
+            callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
+        } else if (encoded.size() > EtcdLimits.COMMAND_BYTES_MAX) {
+            uploads.add(encoded, callback);
+        } else {
+            (call.isReadOnly() ? reads : writes).add(encoded, callback);
+        }
+    }
+
+    /** Renews a lease, even if the queues of other calls are full. */
+    void renewLease(long lease, Callback<Result> callback) {
+        if (renewals.queuedBytes > QUEUED_BYTES_MAX) {
+            callback.fail(new EtcdException(EtcdError.TOO_MANY_REQUESTS));
+        } else {
+            renewals.add(CallCodec.encode(new Call.KeepAlive(lease)), callback);
+        }
+    }
+
+    /** Reads committed history. It never changes, so f + 1 matching replies suffice unless those replicas are behind. */
+    void readHistory(Call call, Callback<Result> callback) {
+        historyReads.add(CallCodec.encode(call), callback);
+    }
+
+    /** Sends a heartbeat, which never waits behind other writes. */
+    void heartbeat(Callback<Result> callback) {
+        heartbeats.add(CallCodec.encode(new Call.Heartbeat(frontEndId, nowMillis)), callback);
+    }
+
+    /**
+     * Sends the calls that are due.
+     *
+     * @param registered whether the cluster has executed a heartbeat, without which it rejects uploads
+     */
+    void flush(boolean registered) {
+        for (CallQueue lane : callQueues) {
+            lane.failOverdueCalls();
+            while (lane != uploads && lane.isDue()) {
+                lane.sendBatch();
+            }
+        }
+        if (registered && uploads.commandsInFlight == 0 && !uploads.queue.isEmpty()) {
+            upload(uploads.poll());
+        }
+    }
+
+    private void upload(QueuedCall queued) {
+        Bytes call = queued.call();
+        Bytes start = call.view(0, EtcdLimits.COMMAND_BYTES_MAX);
+        int parts = (call.size() - 1) / EtcdLimits.COMMAND_BYTES_MAX;
+        Callback<List<Result>> done = uploads.trackInFlight(List.of(queued));
+        List<EtcdException> failures = new ArrayList<>();
+        int[] missing = {parts};
+        Runnable partEnded = () -> {
+            if (--missing[0] == 0 && failures.isEmpty()) {
+                send(Mode.ORDERED, Command.encodeFinishUpload(frontEndId, start, parts, Digest.of(call)), done);
+            } else if (missing[0] == 0) {
+                done.fail(failures.get(0));
+            }
+        };
+        for (int part = 0; part < parts; part++) {
+            int from = (part + 1) * EtcdLimits.COMMAND_BYTES_MAX;
+            Bytes content = call.view(from, Math.min(call.size(), from + EtcdLimits.COMMAND_BYTES_MAX));
+            send(
+                    Mode.ORDERED,
+                    Command.encodeUploadPart(frontEndId, part, content),
+                    Callback.of(stored -> partEnded.run(), error -> {
+                        failures.add(error);
+                        partEnded.run();
+                    }));
+        }
+    }
+
+    private void send(Mode mode, Bytes command, Callback<List<Result>> callback) {
+        inFlight.put(++lastCommandId, callback);
+        effects.send(lastCommandId, mode, command);
+    }
+
+    void onResponse(long id, Bytes result) {
+        Callback<List<Result>> callback = inFlight.get(id);
+        if (callback != null) {
+            List<Result> results = ResultCodec.decode(result);
+            inFlight.remove(id);
+            callback.succeed(results);
+        }
+    }
+
+    void onFailure(long id, EtcdException error) {
+        Callback<List<Result>> callback = inFlight.remove(id);
+        if (callback != null) {
+            callback.fail(error);
+        }
+    }
+
+    /** Fails all calls that are queued or in flight. */
+    void failAll(EtcdException error) {
+        List.copyOf(inFlight.keySet()).forEach(id -> onFailure(id, error));
+        for (CallQueue lane : callQueues) {
+            while (!lane.queue.isEmpty()) {
+                lane.poll().callback().fail(error);
+            }
+        }
+    }
+
+    /** A queue of calls that run in the same mode. */
+    private final class CallQueue {
+        private final Mode mode;
+        private final int callsMax;
+        private final ArrayDeque<QueuedCall> queue = new ArrayDeque<>();
+        private long queuedBytes;
+        private int commandsInFlight;
+
+        /** The calls in the next command. It shrinks while commands run only partly, to limit what is sent again. */
+        private int batchSize;
+
+        CallQueue(Mode mode, int callsMax) {
+            this.mode = mode;
+            this.callsMax = callsMax;
+            this.batchSize = callsMax;
+        }
+
+        void add(Bytes call, Callback<Result> callback) {
+            add(new QueuedCall(call, nowMillis, callback), false);
+        }
+
+        private void add(QueuedCall queued, boolean first) {
+            queuedBytes += CALL_OVERHEAD_BYTES + queued.call().size();
+            if (first) {
+                queue.addFirst(queued);
+            } else {
+                queue.addLast(queued);
+            }
+        }
+
+        QueuedCall poll() {
+            QueuedCall queued = queue.remove();
+            queuedBytes -= CALL_OVERHEAD_BYTES + queued.call().size();
+            return queued;
+        }
+
+        void failOverdueCalls() {
+            while (!queue.isEmpty() && nowMillis - queue.element().queuedAtMillis() > QUEUE_MILLIS_MAX) {
+                poll().callback().fail(new EtcdException(EtcdError.TIMEOUT));
+            }
+        }
+
+        boolean isDue() {
+            return !queue.isEmpty()
+                    && commandsInFlight < COMMANDS_IN_FLIGHT_MAX
+                    && (commandsInFlight == 0
+                            || queue.size() >= batchSize
+                            || queuedBytes >= EtcdLimits.COMMAND_BYTES_MAX
+                            || nowMillis - queue.element().queuedAtMillis() >= LINGER_MILLIS);
+        }
+
+        void sendBatch() {
+            List<QueuedCall> batch = new ArrayList<>();
+            List<Bytes> calls = new ArrayList<>();
+            int space = EtcdLimits.COMMAND_BYTES_MAX;
+            while (!queue.isEmpty()
+                    && batch.size() < batchSize
+                    && queue.element().call().size() <= space) {
+                QueuedCall queued = poll();
+                space -= queued.call().size();
+                batch.add(queued);
+                calls.add(queued.call());
+            }
+            send(mode, Command.encodeBatch(calls), trackInFlight(batch));
+        }
+
+        /** Counts a command as in flight, and returns the callback for its results. */
+        Callback<List<Result>> trackInFlight(List<QueuedCall> batch) {
+            commandsInFlight++;
+            return Callback.of(results -> complete(batch, results), error -> {
+                commandsInFlight--;
+                batch.forEach(queued -> queued.callback().fail(error));
+            });
+        }
+
+        private void complete(List<QueuedCall> batch, List<Result> results) {
+            commandsInFlight--;
+            int fitting = results.size() < batch.size() ? results.size() + 1 : batchSize * 2;
+            batchSize = Math.min(callsMax, fitting);
+            for (int i = batch.size() - 1; i >= results.size(); i--) {
+                // The first call of a command always runs unless it is postponed, for example by a large delete. It
+                // then
+                // moves to the end of the queue, or such calls would occupy all commands and block unrelated writes.
+                add(batch.get(i), i > 0);
+            }
+            for (int i = 0; i < results.size(); i++) {
+                Result result = results.get(i);
+                if (result instanceof Result.RevisionNotReached) {
+                    reads.add(batch.get(i), true);
+                } else if (result instanceof Result.Failed failed) {
+                    retryPaddedOrFail(batch.get(i), failed.error());
+                } else {
+                    batch.get(i).callback().succeed(result);
+                }
+            }
+        }
+
+        private void retryPaddedOrFail(QueuedCall queued, EtcdError error) {
+            QueuedCall padded = error == EtcdError.TOO_MANY_KEYS ? queued.padded() : null;
+            if (padded != null) {
+                add(padded, true);
+            } else {
+                queued.callback().fail(new EtcdException(error));
+            }
+        }
+    }
+}

@@ -1,8 +1,0 @@
-package io.pbft.simulator.byzantine;
-
-import io.pbft.crypto.PublicKey;
-import io.pbft.protocol.message.Signed;
-import io.pbft.protocol.message.client.Request;
-
-/** A forged request and the key that is claimed to have signed it. */
-record Forgery(PublicKey key, Signed<Request> request) {}

@@ -1,0 +1,267 @@
+package io.pbft.simulator.check;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ResultBudget;
+import io.pbft.simulator.linear.HistoryEntry;
+import io.pbft.simulator.linear.Linearizability;
+import io.pbft.simulator.workload.Call;
+import io.pbft.simulator.workload.KeyModel;
+import io.pbft.simulator.workload.Specification;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * Records client operations and their results, and checks linearizability in two ways. A per-key search uses no
+ * information from the replicas, and a replay of the agreed log needs no search. Not thread-safe.
+ */
+public final class ClientHistory {
+    /** The number of search steps per key after which the result is unknown. */
+    private static final long SEARCH_STEPS_MAX = 200_000;
+
+    /** One operation. {@code returnedAt} is {@link HistoryEntry#NEVER} until its reply arrives. */
+    private static final class Invocation {
+        final int client;
+        final Call call;
+        final boolean sentAsFastRead;
+        final long invokedAt;
+        /** The highest sequence number in any reply at the time of invocation. The operation cannot precede it. */
+        final long minSeq;
+
+        long returnedAt = HistoryEntry.NEVER;
+        Optional<KeyModel.Response> response = Optional.empty();
+        /** The last executed sequence number when the reply arrived. The operation cannot be later than this. */
+        long lastExecutedAtReturn;
+        /** The sequence number in the reply, or 0 if the operation was not ordered. */
+        long seq;
+
+        Invocation(int client, Call call, boolean sentAsFastRead, long invokedAt, long minSeq) {
+            this.client = client;
+            this.call = call;
+            this.sentAsFastRead = sentAsFastRead;
+            this.invokedAt = invokedAt;
+            this.minSeq = minSeq;
+        }
+
+        boolean isFastRead() {
+            return sentAsFastRead && seq == 0;
+        }
+    }
+
+    private final ViolationCollector findings;
+    private final TreeMap<Long, Invocation> invocations = new TreeMap<>();
+    private long highestReplySeq;
+
+    ClientHistory(ViolationCollector findings) {
+        this.findings = findings;
+    }
+
+    /**
+     * Records an invocation. Operations of Byzantine clients are included, because they may take effect even though
+     * their results are unknown.
+     */
+    void onInvoked(int client, Call call, boolean fast, long now) {
+        invocations.putIfAbsent(call.number(), new Invocation(client, call, fast, now, highestReplySeq));
+    }
+
+    /** Removes an operation that was not executed and never will be. */
+    void onWithdrawn(long number) {
+        invocations.remove(number);
+    }
+
+    /**
+     * Records a reply.
+     *
+     * @param seq the sequence number in the reply, or 0 if the operation was not ordered
+     * @param lastExecuted the last sequence number that any correct replica executed
+     */
+    void onReturned(long number, KeyModel.Response reply, long now, long seq, long lastExecuted) {
+        Invocation record = invocations.get(number);
+        if (record == null || record.returnedAt != HistoryEntry.NEVER) {
+            findings.report(Check.DURABILITY, "an answer to operation " + number + ", which does not wait for one");
+            return;
+        }
+        record.returnedAt = now;
+        record.response = Optional.of(reply);
+        record.lastExecutedAtReturn = lastExecuted;
+        record.seq = seq;
+        highestReplySeq = Math.max(highestReplySeq, seq);
+    }
+
+    /** Searches for a linearization of each key's operations. Returns whether every search finished. */
+    boolean checkLinearizable() {
+        Map<String, List<HistoryEntry<Call, KeyModel.Response>>> byKey = new TreeMap<>();
+        for (Invocation r : invocations.values()) {
+            byKey.computeIfAbsent(r.call.key(), key -> new ArrayList<>())
+                    .add(new HistoryEntry<>(r.client, r.call, r.invokedAt, r.response, r.returnedAt));
+        }
+        boolean decided = true;
+        for (Map.Entry<String, List<HistoryEntry<Call, KeyModel.Response>>> key : byKey.entrySet()) {
+            switch (Linearizability.check(new KeyModel(), key.getValue(), SEARCH_STEPS_MAX)) {
+                case LINEARIZABLE -> {}
+                case UNKNOWN -> decided = false;
+                case NOT_LINEARIZABLE ->
+                    findings.report(
+                            Check.LINEARIZABILITY,
+                            "no order explains what clients were told of " + key.getKey() + ": " + key.getValue());
+            }
+        }
+        return decided;
+    }
+
+    /** Replays the agreed log on the specification and compares each reply with the replayed result. */
+    void checkByReplay(List<Effect.Execute> agreed) {
+        Map<Long, Long> places = new HashMap<>();
+        Map<Long, KeyModel.Response> replies = new HashMap<>();
+        Map<String, List<ValueVersion>> versions = new HashMap<>();
+        for (Effect.Execute batch : agreed) {
+            ResultBudget.Meter meter = batch.budget().newMeter();
+            for (Effect.OperationCall call : batch.calls()) {
+                replayCall(batch.seq(), call, meter, places, replies, versions);
+            }
+        }
+        for (Invocation record : invocations.values()) {
+            if (record.response.isPresent() && record.isFastRead()) {
+                checkFastRead(record, versions.getOrDefault(record.call.key(), List.of()));
+            }
+        }
+        checkOrderedReplies(places, replies);
+    }
+
+    private void checkOrderedReplies(Map<Long, Long> places, Map<Long, KeyModel.Response> replies) {
+        for (Invocation record : invocations.values()) {
+            if (record.response.isEmpty() || record.isFastRead()) {
+                continue;
+            }
+            Long place = places.get(record.call.number());
+            if (place != null) {
+                checkOrderedReply(record, place, Optional.ofNullable(replies.get(record.call.number())));
+            } else {
+                findings.report(
+                        Check.DURABILITY,
+                        "client " + record.client + " was answered, but no correct replica executed " + record.call);
+            }
+        }
+    }
+
+    /** Like {@link #checkByReplay}, but for a custom application. */
+    void checkByCustomReplay(Specification specification, List<Effect.Execute> agreed) {
+        Map<Long, Long> places = new HashMap<>();
+        Map<Long, KeyModel.Response> replies = new HashMap<>();
+        List<Invocation> reads = new ArrayList<>(invocations.values());
+        reads.removeIf(record -> record.response.isEmpty() || !record.isFastRead());
+        removeMatchingReads(specification, 0, reads);
+        for (Effect.Execute batch : agreed) {
+            ResultBudget.Meter meter = batch.budget().newMeter();
+            for (Effect.OperationCall call : batch.calls()) {
+                Optional<KeyModel.Response> reply = specification.apply(batch, call, meter);
+                Optional<Call> decoded = Call.decode(call.operation());
+                if (reply.isPresent()
+                        && decoded.isPresent()
+                        && places.putIfAbsent(decoded.get().number(), batch.seq()) == null) {
+                    replies.put(decoded.get().number(), reply.get());
+                }
+            }
+            removeMatchingReads(specification, batch.seq(), reads);
+        }
+        // Report the causes before the symptoms that clients saw.
+        specification.findings().forEach(finding -> findings.report(Check.REPLAY, finding));
+        checkOrderedReplies(places, replies);
+        for (Invocation read : reads) {
+            findings.report(
+                    Check.REPLAY,
+                    "client " + read.client + " read " + read.response + " with " + read.call
+                            + ", which no state between " + read.minSeq + " and " + read.lastExecutedAtReturn
+                            + " gives");
+        }
+    }
+
+    /** Removes the reads whose result matches the state after {@code seq}. */
+    private static void removeMatchingReads(Specification specification, long seq, List<Invocation> reads) {
+        reads.removeIf(read -> read.minSeq <= seq
+                && seq <= read.lastExecutedAtReturn
+                && read.response.equals(Optional.of(specification.query(read.client, read.call))));
+    }
+
+    /** The value of a key from a sequence number on. */
+    private record ValueVersion(long seq, Optional<String> value) {}
+
+    private static void replayCall(
+            long seq,
+            Effect.OperationCall executed,
+            ResultBudget.Meter meter,
+            Map<Long, Long> places,
+            Map<Long, KeyModel.Response> replies,
+            Map<String, List<ValueVersion>> versions) {
+        Optional<Call> call = Call.decode(executed.operation());
+        if (call.isEmpty()) {
+            return;
+        }
+        List<ValueVersion> ofKey = versions.computeIfAbsent(call.get().key(), key -> new ArrayList<>());
+        Optional<String> before = ofKey.isEmpty() ? Optional.empty() : ofKey.get(ofKey.size() - 1).value;
+        KeyModel.Outcome outcome = KeyModel.run(call.get(), before);
+        if (!meter.tryCharge(
+                executed.client(), Bytes.utf8(outcome.response().text()).size())) {
+            return;
+        }
+        ofKey.add(new ValueVersion(seq, outcome.value()));
+        if (places.putIfAbsent(call.get().number(), seq) == null) {
+            replies.put(call.get().number(), outcome.response());
+        }
+    }
+
+    private void checkOrderedReply(Invocation record, long place, Optional<KeyModel.Response> expected) {
+        if (!record.response.equals(expected)) {
+            findings.report(
+                    Check.REPLAY,
+                    "client " + record.client + " was told " + record.response + " of " + record.call
+                            + ", the order gives " + expected);
+        }
+        if (place < record.minSeq) {
+            findings.report(
+                    Check.REPLAY,
+                    record.call + " has its place at " + place + ", before " + record.minSeq
+                            + ", which had been answered when it was asked for");
+        }
+    }
+
+    /**
+     * Checks an unordered read. It must match a state between the last reply before its invocation and the last
+     * execution before its return.
+     */
+    private void checkFastRead(Invocation record, List<ValueVersion> versions) {
+        String actual = record.response.map(KeyModel.Response::text).orElse("");
+        boolean possible = false;
+        for (int i = -1; i < versions.size(); i++) {
+            long from = i < 0 ? 0 : versions.get(i).seq;
+            long to = i + 1 < versions.size() ? versions.get(i + 1).seq - 1 : Long.MAX_VALUE;
+            Optional<String> value = i < 0 ? Optional.empty() : versions.get(i).value;
+            // A value that was overwritten in the same batch was never visible, and has from > to.
+            possible |= Math.max(from, record.minSeq) <= Math.min(to, record.lastExecutedAtReturn)
+                    && isReadResultOf(value, actual);
+        }
+        if (!possible) {
+            findings.report(
+                    Check.REPLAY,
+                    "client " + record.client + " read " + actual + " with " + record.call
+                            + ", which the key did not hold" + " after " + record.minSeq + " and up to "
+                            + record.lastExecutedAtReturn + ": " + versions);
+        }
+    }
+
+    private static boolean isReadResultOf(Optional<String> value, String actual) {
+        return KeyModel.run(new Call(0, "get", "-", "", ""), value)
+                .response()
+                .text()
+                .equals(actual);
+    }
+
+    /** Returns the number of operations that received a reply. */
+    public long replyCount() {
+        return invocations.values().stream().filter(r -> r.response.isPresent()).count();
+    }
+}

@@ -1,0 +1,549 @@
+package io.pbft.simulator.check;
+
+import io.pbft.checkpoint.journal.JournalEntry;
+import io.pbft.crypto.Bytes;
+import io.pbft.crypto.Digest;
+import io.pbft.crypto.PublicKey;
+import io.pbft.protocol.Era;
+import io.pbft.protocol.Limits;
+import io.pbft.protocol.Link;
+import io.pbft.protocol.MalformedMessage;
+import io.pbft.protocol.MessageType;
+import io.pbft.protocol.NodeId;
+import io.pbft.protocol.ProtocolParameters;
+import io.pbft.protocol.Rejection;
+import io.pbft.protocol.VerifierResult;
+import io.pbft.protocol.membership.Members;
+import io.pbft.protocol.message.BatchFetch;
+import io.pbft.protocol.message.CheckpointCertificate;
+import io.pbft.protocol.message.Message;
+import io.pbft.protocol.message.Signed;
+import io.pbft.protocol.message.client.ReadRequest;
+import io.pbft.replica.core.Config;
+import io.pbft.replica.core.CoreEvent;
+import io.pbft.replica.core.Effect;
+import io.pbft.replica.core.ReplicaReport;
+import io.pbft.simulator.NodeFault;
+import io.pbft.simulator.SimOptions;
+import io.pbft.simulator.model.ModelCheck;
+import io.pbft.simulator.model.ModelStep;
+import io.pbft.simulator.node.ReplicaNode;
+import io.pbft.simulator.node.RunObserver;
+import io.pbft.simulator.node.World;
+import io.pbft.simulator.workload.Call;
+import io.pbft.simulator.workload.KeyModel;
+import io.pbft.simulator.workload.Specification;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.IntFunction;
+
+/** Dispatches the observations of a run to all checkers. Not thread-safe. */
+public final class RunCheckers implements RunObserver {
+    /** The number of journal entries allowed per log slot and retained view. */
+    private static final int JOURNAL_ENTRIES_PER_SLOT = 5;
+
+    private static final int JOURNALED_VIEWS_MAX = 64;
+
+    private final World world;
+    private final SimOptions options;
+    private final ViolationCollector findings;
+    private final OrderCheck orderCheck;
+    private final PromiseCheck promiseCheck;
+    private final DurableStateCheck durableStateCheck;
+    private final FairnessCheck fairnessCheck;
+    private final OmittedRequestCheck omittedRequestCheck;
+    private final ComplaintCheck complaintCheck;
+    private final LostDiskCheck lostDiskCheck;
+    private final ModelCheck modelCheck;
+    private final CheckpointCheck checkpointCheck;
+    private final StateRetentionCheck retentionCheck;
+    private final IntFunction<ReplicaNode> replicas;
+
+    /** Whether there is more than one era. */
+    private final boolean hasEraChanges;
+
+    private final CertificateCheck firstEraCertificateCheck;
+
+    /** The certificate checker of each later era that a correct replica has reached. */
+    private final Map<Long, CertificateCheck> certificateChecksByEra = new TreeMap<>();
+
+    private final EraBoundaryCheck boundaryCheck;
+    private final AccessCheck accessCheck;
+    private final LogReplayCheck logReplayCheck;
+    private final EvidenceCheck evidenceCheck;
+    private final CoverageProbes probes;
+    private final ClientHistory history;
+    private final SubscriptionCheck subscriptionCheck;
+    private final boolean faultFree;
+    private final ProtocolParameters maxParameters;
+
+    /**
+     * Whether a client may legitimately receive a result that no always-correct replica has executed. This is possible
+     * if a lost disk raises the number of faulty replicas above f during the run.
+     */
+    private final boolean logMayBeIncomplete;
+
+    /** For each replica, the checkpoint that it has reached but not yet taken, or 0 for none. */
+    private final long[] dueCheckpointSeqs;
+
+    private long highestView;
+    private boolean linearizabilityDecided = true;
+
+    public RunCheckers(World world, IntFunction<ReplicaNode> replicas) {
+        this.world = world;
+        this.options = world.options();
+        this.findings = new ViolationCollector(
+                world::now,
+                violation -> world.trace()
+                        .recordEvent(
+                                "violation", "world", 0, 0, violation.check().label() + ": " + violation.text()));
+        this.orderCheck =
+                new OrderCheck(findings, client -> !options.byzantineClients().containsKey(client));
+        this.promiseCheck = new PromiseCheck(
+                findings,
+                (replica, kind, seq, view) ->
+                        replicas.apply(replica).journalDisk().containsOrReserves(kind, seq, view));
+        this.durableStateCheck = new DurableStateCheck(findings);
+        this.fairnessCheck = new FairnessCheck(findings);
+        this.omittedRequestCheck = new OmittedRequestCheck(findings, options.faultyReplicas());
+        this.complaintCheck = new ComplaintCheck(
+                findings,
+                options.faultyReplicas(),
+                replica -> replicas.apply(replica).config().era().members());
+        this.lostDiskCheck = new LostDiskCheck(findings);
+        this.modelCheck = new ModelCheck(options.quorum(), options.parameters(), options.faultyReplicas());
+        this.checkpointCheck = new CheckpointCheck(findings);
+        this.retentionCheck = new StateRetentionCheck(findings);
+        this.replicas = replicas;
+        this.hasEraChanges = options.eraChangeCount() > 0;
+        this.firstEraCertificateCheck = certificateCheck(
+                Members.initial(options.replicas()), CheckpointCertificate.GENESIS, options.parameters());
+        this.boundaryCheck =
+                new EraBoundaryCheck(findings, options.replicas(), options.parameters(), world.eras()::isSigned);
+        this.accessCheck = new AccessCheck(
+                findings,
+                world.genesis(),
+                world.clusterId(),
+                world.scheme(),
+                boundaryCheck,
+                world.options().parameters().window());
+        this.logReplayCheck = new LogReplayCheck(findings);
+        this.evidenceCheck = new EvidenceCheck(
+                findings,
+                options.faultyReplicas(),
+                client -> options.byzantineClients().containsKey(client),
+                world.eras()::isSigned,
+                world::hitProbe);
+        this.probes = new CoverageProbes(world::hitProbe);
+        this.history = new ClientHistory(findings);
+        this.logMayBeIncomplete =
+                options.faultyReplicas().size() > options.quorum().faulty()
+                        && options.faults().stream().anyMatch(fault -> fault.kind() == NodeFault.Kind.LOSE_DISK);
+        this.subscriptionCheck =
+                new SubscriptionCheck(findings, options.parameters().eventBytesMax(), logMayBeIncomplete);
+        this.dueCheckpointSeqs = new long[options.replicas() + options.spareReplicaCount()];
+        this.maxParameters = options.maxParameters();
+        this.faultFree = isFaultFree(options);
+    }
+
+    /**
+     * Returns whether the network, nodes and clocks are healthy, so that no view change is justified. A client that
+     * sends to only some replicas does not count as a fault.
+     */
+    static boolean isFaultFree(SimOptions options) {
+        SimOptions.Net net = options.net();
+        boolean calmNet = net.dropRate() == 0
+                && net.dropRateByType().isEmpty()
+                && net.tailLatencyRate() == 0
+                && net.reorderRate() == 0
+                && net.partitions().isEmpty()
+                && net.linkCuts().isEmpty()
+                && 8 * net.latencyMaxMicros() < 1_000L * options.parameters().requestTimeoutMillis();
+        boolean calmClocks = options.clocks().driftPpm() < 10_000
+                && options.clocks().skewMillis().values().stream()
+                        .allMatch(skew -> Math.abs(skew) < options.parameters().clockSkewMillis() / 4);
+        return calmNet
+                && calmClocks
+                && options.byzantineReplicas().isEmpty()
+                && options.byzantineClients().values().stream()
+                        .flatMap(List::stream)
+                        .allMatch(behaviour -> behaviour.name().startsWith("partial-"))
+                && !options.hasFault(NodeFault.Kind.BREAK_IN)
+                && justifyNoViewChange(options.faults(), options.parameters())
+                && options.bitFlipRate() == 0
+                && options.net().topology() == io.pbft.simulator.world.Topology.LAN;
+    }
+
+    /** Administration is harmless, and so are stalls of backups that the write throttle must absorb (rule: write throttle). */
+    private static boolean justifyNoViewChange(List<NodeFault> faults, ProtocolParameters parameters) {
+        List<NodeFault> others = faults.stream()
+                .filter(fault -> !fault.kind().needsAdministrators())
+                .toList();
+        long firstMicros = others.stream().mapToLong(NodeFault::atMicros).min().orElse(0);
+        long absorbedMicros = parameters.window() < 4 * parameters.checkpointInterval()
+                ? 0
+                : 1_000L * parameters.requestTimeoutMillis() * parameters.checkpointInterval() / 16;
+        return others.stream()
+                .allMatch(fault -> fault.kind() == NodeFault.Kind.STALL_STATE
+                        && fault.targetId() != 0
+                        && fault.untilMicros() - firstMicros <= absorbedMicros);
+    }
+
+    private CertificateCheck certificateCheck(
+            Members members, CheckpointCertificate base, ProtocolParameters parameters) {
+        return new CertificateCheck(
+                findings, members.ids(), base, parameters.checkpointInterval(), world::isSigned, world::isSignedBy);
+    }
+
+    private CertificateCheck certificateCheck(int replica) {
+        if (!hasEraChanges) {
+            return firstEraCertificateCheck;
+        }
+        Config config = replicas.apply(replica).config();
+        Era era = config.era();
+        return era.number() == 0
+                ? firstEraCertificateCheck
+                : certificateChecksByEra.computeIfAbsent(
+                        era.number(), number -> certificateCheck(era.members(), era.base(), config.parameters()));
+    }
+
+    public ViolationCollector findings() {
+        return findings;
+    }
+
+    public OrderCheck orderCheck() {
+        return orderCheck;
+    }
+
+    public ClientHistory history() {
+        return history;
+    }
+
+    /** Returns the highest view that a correct replica reached. */
+    public long highestView() {
+        return highestView;
+    }
+
+    /** Returns whether the linearizability search finished for every key. */
+    public boolean isLinearizabilityDecided() {
+        return linearizabilityDecided;
+    }
+
+    /** Runs the checks that need the complete history. */
+    public void runFinalChecks(List<ReplicaNode> replicas, long quietMicros) {
+        Optional<Specification> specification = world.application().specification();
+        if (specification.isPresent()) {
+            history.checkByCustomReplay(specification.get(), orderCheck.agreedLog());
+            specification.get().describeIfAllFailed().ifPresent(reason -> findings.report(Check.SUCCESS, reason));
+        } else {
+            linearizabilityDecided = history.checkLinearizable();
+            if (!logMayBeIncomplete) {
+                history.checkByReplay(orderCheck.agreedLog());
+            }
+            logReplayCheck.replayAndCompare(orderCheck.agreedLog(), checkpointCheck, boundaryCheck::isCheckpoint);
+        }
+        for (ReplicaNode replica : replicas) {
+            if (replica.isCorrect()) {
+                replica.report().ifPresent(this::trackView);
+            }
+        }
+        if (faultFree && !hasEraChanges && highestView > 0) {
+            findings.report(Check.CALM, "view " + highestView + " in a run without faults, quiet from " + quietMicros);
+        }
+    }
+
+    private void trackView(ReplicaReport report) {
+        highestView = Math.max(highestView, Era.within(report.view()));
+    }
+
+    @Override
+    public void onEraTransition(int replica, Config config, Link proof) {
+        boundaryCheck.onEraTransition(
+                replica,
+                config,
+                proof,
+                checkpointCheck.firstReportedDigest(proof.border().seq()));
+    }
+
+    @Override
+    public SubscriptionCheck subscriptionCheck() {
+        return subscriptionCheck;
+    }
+
+    @Override
+    public void onStarted(int replica) {
+        durableStateCheck.onStarted(
+                replica, hasEraChanges ? replicas.apply(replica).config().era().number() : 0);
+    }
+
+    @Override
+    public void onStopping(int replica) {
+        durableStateCheck.onStopping(replica);
+    }
+
+    @Override
+    public void onExecuted(int replica, Effect.Execute batch) {
+        orderCheck.onExecuted(replica, batch);
+        long ahead =
+                batch.timeMillis() - latestClockMillis() - options.parameters().clockSkewMillis();
+        if (ahead > 0) {
+            findings.report(
+                    Check.VALIDITY,
+                    "replica " + replica + " executes " + batch.seq() + " at a time " + ahead
+                            + " ms later than any correct replica could vouch for");
+        }
+    }
+
+    /** Returns an upper bound on every time that a replica's clock has shown so far. */
+    private long latestClockMillis() {
+        long latest = latestClockMillis(world.now());
+        for (NodeFault fault : options.faults()) {
+            if (fault.kind() == NodeFault.Kind.STEP_CLOCK && fault.atMicros() <= world.now()) {
+                latest = Math.max(latest, latestClockMillis(fault.atMicros() - 1));
+            }
+        }
+        return latest;
+    }
+
+    private long latestClockMillis(long micros) {
+        long ahead = 0;
+        for (int i = 0; i < options.replicas(); i++) {
+            ahead = Math.max(ahead, options.clockAheadMillis(i, micros));
+        }
+        long passed = micros + micros * options.clocks().driftPpm() / 1_000_000;
+        return World.START_WALL_MILLIS + ahead + passed / 1_000 + 1;
+    }
+
+    @Override
+    public void onEffect(int replica, Effect effect) {
+        certificateCheck(replica).onEffect(replica, effect);
+        accessCheck.onEffect(replica, effect);
+        if (hasEraChanges && effect instanceof Effect.RunQuery query) {
+            boundaryCheck.checkReadReply(replica, replicas.apply(replica).config(), query);
+        }
+        if (effect instanceof Effect.ReportClientConflict conflict) {
+            evidenceCheck.checkClientAccusation(replica, conflict.client());
+        }
+        if (effect instanceof Effect.SubmitRequest) {
+            checkpointCheck.onLearnerReady(
+                    replica, replicas.apply(replica).report().orElseThrow());
+        }
+        durableStateCheck.onEffect(replica, effect);
+        fairnessCheck.onEffect(replica, effect);
+        omittedRequestCheck.onEffect(replica, effect);
+        complaintCheck.onEffect(replica, effect);
+        probes.onEffect(replica, effect);
+        if (effect instanceof Effect.TakeSnapshot snapshot) {
+            logReplayCheck.onSnapshot(snapshot);
+            dueCheckpointSeqs[replica] = 0;
+        } else if (effect instanceof Effect.InstallState install) {
+            retentionCheck.onStateTransfer(replica, install.checkpoint().seq());
+            dueCheckpointSeqs[replica] = 0;
+        } else if (effect instanceof Effect.Execute batch) {
+            if (dueCheckpointSeqs[replica] != 0 && batch.seq() == dueCheckpointSeqs[replica] + 1) {
+                findings.report(
+                        Check.CHECKPOINTS,
+                        "replica " + replica + " takes no checkpoint at " + dueCheckpointSeqs[replica]
+                                + " and executes on");
+            }
+            dueCheckpointSeqs[replica] = 0;
+            if (boundaryCheck.isCheckpoint(batch.seq())) {
+                dueCheckpointSeqs[replica] = batch.seq();
+                probes.onCheckpoint(batch);
+            }
+        }
+    }
+
+    @Override
+    public void onAcceptedKeys(int replica, long seq, Map<Integer, PublicKey> keys) {
+        accessCheck.checkAcceptedKeys(
+                replica, hasEraChanges ? replicas.apply(replica).config().era().number() : 0, seq, keys);
+    }
+
+    /**
+     * Rejected requests are exempt, because a replica may forward a request to a peer that has a different key for the
+     * client, or none yet.
+     */
+    @Override
+    public void onMessageRejected(int replica, NodeId from, Message message, VerifierResult.Rejected reason) {
+        if (from.isReplica()
+                && !options.faultyReplicas().contains(from.index())
+                && message.type() != MessageType.REQUEST
+                && !(message.type() == MessageType.DECISION && options.isImpersonated(from.index()))
+                && reason.reason() != Rejection.OTHER_ERA
+                && (!hasEraChanges || replicas.apply(replica).hasMember(from.index()))) {
+            findings.report(
+                    Check.ROBUSTNESS,
+                    "replica " + replica + " refuses a " + message.type() + " of " + from + ", which is correct: "
+                            + reason);
+        }
+    }
+
+    @Override
+    public void onRead(int replica, int client, ReadRequest request) {
+        durableStateCheck.onRead(replica, client, request);
+        if (hasEraChanges) {
+            ReplicaNode node = replicas.apply(replica);
+            node.report()
+                    .ifPresent(report ->
+                            boundaryCheck.onRead(replica, node.config(), report.lastExecuted(), client, request));
+        }
+    }
+
+    @Override
+    public void onBatchFetch(int replica, BatchFetch fetch, long stable) {
+        durableStateCheck.onBatchFetch(replica, fetch, stable);
+    }
+
+    @Override
+    public void onSent(int replica, Message message) {
+        promiseCheck.onSent(replica, message);
+        certificateCheck(replica).onSent(replica, message);
+        if (hasEraChanges) {
+            ReplicaNode node = replicas.apply(replica);
+            node.report()
+                    .ifPresent(report -> boundaryCheck.onSent(replica, node.config(), report.lastExecuted(), message));
+        }
+    }
+
+    @Override
+    public void onDiskLost(int replica) {
+        lostDiskCheck.onDiskLost(replica);
+    }
+
+    /** Skips replicas with corrupt disks, because they can forget votes without having lost the disk. */
+    @Override
+    public void onSentByDiskFaultReplica(int replica, long stable, Message message) {
+        boolean isDamaged = options.faults().stream()
+                .anyMatch(fault -> fault.targetId() == replica
+                        && (fault.kind() == NodeFault.Kind.CORRUPT_DISK
+                                || fault.kind() == NodeFault.Kind.MISDIRECT_DISK));
+        if (!isDamaged) {
+            lostDiskCheck.onSent(replica, stable, message);
+        }
+    }
+
+    @Override
+    public void onJournalEntryDurable(int replica, JournalEntry entry) {
+        try {
+            promiseCheck.onDurable(replica, entry);
+            durableStateCheck.onDurable(replica, entry);
+        } catch (MalformedMessage e) {
+            findings.report(
+                    Check.CERTIFICATES,
+                    "replica " + replica + " writes down a " + entry.kind() + " that is no message: " + e.getMessage());
+        }
+    }
+
+    @Override
+    public void onModelStep(ModelStep step) {
+        modelCheck.apply(step).ifPresent(problem -> findings.report(Check.MODEL, problem));
+    }
+
+    @Override
+    public void onCheckpoint(int replica, long seq, Digest state) {
+        checkpointCheck.onCheckpoint(replica, seq, state);
+    }
+
+    @Override
+    public void onStableStateReport(int replica, long stable, boolean hasState) {
+        retentionCheck.onStoreReport(replica, stable, hasState);
+    }
+
+    @Override
+    public void onReinstalled(int replica) {
+        retentionCheck.onReinstalled(replica);
+    }
+
+    @Override
+    public void onStatusReport(int replica, ReplicaReport report, int journalEntries) {
+        trackView(report);
+        durableStateCheck.onReport(replica, report);
+        int window = maxParameters.window();
+        if (report.logSlots() > 2 * window) {
+            findings.report(
+                    Check.MEMORY,
+                    "replica " + replica + " holds " + report.logSlots() + " slots, its window has " + window);
+        }
+        int clientsMax = options.clientsMax() + options.administratorCount();
+        int queueMax = clientsMax * maxParameters.sessionWindow() * maxParameters.sessionsPerClient();
+        if (report.queuedRequests() > queueMax) {
+            findings.report(
+                    Check.MEMORY,
+                    "replica " + replica + " queues " + report.queuedRequests() + " requests of " + queueMax);
+        }
+        if (report.resultBytes() > maxParameters.resultBytesMax()) {
+            findings.report(
+                    Check.MEMORY,
+                    "replica " + replica + " keeps " + report.resultBytes() + " bytes of results for clients, at most "
+                            + maxParameters.resultBytesMax() + " are allowed");
+        }
+        int repliesMax = clientsMax * (2 * maxParameters.sessionWindow() + Limits.BATCH_OPERATIONS_MAX);
+        if (report.cachedReplies() > repliesMax) {
+            findings.report(
+                    Check.MEMORY,
+                    "replica " + replica + " keeps " + report.cachedReplies() + " answers of " + repliesMax);
+        }
+        if (journalEntries > JOURNAL_ENTRIES_PER_SLOT * JOURNALED_VIEWS_MAX * window) {
+            findings.report(Check.MEMORY, "replica " + replica + " has " + journalEntries + " entries in its journal");
+        }
+    }
+
+    @Override
+    public void onCoreEvent(int replica, Effect.ReportEvent note) {
+        if (note.event() == CoreEvent.CHECKPOINT_DIVERGED) {
+            findings.report(
+                    Check.CHECKPOINTS,
+                    "replica " + replica + " finds its state diverged at " + note.seq() + ": " + note.detail());
+        }
+    }
+
+    @Override
+    public void onEvidenceStored(int replica, Signed<?> first, Signed<?> second) {
+        evidenceCheck.onAccusation(replica, first, second);
+    }
+
+    @Override
+    public void onFailure(String node, Throwable cause) {
+        StringBuilder text = new StringBuilder(node + " ended with " + cause);
+        StackTraceElement[] stack = cause.getStackTrace();
+        for (int i = 0; i < Math.min(6, stack.length); i++) {
+            text.append(" at ").append(stack[i]);
+        }
+        findings.report(Check.ROBUSTNESS, text.toString());
+    }
+
+    @Override
+    public void onCallInvoked(int client, boolean correct, Call call, Bytes operation, boolean fast) {
+        if (correct) {
+            orderCheck.onIssued(client, operation);
+        }
+        history.onInvoked(client, call, fast, world.now());
+    }
+
+    @Override
+    public void onCallWithdrawn(int client, Call call) {
+        history.onWithdrawn(call.number());
+    }
+
+    @Override
+    public void onCallReturned(int client, Call call, KeyModel.Response response, long seq) {
+        history.onReturned(call.number(), response, world.now(), seq, orderCheck.lastExecutedSeq());
+        if (seq > 0) {
+            long place = orderCheck.seqOf(client, call.encode()).orElse(0L);
+            if (place != seq && (place != 0 || !logMayBeIncomplete)) {
+                findings.report(
+                        Check.DURABILITY,
+                        "client " + client + " was told that " + call + " stands at " + seq
+                                + ", correct replicas have it" + (place == 0 ? " nowhere" : " at " + place));
+            }
+        }
+    }
+
+    @Override
+    public void onBadReceipt(int client, String reason) {
+        findings.report(Check.RECEIPTS, "client " + client + ": " + reason);
+    }
+}

@@ -1,0 +1,60 @@
+package io.pbft.simulator.check;
+
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** Collects the violations that the checkers report. Not thread-safe. */
+public final class ViolationCollector {
+    /** The number of violations stored per check. Later violations are only counted. */
+    private static final int VIOLATIONS_PER_CHECK_MAX = 5;
+
+    /** A violated property, with the time of detection and a description. */
+    public record Violation(Check check, long atMicros, String text) {}
+
+    private final LongSupplier clock;
+    private final Consumer<Violation> listener;
+    private final List<Violation> violations = new ArrayList<>();
+    private final Map<Check, Integer> counts = new EnumMap<>(Check.class);
+
+    ViolationCollector(LongSupplier clock) {
+        this(clock, violation -> {});
+    }
+
+    /** Notifies {@code listener} of each stored violation immediately, so that a trace shows it right after its cause. */
+    ViolationCollector(LongSupplier clock, Consumer<Violation> listener) {
+        this.clock = clock;
+        this.listener = listener;
+    }
+
+    public void report(Check check, String text) {
+        if (counts.merge(check, 1, Integer::sum) <= VIOLATIONS_PER_CHECK_MAX) {
+            Violation violation = new Violation(check, clock.getAsLong(), text);
+            violations.add(violation);
+            listener.accept(violation);
+        }
+    }
+
+    public boolean isEmpty() {
+        return violations.isEmpty();
+    }
+
+    public int count(Check check) {
+        return counts.getOrDefault(check, 0);
+    }
+
+    public boolean hasSafetyViolation() {
+        return counts.keySet().stream().anyMatch(Check::isSafety);
+    }
+
+    public boolean hasLivenessViolation() {
+        return counts.keySet().stream().anyMatch(check -> !check.isSafety());
+    }
+
+    public List<Violation> violations() {
+        return List.copyOf(violations);
+    }
+}

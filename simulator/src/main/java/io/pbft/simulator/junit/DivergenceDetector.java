@@ -1,0 +1,93 @@
+package io.pbft.simulator.junit;
+
+import io.pbft.crypto.Bytes;
+import io.pbft.replica.Operation;
+import io.pbft.replica.StateMachine;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/** Compares the outcomes of an operation across executions, and collects state machine defects. Not thread-safe. */
+final class DivergenceDetector {
+    private static final int FINDINGS_MAX = 5;
+
+    private record Observation(String source, Outcome outcome) {}
+
+    /** The first outcome at a correct replica, by operation and log position. */
+    private final Map<Bytes, Observation> firstOutcomes = new TreeMap<>();
+
+    private final List<String> findings = new ArrayList<>();
+
+    List<String> findings() {
+        return List.copyOf(findings);
+    }
+
+    /** Reports an operation that threw an {@link Error}. */
+    void reportHalt(Outcome.Halting error) {
+        addFinding(String.valueOf(error.getMessage()));
+    }
+
+    /** Reports an operation that failed only because its result was too large. */
+    void reportOversizedResult(Operation operation, Outcome outcome) {
+        addFinding("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
+                + " cannot be answered: " + outcome.failure().orElse("") + "; give long answers in parts");
+    }
+
+    /** Reports a read that {@code apply} rejects. Reads reach {@code apply} if replicas return different results. */
+    void reportRejectedRead(Operation query, Outcome applied) {
+        applied.failure()
+                .ifPresent(reason -> addFinding("the question " + Outcome.abbreviate(query.payload()) + " of client "
+                        + query.client() + " is answered by query, and refused by apply: " + reason
+                        + "; a read without enough equal answers is ordered, and then apply has to answer it"));
+    }
+
+    /** A migration threw an exception, so the rest of the run does not test the new version. */
+    void reportFailedActivation(Operation activation, String reason) {
+        addFinding("the operation " + Outcome.abbreviate(activation.payload()) + " failed: " + reason);
+    }
+
+    /** Runs an operation on copies of the state machine from different class loaders, and compares the copies. */
+    void compareReloadedCopies(Operation operation, List<StateMachine> copies, Function<StateMachine, Outcome> run) {
+        try {
+            List<Outcome> outcomes = copies.stream().map(run).distinct().toList();
+            if (outcomes.size() > 1) {
+                compare(
+                        operation,
+                        outcomes.get(0),
+                        "one copy of the classes",
+                        outcomes.get(1),
+                        "a second copy, whose enum constants have different hash codes as in a second JVM,");
+            }
+        } catch (Outcome.Halting e) {
+            // The original classes ran this operation without an error, so the reloading caused it. For example, only
+            // one class loader can load a native library.
+        }
+    }
+
+    private void addFinding(String finding) {
+        if (findings.size() < FINDINGS_MAX && !findings.contains(finding)) {
+            findings.add(finding);
+        }
+    }
+
+    /** Compares two executions of an operation on the same state. */
+    void compare(Operation operation, Outcome first, String where, Outcome other, String elsewhere) {
+        if (!first.equals(other)) {
+            addFinding("the operation " + Outcome.abbreviate(operation.payload()) + " of client " + operation.client()
+                    + " at sequence number " + operation.seq() + " has two outcomes: " + where + " " + first + "; "
+                    + elsewhere + " " + other);
+        }
+    }
+
+    /** Compares an outcome with that of the first replica that executed the operation at this log position. */
+    void compareWithFirstOutcome(Bytes wrapped, Operation operation, Outcome outcome, String where) {
+        Bytes place = Bytes.utf8(operation.seq() + " " + operation.timeMillis() + " " + operation.client() + " ")
+                .concat(wrapped);
+        Observation before = firstOutcomes.putIfAbsent(place, new Observation(where, outcome));
+        if (before != null) {
+            compare(operation, before.outcome, before.source, outcome, where);
+        }
+    }
+}

@@ -1,0 +1,135 @@
+package io.pbft.transport;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.pbft.protocol.NodeId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * The registry of authenticated connections by node. It is thread-safe: senders read a concurrent map of immutable
+ * lists, and a lock serializes changes so that the handler sees them in order.
+ *
+ * <p>Only the newest connection to a replica is retained, because a replica that redials has lost the old one. Several
+ * processes may share a client identity, each with its own connection. A frame for that client goes to all of them,
+ * because only they know which one sent the request. If a client is at its connection limit, a new connection replaces
+ * the one that has been silent for longest.
+ */
+final class ConnectionRegistry {
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionRegistry.class);
+
+    private final Map<NodeId, List<PeerConnection>> byNode = new ConcurrentHashMap<>();
+    private final TransportConfig.AdmissionLimits admissionLimits;
+    private volatile FrameHandler handler;
+    private final Object lock = new Object();
+
+    @GuardedBy("lock")
+    private int clientConnectionCount;
+
+    @GuardedBy("lock")
+    private int connectionCount;
+
+    ConnectionRegistry(TransportConfig.AdmissionLimits admissionLimits, FrameHandler handler) {
+        this.admissionLimits = admissionLimits;
+        this.handler = handler;
+    }
+
+    /** Returns the current handler. */
+    FrameHandler handler() {
+        return handler;
+    }
+
+    /** Replaces the handler and reports all connected peers to it, atomically with respect to connection changes. */
+    void setHandler(FrameHandler next) {
+        synchronized (lock) {
+            handler = next;
+            byNode.keySet().forEach(peer -> notifyHandler(peer, true));
+        }
+    }
+
+    List<PeerConnection> of(NodeId node) {
+        return byNode.getOrDefault(node, List.of());
+    }
+
+    int size() {
+        synchronized (lock) {
+            return connectionCount;
+        }
+    }
+
+    /** Closes all current connections. */
+    void closeAll(Incident incident) {
+        byNode.values().forEach(present -> present.forEach(connection -> connection.closeAsync(incident)));
+    }
+
+    /** Registers a connection and reports its peer as up. Returns false if the limit for clients is reached. */
+    boolean add(PeerConnection connection) {
+        NodeId peer = connection.peer();
+        PeerConnection replaced = null;
+        synchronized (lock) {
+            List<PeerConnection> present = new ArrayList<>(of(peer));
+            int most = peer.isReplica() ? 1 : admissionLimits.connectionsPerClientMax();
+            if (present.size() >= most) {
+                replaced = present.stream()
+                        .min(Comparator.comparingLong(PeerConnection::lastReadNanos))
+                        .orElseThrow();
+                present.remove(replaced);
+                adjustCounts(peer, -1);
+            } else if (peer.isClient() && clientConnectionCount >= admissionLimits.connectionsMax()) {
+                return false;
+            }
+            present.add(connection);
+            byNode.put(peer, List.copyOf(present));
+            adjustCounts(peer, 1);
+            logAndNotify(peer, true);
+        }
+        if (replaced != null) {
+            replaced.closeAsync(Incident.CLOSED_REPLACED);
+        }
+        return true;
+    }
+
+    /** Unregisters a connection, if registered, and reports its peer as down if it has no other connection. */
+    void remove(PeerConnection connection) {
+        NodeId peer = connection.peer();
+        synchronized (lock) {
+            List<PeerConnection> present = new ArrayList<>(of(peer));
+            if (!present.remove(connection)) {
+                return;
+            }
+            adjustCounts(peer, -1);
+            if (present.isEmpty()) {
+                byNode.remove(peer);
+                logAndNotify(peer, false);
+            } else {
+                byNode.put(peer, List.copyOf(present));
+            }
+        }
+    }
+
+    /** Notifies the handler. Its exceptions are only logged, so that a connection is never left half registered. */
+    @GuardedBy("lock")
+    private void logAndNotify(NodeId peer, boolean up) {
+        LOG.atLevel(peer.isReplica() ? Level.INFO : Level.DEBUG).log("{} is {}", peer, up ? "up" : "down");
+        notifyHandler(peer, up);
+    }
+
+    private void notifyHandler(NodeId peer, boolean up) {
+        try {
+            handler.onPeerConnection(peer, up);
+        } catch (RuntimeException e) {
+            LOG.error("the handler failed when notified that {} is {}", peer, up ? "up" : "down", e);
+        }
+    }
+
+    @GuardedBy("lock")
+    private void adjustCounts(NodeId peer, int change) {
+        connectionCount += change;
+        clientConnectionCount += peer.isClient() ? change : 0;
+    }
+}
