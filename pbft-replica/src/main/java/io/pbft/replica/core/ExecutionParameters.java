@@ -33,7 +33,7 @@ public record ExecutionParameters(
                 parameters.eventBytesMax());
     }
 
-    /** Returns whether all values except {@code after} are equal. */
+    /** Returns whether all values except {@code afterSeq} are equal. */
     public boolean hasSameValues(ExecutionParameters other) {
         return other.withAfterSeq(afterSeq).equals(this);
     }

@@ -34,8 +34,8 @@ import java.util.Optional;
  * <pre>
  * REQUEST       every replica queues the request     onRequest
  * PRE-PREPARE   the primary assigns a number         sendPrePrepare, onPrePrepare
- * PREPARE       the backups confirm the assignment   accept, onPrepare
- * COMMIT        prepared replicas confirm again      checkPrepared, onCommit
+ * PREPARE       the backups confirm the assignment   acceptPrePrepare, onPrepare
+ * COMMIT        prepared replicas confirm again      sendCommitIfPrepared, onCommit
  * </pre>
  *
  * <p>Several sequence numbers can be in flight at once. {@link Proposer} decides which batches the primary proposes. A

@@ -100,7 +100,7 @@ public final class EventLog {
         this(SEQS_PER_BLOCK);
     }
 
-    /** Creates a log whose blocks cover {@code numbers} sequence numbers. The value is part of the stored format. */
+    /** Creates a log whose blocks cover {@code seqsPerBlock} sequence numbers. The value is part of the stored format. */
     EventLog(int seqsPerBlock) {
         this.seqsPerBlock = seqsPerBlock;
     }

@@ -18,7 +18,7 @@ import java.util.TreeSet;
  */
 public final class ClockEstimator {
     /**
-     * Marks the {@code awaited} field of a STATUS as a clock reading. Version 1 treats such a value as an unreachable
+     * Marks the {@code awaitedSeq} field of a STATUS as a clock reading. Version 1 treats such a value as an unreachable
      * checkpoint and orders no null requests for it.
      */
     private static final long CLOCK_READING_FLAG = 1L << 62;
@@ -69,7 +69,7 @@ public final class ClockEstimator {
     }
 
     /**
-     * Returns the {@code awaited} field for this replica's next STATUS. If it is waiting for checkpoint {@code number},
+     * Returns the {@code awaitedSeq} field for this replica's next STATUS. If it is waiting for checkpoint {@code number},
      * the field alternates between that number and the clock. Clock readings must keep flowing, because a replica with
      * a faulty clock rejects all proposals until it knows a quorum of clocks, and the awaited checkpoint may need its
      * vote.
@@ -80,7 +80,7 @@ public final class ClockEstimator {
     }
 
     /**
-     * Decodes the {@code awaited} field of a peer's STATUS. Records any clock reading and returns the checkpoint that
+     * Decodes the {@code awaitedSeq} field of a peer's STATUS. Records any clock reading and returns the checkpoint that
      * the peer is waiting for.
      */
     public long decodeAwaitedField(int replica, long field, Effects out) {
