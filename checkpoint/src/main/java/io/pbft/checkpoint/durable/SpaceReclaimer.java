@@ -189,8 +189,8 @@ final class SpaceReclaimer {
     }
 
     /**
-     * Runs {@code write}. If the disk is full, reclaims space and repeats it once, and again whenever more checkpoints
-     * can be discarded. It cannot be repeated after it has committed a part of the key index.
+     * Runs {@code write}. If the disk is full, reclaims space and repeats it once, and again whenever the reserve
+     * or more checkpoints could be discarded. It cannot be repeated after it has committed a part of the key index.
      *
      * @param bytes an estimate of the space that it needs
      * @param isUrgent whether a failed attempt justifies releasing the reserve and discarding all checkpoints before
@@ -210,12 +210,13 @@ final class SpaceReclaimer {
                 }
                 StoredCheckpoints stored = env.read(tables::checkpoints);
                 StoredCheckpoints retained = stored.retainFrom(firstRetained);
+                long reserved = reserve.reservedBytes();
                 if (isUrgent.getAsBoolean()) {
                     reserve.release();
                     retained = retained.retainFrom(
                             Math.min(stableSeq, stored.current().seq()));
                 }
-                if (!isFirst && retained.equals(stored)) {
+                if (!isFirst && retained.equals(stored) && reserve.reservedBytes() >= reserved) {
                     throw failure;
                 }
                 LOG.warn("{}: the disk is full. Reclaiming space", env.dataFile());

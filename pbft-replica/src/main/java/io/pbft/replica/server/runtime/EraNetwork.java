@@ -122,7 +122,7 @@ final class EraNetwork {
         if (before == null) {
             transport.start();
         } else {
-            before.greetings().forEach(peers::storeGreetingAndCheckJars);
+            before.greetings().forEach(peers::recordGreeting);
             before.complete(frameRouter, (from, frame) -> verifiers.submit(from, frame, ConnectionFlow.NONE));
         }
     }

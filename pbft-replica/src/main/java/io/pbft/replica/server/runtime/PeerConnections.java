@@ -38,20 +38,19 @@ final class PeerConnections {
         return greetings;
     }
 
-    void storeGreetingAndCheckJars(NodeId peer, Bytes greeting) {
+    /** Also receives the greetings of the previous era, because open connections do not greet again. */
+    void recordGreeting(NodeId peer, Bytes greeting) {
         if (peer.isReplica()) {
             greetings.put(peer, greeting);
         }
         if (isMember(peer)) {
             jarCheck.checkGreeting(peer.index(), greeting);
+            missedEras.onGreeting(peer.index(), greeting);
         }
     }
 
     void onGreeting(NodeId peer, Bytes greeting) {
-        storeGreetingAndCheckJars(peer, greeting);
-        if (isMember(peer)) {
-            missedEras.onGreeting(peer.index(), greeting);
-        }
+        recordGreeting(peer, greeting);
         // A learner gets its initial parameters from the replicated state, so its greeting is not comparable.
         if (!context.isLearner() && isMember(peer)) {
             peerConfigs.onGreeting(peer.index(), greeting);

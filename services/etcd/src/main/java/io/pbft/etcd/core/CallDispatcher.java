@@ -271,9 +271,8 @@ final class CallDispatcher {
             int fitting = results.size() < batch.size() ? results.size() + 1 : batchSize * 2;
             batchSize = Math.min(callsMax, fitting);
             for (int i = batch.size() - 1; i >= results.size(); i--) {
-                // The first call of a command always runs unless it is postponed, for example by a large delete. It
-                // then
-                // moves to the end of the queue, or such calls would occupy all commands and block unrelated writes.
+                // The first call of a command always runs unless it is postponed, as by a large delete. It then moves
+                // to the end of the queue, or such calls would occupy all commands and block unrelated writes.
                 add(batch.get(i), i > 0);
             }
             for (int i = 0; i < results.size(); i++) {
